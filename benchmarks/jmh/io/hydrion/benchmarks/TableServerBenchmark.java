@@ -2,12 +2,12 @@ package io.hydrion.benchmarks;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.encoding.Longs;
 import io.hydrion.module.table.encoding.Packer;
@@ -112,8 +112,7 @@ public final class TableServerBenchmark {
         () -> {
           TableLog.Insertion insertion = new TableLog.Insertion(Query.unlimited());
           TableFile file =
-              TableFile.open(
-                  ByteSource.of(stream), LoadOptions.NONE, MemoryTracker.unlimited(), () -> {});
+              TableFile.open(ByteSource.of(stream), LoadOptions.NONE, Budget.NONE, () -> {});
           file.read(file.schema(), insertion::add);
           insertion.finish();
         });

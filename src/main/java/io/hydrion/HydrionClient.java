@@ -15,7 +15,6 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -95,7 +94,7 @@ public final class HydrionClient implements AutoCloseable {
     String operation = words.isEmpty() ? "" : words.getFirst();
     CommandSpec command = backend.context().commands().find(operation);
     if (command != null && !command.subcommands().isEmpty() && words.size() > 1) {
-      command = command.subcommands().get(words.get(1).toLowerCase(Locale.ROOT));
+      command = command.subcommands().get(Bytes.lower(words.get(1)));
       operation += command == null ? "" : " " + words.get(1);
     }
     List<byte[]> keys = new ArrayList<>();
@@ -104,8 +103,7 @@ public final class HydrionClient implements AutoCloseable {
             && command.accepts(words.size())
             && command.keys(new WordArguments(words), (i, flags) -> keys.add(arguments[i]))
             && !keys.isEmpty();
-    return CommandException.of(
-        reply, operation.toUpperCase(Locale.ROOT), hasKey ? keys.getFirst() : null);
+    return CommandException.of(reply, Bytes.upper(operation), hasKey ? keys.getFirst() : null);
   }
 
   private ByteBuffer encode(byte[][] arguments) {

@@ -20,8 +20,10 @@ import com.tngtech.archunit.core.importer.ClassFileImporter;
 import io.hydrion.cli.Main;
 import io.hydrion.config.Directive;
 import io.hydrion.engine.Modules;
+import io.hydrion.memory.Budget;
 import io.hydrion.memory.Copies;
 import io.hydrion.memory.Heap;
+import io.hydrion.memory.Reservation;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ShardLocks;
@@ -59,7 +61,7 @@ class ArchitectureTest {
           persistence.log persistence.aof persistence.wal
           persistence.rdb.encoding persistence.rdb persistence.snapshot
           execution.session execution.state execution.change execution.tracking execution.metrics execution.worker
-          execution execution.eviction execution.expiry execution.tier execution.replay execution.dispatch
+          execution execution.query execution.eviction execution.expiry execution.tier execution.replay execution.dispatch
           script persistence.lifecycle replication
           cluster.topology cluster cluster.controller cluster.migration
           cluster.bus cluster.gossip cluster.raft cluster.agent
@@ -172,6 +174,32 @@ class ArchitectureTest {
             isIn(from, "command")
                 && !isIn(from, "command.info")
                 && (to.isEquivalentTo(Heap.class) || to.isEquivalentTo(Copies.class)));
+  }
+
+  /**
+   * A command or a query reserves through its {@link Budget}. The event store has threads of its
+   * own.
+   */
+  @Test
+  void commandsAndModules_takeNoReservationOfTheirOwn() {
+    assertNoUse(
+        (from, to) ->
+            (isIn(from, "command") || (isIn(from, "module") && !isIn(from, "module.event")))
+                && to.isEquivalentTo(Reservation.class));
+  }
+
+  /** These take quadratic time for some letters. {@code Bytes.lower} and {@code upper} do not. */
+  @Test
+  void caseOfAText_isNeverChangedByString() {
+    noClasses()
+        .should()
+        .accessTargetWhere(
+            DescribedPredicate.describe(
+                "changes the case of a String",
+                access ->
+                    access.getTargetOwner().isEquivalentTo(String.class)
+                        && access.getName().matches("to(Lower|Upper)Case")))
+        .check(classes);
   }
 
   /** They are public only because the store has several packages. */

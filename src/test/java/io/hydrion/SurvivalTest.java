@@ -11,6 +11,7 @@ import io.hydrion.testing.TestPorts;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.IntFunction;
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.Named;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
@@ -122,7 +124,7 @@ class SurvivalTest extends HostilePeersFixture {
         once(
             "a frame that inflates",
             resp("CODEC.DECODE", "ZSTD", "(\265/\375\0X" + "\2\0\20x".repeat(3199) + "\3\0\20x"),
-            "-OOM the query needs more memory"),
+            NO_WORK_MEMORY),
         once(
             "a sort by long weights",
             split("RPUSH l" + " 1".repeat(1000))
@@ -150,7 +152,46 @@ class SurvivalTest extends HostilePeersFixture {
             split("TABLE.CREATE t SCHEMA 1 a TEXT")
                 + split("TABLE.INSERT t ROWS 2500" + " a".repeat(2499) + " " + "x".repeat(20_000))
                 + resp("TABLE.SQL", "1", "t", "SELECT x.a FROM t x, t y", "FORMAT", "ARROW"),
-            ":2500 -OOM 'work-memory' has too little left for the rows"),
+            ":2500 " + NO_WORK_MEMORY),
+        once(
+            "a long name in each row of a search",
+            split("FT.CREATE i PREFIX 1 d SCHEMA n NUMERIC")
+                + script("for i = 1, 1000 do redis.call('hset', 'd' .. i, 'n', i) end")
+                + split(
+                    "FT.SEARCH i * TIMEOUT 0 LIMIT 0 1000 RETURN 3 n AS " + "x".repeat(500_000)),
+            "+OK $-1 " + NO_WORK_MEMORY),
+        once(
+            "a large document in many indexes",
+            repeat(100, i -> split("FT.CREATE i" + i + " SCHEMA t TAG SORTABLE"))
+                + resp("HSET", "d", "t", "x".repeat(2_000_000)),
+            "at most 32 indexes; give them different prefixes :1 +OK"),
+        once(
+            "many documents in many indexes, in one command",
+            repeat(32, i -> split("FT.CREATE i" + i + " ON JSON SCHEMA $.t AS t TAG SORTABLE"))
+                + split(
+                    "JSON.MSET"
+                        + repeat(
+                            200, i -> " " + i + " $ {\"t\":\"" + i + "x".repeat(10_000) + "\"}"))
+                + split("FT.SEARCH i31 * LIMIT 0 0")
+                + split("FT.SEARCH i0 * LIMIT 0 0"),
+            "-OOM there is not enough memory for the index"),
+        named(
+            "indexes with long filters",
+            each(
+                300,
+                i ->
+                    resp(
+                        "FT.CREATE",
+                        "i" + i,
+                        "PREFIX",
+                        "1",
+                        i + ":",
+                        "FILTER",
+                        "@a" + "+1".repeat(30_000),
+                        "SCHEMA",
+                        "a",
+                        "TAG")),
+            "+OK -OOM"),
         once(
             "pending entries with a long consumer's name",
             script("for i = 1, 3000 do redis.call('xadd', 's', '*', 'a', 1) end")
@@ -174,7 +215,12 @@ class SurvivalTest extends HostilePeersFixture {
             each(1, _ -> split("WATCH" + repeat(500_000, i -> " " + i))),
             EVICTED),
         named(
-            "long names that a client keeps", each(80, i -> resp("WATCH", i + longText)), EVICTED),
+            "long names that a client keeps",
+            socket -> {
+              each(80, i -> resp("WATCH", i + longText)).run(socket);
+              socket.getInputStream().transferTo(OutputStream.nullOutputStream());
+            },
+            EVICTED),
         named(
             "long client names in the slow log",
             each(80, i -> resp("CLIENT", "SETNAME", i + longText)),
@@ -279,6 +325,30 @@ class SurvivalTest extends HostilePeersFixture {
     command("EVENT.APPEND e", new byte[6 * MB]); // more than the kernel buffers for a socket
     askWithoutReading(request, 40);
     awaitPositive("clients_waiting_for_memory", "evicted_clients");
+  }
+
+  /** The write is never queued: one that is would wait until a holder has timed out. */
+  @ParameterizedTest
+  @CsvSource({"1, 12000000, 500000", "8, 8000000, 0", "40, 2000000, 100000"})
+  void writersThatHoldMemory_doNotHoldUpASmallerWrite(int writers, int length, int sent)
+      throws IOException {
+    start(128, "--maxmemory", "20mb", "--maxmemory-policy", "allkeys-lru");
+    fill(22);
+    beginWrites(false, writers, length, sent);
+    await().until(() -> info("mem_clients_normal") > length);
+    assertThat(client.set("small", "x".repeat(100_000))).isEqualTo("OK");
+    assertThat(info("evicted_clients")).isZero();
+  }
+
+  @Test
+  void idleClientThatHoldsMostOfTheMemory_isClosedWhenAWriteNeedsIt() throws IOException {
+    start(128, "--maxmemory", "20mb", "--maxmemory-policy", "allkeys-lru", "--work-memory", "20mb");
+    fill(22);
+    String name = "x".repeat(20_000);
+    attack(port, 1, send(LOGIN + repeat(900, i -> resp("WATCH", i + name))));
+    await().until(() -> info("mem_clients_normal") > 17 * MB);
+    assertThat(client.set("large", "x".repeat(3 * MB))).isEqualTo("OK");
+    assertThat(info("evicted_clients")).isOne();
   }
 
   @Test

@@ -6,9 +6,9 @@ import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.Suspension;
 import io.hydrion.execution.session.Session;
-import io.hydrion.memory.Reservation;
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.BudgetException;
 import io.hydrion.protocol.CommandError;
-import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
@@ -84,19 +84,18 @@ public final class FanOut {
    * the task of {@link Suspension#await}.
    *
    * @param command its words, to which the mark is added
-   * @param memory grows by the replies
-   * @param check is called while it waits, and may throw to end that
+   * @param budget counts the replies, and may end the wait
    * @return their replies, in the client's protocol version. A key of a slot that {@linkplain
    *     Part#isMoving moves} may be in two; the later is newer.
    * @throws CommandError with CLUSTERDOWN, TRYAGAIN, or the error of a node
-   * @throws NoMemoryException when the reservation cannot grow
+   * @throws NoMemoryException when the budget lacks the memory
    */
-  public List<byte[]> run(List<byte[]> command, Reservation memory, Runnable check) {
+  public List<byte[]> run(List<byte[]> command, Budget budget) {
     long until = clock.monotonicMillis() + RETRY_MILLIS_MAX;
-    long reserved = memory.bytes();
+    long reserved = budget.bytes();
     while (true) {
       Topology topology = cluster.view().topology();
-      Round round = new Round(topology, command, memory, check);
+      Round round = new Round(topology, command, budget);
       List<Node> targets =
           topology.moves().keySet().stream()
               .flatMap(slot -> Stream.ofNullable(topology.target(slot)))
@@ -107,9 +106,9 @@ public final class FanOut {
       } else if (clock.monotonicMillis() > until) {
         throw new CommandError(SlotInterceptor.SLOTS_MOVING);
       }
-      memory.add(reserved - memory.bytes());
+      budget.release(budget.bytes() - reserved);
       clock.park(RETRY_NANOS);
-      check.run();
+      budget.check();
     }
   }
 
@@ -118,7 +117,7 @@ public final class FanOut {
    *
    * @throws CommandError with the error of a node, such as TRYAGAIN for a key that has moved since
    */
-  public void delete(List<byte[]> keys, Runnable check) {
+  public void delete(List<byte[]> keys, Budget budget) {
     Topology topology = cluster.view().topology();
     List<CompletableFuture<byte[]>> pending = new ArrayList<>();
     for (byte[] key : keys) {
@@ -132,7 +131,7 @@ public final class FanOut {
       pending.add(sender.apply(owner, command.toBytes()));
     }
     for (CompletableFuture<byte[]> each : pending) {
-      if (errorOf(await(each, check)) instanceof String error) {
+      if (errorOf(await(each, budget)) instanceof String error) {
         throw new CommandError(Proxy.isRedirection(error) ? SlotInterceptor.SLOTS_MOVING : error);
       }
     }
@@ -142,15 +141,16 @@ public final class FanOut {
     return reply[0] == '-' ? Bytes.string(reply, 1, reply.length - 3) : null;
   }
 
-  private static byte[] await(CompletableFuture<byte[]> reply, Runnable check) {
+  /** Waits for another node's reply, for as long as a budget allows. */
+  public static byte[] await(CompletableFuture<byte[]> reply, Budget budget) {
     while (true) {
       try {
         return reply.get(CHECK_MILLIS, TimeUnit.MILLISECONDS);
       } catch (TimeoutException e) {
-        check.run();
+        budget.check();
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
-        throw new CommandError(Errors.INTERRUPTED);
+        throw BudgetException.cancelled();
       } catch (ExecutionException e) {
         throw new IllegalStateException(e);
       }
@@ -175,14 +175,12 @@ public final class FanOut {
     final List<byte[]> replies = new ArrayList<>();
     private final Topology topology;
     private final List<byte[]> command;
-    private final Reservation memory;
-    private final Runnable check;
+    private final Budget budget;
 
-    Round(Topology topology, List<byte[]> command, Reservation memory, Runnable check) {
+    Round(Topology topology, List<byte[]> command, Budget budget) {
       this.topology = topology;
       this.command = command;
-      this.memory = memory;
-      this.check = check;
+      this.budget = budget;
     }
 
     /** False if a node has another topology. */
@@ -196,11 +194,12 @@ public final class FanOut {
       List<CompletableFuture<byte[]>> pending =
           nodes.stream().map(node -> sender.apply(node, bytes)).toList();
       boolean isComplete = true;
+      long replyBytes = 0;
       for (int i = 0; i < nodes.size(); i++) {
-        byte[] reply = await(pending.get(i), check);
+        byte[] reply = await(pending.get(i), budget);
         String error = errorOf(reply);
         if (error == null) {
-          memory.grow(reply.length);
+          replyBytes += reply.length;
           replies.add(reply);
           continue;
         }
@@ -210,6 +209,8 @@ public final class FanOut {
         var unused = cluster.learn(nodes.get(i).id());
         isComplete = false;
       }
+      budget.reserve(
+          replyBytes); // not earlier: it may wait for memory that this node's own part needs
       return isComplete;
     }
   }

@@ -11,10 +11,10 @@ import io.hydrion.security.acl.RuleException;
 import io.hydrion.security.acl.User;
 import io.hydrion.security.acl.Users;
 import io.hydrion.security.audit.AuditLog;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import org.apache.logging.log4j.LogManager;
@@ -161,7 +161,7 @@ public final class SharedState {
   public Map<String, String> entries(List<String> pairs, Session author) {
     Map<String, String> values = new HashMap<>();
     for (int i = 0; i < pairs.size(); i += 2) {
-      String name = pairs.get(i).toLowerCase(Locale.ROOT);
+      String name = Bytes.lower(pairs.get(i));
       if (SETTINGS.contains(name) || (name.equals(NOTIFICATIONS) && !author.cluster().isDirect())) {
         values.put(name, pairs.get(i + 1));
       } else if (name.equals("requirepass")) {

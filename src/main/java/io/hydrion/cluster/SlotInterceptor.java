@@ -17,8 +17,8 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.util.Bytes;
 import java.util.Arrays;
-import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /** Lets commands run only where their keys are, and redirects them otherwise. Thread-safe. */
@@ -284,7 +284,7 @@ final class SlotInterceptor implements CommandInterceptor {
           "ERR Script attempted to access a non local key in a cluster node";
       case CROSS_SLOT ->
           "ERR Command '"
-              + request.text(0).toLowerCase(Locale.ROOT)
+              + Bytes.lower(request.text(0))
               + "' in script attempted to access keys that don't hash to the same slot";
       case NOT_SYNCED -> Cluster.NOT_SYNCED;
       case NOT_SERVED -> "ERR Script attempted to access a slot not served";

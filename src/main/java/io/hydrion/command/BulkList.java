@@ -87,7 +87,7 @@ public final class BulkList {
     int size = Math.max(doubled, least);
     closePage();
     try {
-      page = request.memory().allocate(size);
+      page = request.budget().allocate(size);
       full = false;
     } catch (NoMemoryException e) {
       page = Bytes.EMPTY;
@@ -117,7 +117,7 @@ public final class BulkList {
 
   private void writeAll(RespWriter out) {
     for (byte[] full = pages.poll(); full != null; full = pages.poll()) {
-      request.memory().unreserve(full.length); // it counts as the client's now
+      request.budget().release(full.length); // it counts as the client's now
       out.raw(full);
     }
     out.raw(page, 0, length);

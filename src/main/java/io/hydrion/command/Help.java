@@ -4,8 +4,8 @@ import io.hydrion.execution.Request;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.SyntaxParser;
+import io.hydrion.util.Bytes;
 import java.util.Comparator;
-import java.util.Locale;
 import java.util.Objects;
 
 /** The HELP subcommands. */
@@ -21,11 +21,10 @@ public final class Help {
         .sorted(Comparator.comparing(CommandSpec::name))
         .forEach(
             each -> {
-              String call =
-                  each.name().toUpperCase(Locale.ROOT) + ' ' + SyntaxParser.plain(each.syntax());
+              String call = Bytes.upper(each.name()) + ' ' + SyntaxParser.plain(each.syntax());
               lines.append(call.strip()).append("\n    ").append(each.summary()).append('\n');
             });
-    reply(out, container.name().toUpperCase(Locale.ROOT), lines.toString());
+    reply(out, Bytes.upper(container.name()), lines.toString());
   }
 
   /**

@@ -1,13 +1,10 @@
 package io.hydrion.command;
 
 import io.hydrion.cluster.Cluster;
+import io.hydrion.execution.Authorization;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
-import io.hydrion.protocol.spec.Arguments;
-import io.hydrion.protocol.spec.CommandSpec;
-import io.hydrion.protocol.spec.WordArguments;
-import io.hydrion.security.acl.Denial;
-import io.hydrion.security.acl.User;
+import io.hydrion.security.acl.KeyPermission;
 import io.hydrion.store.ColdKeys;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
@@ -19,7 +16,6 @@ import io.hydrion.util.SeededHash;
 import io.hydrion.util.Slots;
 import io.hydrion.util.time.Clock;
 import java.nio.ByteBuffer;
-import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
@@ -57,8 +53,7 @@ public final class KeyWalk {
   private final int database;
   private final Clock clock;
   private final @Nullable Cluster cluster;
-  private final @Nullable User user;
-  private final CommandSpec permission;
+  private final KeyPermission permission;
   private final long mark;
 
   /**
@@ -72,30 +67,9 @@ public final class KeyWalk {
     keyspace = request.keyspace();
     database = request.db().index();
     clock = request.clock();
-    user = limitedUser(request);
-    require(request, "scan");
-    require(request, command);
-    permission = command(request, command);
+    var unused = Authorization.keysOf(request, "scan");
+    permission = Authorization.keysOf(request, command);
     mark = (SeededHash.of(Bytes.EMPTY, 0, 0, keyspace.seed()) >>> (MARK_SHIFT + 1)) | 1;
-  }
-
-  private static @Nullable User limitedUser(Request request) {
-    return request.session().isLimited() ? request.session().account() : null;
-  }
-
-  private static CommandSpec command(Request request, String name) {
-    return Objects.requireNonNull(request.worker().context().commands().findByOriginalName(name));
-  }
-
-  /** Fails unless the client may run a command, at least on some keys. */
-  public static void require(Request request, String name) {
-    Arguments call = new WordArguments(List.of(name, "0"));
-    User user = limitedUser(request);
-    if (user != null
-        && user.check(command(request, name), call, request.db().index()) instanceof Denial denial
-        && denial.reason() != Denial.Reason.KEY) {
-      throw new CommandError("NOPERM " + denial.describe(user.name(), name, ""));
-    }
   }
 
   public int firstSlot() {
@@ -214,52 +188,9 @@ public final class KeyWalk {
       reader.work += 1 + key.keyLength() / BYTES_A_UNIT;
       if (key.expireAt() > reader.now
           && pattern.matches(ByteBuffer.wrap(key.keyBytes()), key.keyOffset(), key.keyLength())
-          && (user == null || user.check(permission, new KeyCall(key), database) == null)) {
+          && permission.allows(key.keyBytes(), key.keyOffset(), key.keyLength())) {
         reader.visit(partition, key);
       }
-    }
-  }
-
-  /** A call whose only argument is a key. */
-  private record KeyCall(Entry key) implements Arguments {
-    @Override
-    public byte[] bytes(int i) {
-      return key.keyBytes();
-    }
-
-    @Override
-    public int offset(int i) {
-      return key.keyOffset();
-    }
-
-    @Override
-    public int length(int i) {
-      return key.keyLength();
-    }
-
-    @Override
-    public int argc() {
-      return 2;
-    }
-
-    @Override
-    public boolean is(int i, String word) {
-      return Bytes.equalIgnoreCase(bytes(i), offset(i), length(i), word);
-    }
-
-    @Override
-    public boolean isLong(int i) {
-      return Bytes.isLong(bytes(i), offset(i), length(i));
-    }
-
-    @Override
-    public long longAt(int i) {
-      return Bytes.parseLong(bytes(i), offset(i), length(i));
-    }
-
-    @Override
-    public boolean isRedacted(int i) {
-      return false;
     }
   }
 }

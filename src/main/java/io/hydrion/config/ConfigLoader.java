@@ -13,6 +13,7 @@ import static io.hydrion.config.Directives.SHARDS;
 import static io.hydrion.config.Directives.SHARDS_MAX;
 
 import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.OptionalDependency;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.ConfigText;
@@ -156,7 +157,7 @@ final class ConfigLoader {
   }
 
   private void applyUnknown(SourceLine line) {
-    String name = line.name().toLowerCase(java.util.Locale.ROOT);
+    String name = Bytes.lower(line.name());
     if (Directives.IGNORED.contains(name) && line.words().size() == 2) {
       ignored.add(describe(name, line.origin()) + " is obsolete");
       return;
@@ -224,7 +225,7 @@ final class ConfigLoader {
   }
 
   private void rename(String from, String to, SourceLine line) {
-    String key = from.toLowerCase(java.util.Locale.ROOT);
+    String key = Bytes.lower(from);
     if (renames.putIfAbsent(key, new RenameCommand(from, to, line.origin())) != null) {
       throw fault(line, "No such command in rename-command");
     }

@@ -1,11 +1,11 @@
 package io.hydrion.config;
 
+import io.hydrion.util.Bytes;
 import io.hydrion.util.text.ConfigText;
 import io.hydrion.util.text.QuotedWords;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -22,7 +22,7 @@ final class ConfigParser {
 
   /** Whether a file is for {@link StructuredParser} instead, judged by its extension. */
   static boolean isStructured(String file) {
-    return Stream.of(".json", ".yaml", ".yml").anyMatch(file.toLowerCase(Locale.ROOT)::endsWith);
+    return Stream.of(".json", ".yaml", ".yml").anyMatch(Bytes.lower(file)::endsWith);
   }
 
   /** Passes on each statement of {@code content}. */

@@ -1,5 +1,6 @@
 package io.hydrion.config;
 
+import io.hydrion.util.Bytes;
 import io.hydrion.util.io.AtomicFile;
 import io.hydrion.util.text.ConfigText;
 import io.hydrion.util.text.QuotedWords;
@@ -14,7 +15,6 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
@@ -115,7 +115,7 @@ final class ConfigRewriter implements Kind.RewriteSink {
   public void line(String name, String line, boolean force) {
     drop(name);
     String bytes = ConfigText.toByteString(line);
-    Deque<Integer> old = linesOf.get(name.toLowerCase(Locale.ROOT));
+    Deque<Integer> old = linesOf.get(Bytes.lower(name));
     if (old != null && !old.isEmpty()) {
       lines.set(old.removeFirst(), bytes);
     } else if (force || writesAll) {

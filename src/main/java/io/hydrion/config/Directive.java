@@ -1,12 +1,12 @@
 package io.hydrion.config;
 
 import io.hydrion.config.value.OutputBufferLimits;
+import io.hydrion.util.Bytes;
 import java.lang.reflect.Field;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.ServiceLoader;
 import java.util.function.Function;
@@ -149,7 +149,7 @@ public final class Directive<T> {
 
   /** The directive with this name or alias, in any case; null when there is none. */
   public static @Nullable Directive<?> find(String name) {
-    return Index.BY_NAME.get(name.toLowerCase(Locale.ROOT));
+    return Index.BY_NAME.get(Bytes.lower(name));
   }
 
   /** All directives in the table's order. */

@@ -2,8 +2,8 @@ package io.hydrion.config;
 
 import io.hydrion.config.Kind.Notation;
 import io.hydrion.config.value.Cidr;
+import io.hydrion.util.Bytes;
 import java.util.List;
-import java.util.Locale;
 import java.util.function.Function;
 
 /** Makes directives, by the type of their value. Bounds are inclusive. */
@@ -60,7 +60,7 @@ public final class DirectiveTypes {
         name,
         new Kind.Choice(choices),
         byDefault,
-        value -> Enum.valueOf(type, ((String) value).toUpperCase(Locale.ROOT).replace('-', '_')));
+        value -> Enum.valueOf(type, Bytes.upper(((String) value)).replace('-', '_')));
   }
 
   public static Directive<String> text(String name, String byDefault) {

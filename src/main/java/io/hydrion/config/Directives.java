@@ -92,9 +92,7 @@ public final class Directives {
   public static final Directive<Integer> IO_THREADS = integer("io-threads", 0, 128, 0).immutable();
   public static final Directive<Boolean> WARM_UP = bool("warm-up", "yes").immutable().hiddenName();
   public static final Directive<Transport> TRANSPORT =
-      choice("transport", Transport.class, "auto", "auto", "epoll", "io_uring", "nio")
-          .immutable()
-          .hiddenName();
+      choice("transport", Transport.class, "auto", "auto", "epoll", "nio").immutable().hiddenName();
   public static final Directive<Integer> SHARDS = integer("shards", 0, 65536, 0).hiddenName();
   public static final Directive<Integer> SHARDS_MAX =
       integer("shards-max", 0, 64, 0).immutable().hiddenName();
@@ -325,6 +323,8 @@ public final class Directives {
       unsigned("tracking-table-max-keys", 0, LONG_MAX, 1000000);
   public static final Directive<Long> BUSY_REPLY_THRESHOLD =
       number("busy-reply-threshold", 0, LONG_MAX, 5000).alias("lua-time-limit");
+  public static final Directive<Integer> ATOMIC_QUERY_TIMEOUT =
+      integer("atomic-query-timeout", 1, Integer.MAX_VALUE, 2000).hiddenName();
   public static final Directive<Boolean> LUA_ENABLE_DEPRECATED_API =
       bool("lua-enable-deprecated-api", "no")
           .alias("lua-enable-insecure-api")

@@ -1,9 +1,9 @@
 package io.hydrion.config;
 
+import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Spelling;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -64,9 +64,7 @@ final class EnvironmentParser {
 
   private static String suggestion(String key) {
     List<String> known =
-        Directive.names().stream()
-            .map(name -> name.toUpperCase(Locale.ROOT).replace('-', '_'))
-            .toList();
+        Directive.names().stream().map(name -> Bytes.upper(name).replace('-', '_')).toList();
     return Spelling.suggestion(key.substring(PREFIX.length()), known).replace(" '", " '" + PREFIX);
   }
 
@@ -79,7 +77,7 @@ final class EnvironmentParser {
   }
 
   private static @Nullable Directive<?> directiveOf(String key) {
-    String name = key.substring(PREFIX.length()).toLowerCase(Locale.ROOT);
+    String name = Bytes.lower(key.substring(PREFIX.length()));
     Directive<?> dashed = Directive.find(name.replace('_', '-'));
     return dashed != null ? dashed : Directive.find(name);
   }

@@ -1,5 +1,6 @@
 package io.hydrion.config;
 
+import io.hydrion.util.Bytes;
 import io.hydrion.util.io.ProcessStats;
 import io.hydrion.util.text.CNumbers;
 import io.hydrion.util.text.ConfigText;
@@ -8,7 +9,6 @@ import java.util.Collections;
 import java.util.EnumSet;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -323,7 +323,7 @@ abstract class Kind {
 
     @Override
     Object parse(List<String> args, Object current) throws BadValue {
-      String value = args.size() == 1 ? shown.get(args.getFirst().toLowerCase(Locale.ROOT)) : null;
+      String value = args.size() == 1 ? shown.get(Bytes.lower(args.getFirst())) : null;
       if (value == null) {
         throw unknownName(listed);
       }
@@ -386,7 +386,7 @@ abstract class Kind {
     String format(Object value) {
       StringJoiner names = new StringJoiner(" ").setEmptyValue(NONE);
       for (ShutdownOption option : options(value)) {
-        names.add(option.name().toLowerCase(Locale.ROOT));
+        names.add(Bytes.lower(option.name()));
       }
       return names.toString();
     }

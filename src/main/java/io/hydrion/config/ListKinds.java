@@ -16,7 +16,6 @@ import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.OptionalLong;
 import java.util.StringJoiner;
 
@@ -100,7 +99,7 @@ final class ListKinds {
       }
       OutputBufferLimits limits = (OutputBufferLimits) current;
       for (int i = 0; i < args.size(); i += 4) {
-        limits = replace(limits, args.get(i).toLowerCase(Locale.ROOT), args.subList(i, i + 4));
+        limits = replace(limits, Bytes.lower(args.get(i)), args.subList(i, i + 4));
       }
       return limits;
     }

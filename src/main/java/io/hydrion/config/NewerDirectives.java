@@ -8,8 +8,8 @@ import static io.hydrion.config.DirectiveTypes.row;
 import static io.hydrion.config.DirectiveTypes.text;
 import static io.hydrion.config.DirectiveTypes.textOrNone;
 
+import io.hydrion.util.Bytes;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
 
 /**
@@ -95,7 +95,6 @@ final class NewerDirectives {
   /** Valkey's {@code log-format} is about the server's log, and ours about the append log. */
   static boolean isValkeysLogFormat(List<String> arguments) {
     return arguments.size() == 1
-        && Set.of("legacy", "logfmt", "json")
-            .contains(arguments.getFirst().toLowerCase(Locale.ROOT));
+        && Set.of("legacy", "logfmt", "json").contains(Bytes.lower(arguments.getFirst()));
   }
 }

@@ -9,6 +9,7 @@ import static io.hydrion.config.Directives.IO_THREADS;
 import static io.hydrion.config.Directives.PORT;
 
 import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.SettingsView;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.Glob;
@@ -20,7 +21,6 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
@@ -126,7 +126,7 @@ public final class Settings implements SettingsView {
   public List<Source> sources(List<String> patterns) {
     List<String> pairs = get(patterns, true);
     return IntStream.range(0, pairs.size() / 2)
-        .mapToObj(i -> pairs.get(2 * i).toLowerCase(Locale.ROOT))
+        .mapToObj(i -> Bytes.lower(pairs.get(2 * i)))
         .map(name -> Directive.of(name).name())
         .distinct()
         .map(name -> source(Directive.of(name)))
@@ -216,7 +216,7 @@ public final class Settings implements SettingsView {
     Object[] now = values;
     for (String pattern : patterns) {
       if (Glob.isPattern(pattern)) {
-        getMatching(pattern.toLowerCase(Locale.ROOT), withHidden, now, matches);
+        getMatching(Bytes.lower(pattern), withHidden, now, matches);
       } else {
         Directive<?> directive = Directive.find(pattern);
         if (directive != null && !directive.statement()) {
@@ -245,8 +245,7 @@ public final class Settings implements SettingsView {
   private static void addMatch(
       String name, Directive<?> directive, Object[] now, Map<String, List<String>> matches) {
     matches.computeIfAbsent(
-        name.toLowerCase(Locale.ROOT),
-        any -> List.of(name, directive.kind().format(now[directive.index()])));
+        Bytes.lower(name), any -> List.of(name, directive.kind().format(now[directive.index()])));
   }
 
   /** CONFIG SET from within the process, with the permissions of a local client. */
@@ -291,7 +290,7 @@ public final class Settings implements SettingsView {
         return failed(name, "can't set protected config");
       } else if (loading && directive.refusedWhileLoading()) {
         return LOADING;
-      } else if (!seen.add(name.toLowerCase(Locale.ROOT))) {
+      } else if (!seen.add(Bytes.lower(name))) {
         return failed(name, "duplicate parameter");
       }
     }
@@ -304,7 +303,7 @@ public final class Settings implements SettingsView {
     Map<ApplyHook, String> toRun = new LinkedHashMap<>();
     String fileDirective = null;
     for (int i = 0; i < pairs.size(); i += 2) {
-      String name = pairs.get(i).toLowerCase(Locale.ROOT);
+      String name = Bytes.lower(pairs.get(i));
       Directive<?> directive = Directive.of(name);
       Object old = after[directive.index()];
       try {

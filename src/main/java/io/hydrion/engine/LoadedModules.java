@@ -10,6 +10,7 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.metrics.HealthWarning;
 import io.hydrion.execution.metrics.InfoSection;
+import io.hydrion.execution.query.QueryRunner;
 import io.hydrion.execution.session.Session;
 import io.hydrion.module.ModuleContext;
 import io.hydrion.module.ServerModule;
@@ -44,9 +45,12 @@ final class LoadedModules implements ModuleContext {
   private final List<Runnable> closers = new ArrayList<>();
   private final Map<Class<?>, Object> shared = new HashMap<>();
   private final Engine engine;
+  private final QueryRunner queries;
 
   LoadedModules(List<ServerModule> modules, Engine engine) {
     this.engine = engine;
+    queries = new QueryRunner(engine.context);
+    closers.add(queries::close);
     for (ServerModule module : modules) {
       int first = commands.size();
       module.load(this);
@@ -95,6 +99,11 @@ final class LoadedModules implements ModuleContext {
   @Override
   public CatalogChanges catalogChanges() {
     return engine.catalogChanges();
+  }
+
+  @Override
+  public QueryRunner queries() {
+    return queries;
   }
 
   @Override

@@ -24,6 +24,7 @@ import io.hydrion.memory.VirtualMemory;
 import io.hydrion.module.ServerModule;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.resp.RespServer;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.OptionalDependency;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.Uninterruptibles;
@@ -41,7 +42,6 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
@@ -371,7 +371,7 @@ public final class Server implements AutoCloseable {
   private static Map<String, String> renamed(Settings settings) {
     Map<String, String> renamed = new HashMap<>();
     for (RenameCommand rename : settings.renamedCommands()) {
-      renamed.put(rename.from().toLowerCase(Locale.ROOT), ConfigText.toByteString(rename.to()));
+      renamed.put(Bytes.lower(rename.from()), ConfigText.toByteString(rename.to()));
     }
     return renamed;
   }
@@ -384,10 +384,10 @@ public final class Server implements AutoCloseable {
     Set<String> names = new HashSet<>();
     rows.forEach(row -> names.add(row.command().name()));
     for (RenameCommand rename : settings.renamedCommands()) {
-      if (!names.contains(rename.from().toLowerCase(Locale.ROOT))) {
+      if (!names.contains(Bytes.lower(rename.from()))) {
         throw rename.origin().error("No such command in rename-command");
       }
-      if (names.contains(rename.to().toLowerCase(Locale.ROOT))) {
+      if (names.contains(Bytes.lower(rename.to()))) {
         throw rename.origin().error("Target command name already exists");
       }
     }

@@ -1,9 +1,15 @@
 package io.hydrion.execution;
 
+import static java.util.Objects.requireNonNull;
+
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.spec.Arguments;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.WordArguments;
 import io.hydrion.security.acl.AclLog;
 import io.hydrion.security.acl.Denial;
+import io.hydrion.security.acl.KeyPermission;
 import io.hydrion.security.acl.User;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
@@ -93,28 +99,37 @@ public final class Authorization {
     return denial.describe(session.user(), request.command().fullName(), "");
   }
 
-  /**
-   * Whether the client may run its command although that reads, or also writes, keys whose names
-   * are not among the arguments.
-   */
-  public static boolean mayAccessAnyKey(Request request, boolean writes) {
-    User user = request.session().account();
-    return user == null
-        || !user.isLimited()
-        || user.mayAccessAnyKey(request.command(), request, request.db().index(), writes);
+  /** The keys that the client's command may read, or also write, besides those that it names. */
+  public static KeyPermission keys(Request request, boolean writes) {
+    return keys(request, request.db().index(), writes);
   }
 
-  /** The same for all keys that begin with any of some prefixes. */
-  public static boolean mayAccessPrefixes(Request request, List<String> prefixes, boolean writes) {
+  /** As above, in any database. */
+  public static KeyPermission keys(Request request, int database, boolean writes) {
     User user = request.session().account();
-    if (user == null || !user.isLimited() || request.isReplaying()) {
-      return true;
+    return user == null || request.isReplaying()
+        ? KeyPermission.ALL
+        : user.keys(request.command(), request, database, writes);
+  }
+
+  /**
+   * The keys that the client may read with another command, whose work its own command does.
+   *
+   * @throws CommandError if it may not run that command at all
+   */
+  public static KeyPermission keysOf(Request request, String name) {
+    User user = request.session().account();
+    if (user == null || !user.isLimited()) {
+      return KeyPermission.ALL;
     }
+    CommandSpec command =
+        requireNonNull(request.worker().context().commands().findByOriginalName(name));
+    Arguments withoutKeys = new WordArguments(List.of(name));
     int database = request.db().index();
-    return prefixes.stream()
-        .allMatch(
-            prefix ->
-                user.rules().allowPrefix(request.command(), request, database, prefix, writes));
+    if (user.check(command, withoutKeys, database) instanceof Denial denial) {
+      throw new CommandError("NOPERM " + denial.describe(user.name(), name, ""));
+    }
+    return user.keys(command, withoutKeys, database, false);
   }
 
   /**
@@ -125,7 +140,7 @@ public final class Authorization {
     if (entry.isObject()) {
       List<String> links =
           partition.object(entry).links().stream().map(key -> Bytes.string(key.bytes())).toList();
-      if (!mayAccessPrefixes(request, links, true)) {
+      if (!links.stream().allMatch(keys(request, true)::allowsPrefix)) {
         throw new CommandError("NOPERM The value links to a key that the user may not access");
       }
     }

@@ -5,6 +5,7 @@ import io.hydrion.execution.session.Session;
 import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.execution.tracking.Tracking;
 import io.hydrion.execution.worker.CommandTimer;
+import io.hydrion.memory.BudgetException;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
@@ -193,8 +194,8 @@ final class HandlerRunner {
         effects.failedHalfWay();
       }
       replaceReply(session, out, length, drained, Errors.of(e));
-    } catch (CommandError e) {
-      replaceReply(session, out, length, drained, e.getMessage());
+    } catch (CommandError | BudgetException e) {
+      replaceReply(session, out, length, drained, String.valueOf(e.getMessage()));
     } catch (TierException e) {
       effects.dropUnfinished();
       replaceReply(session, out, length, drained, String.valueOf(e.getMessage()));

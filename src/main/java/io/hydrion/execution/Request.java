@@ -7,6 +7,7 @@ import io.hydrion.execution.session.PubSub;
 import io.hydrion.execution.session.QueuedCommand;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.Transaction;
+import io.hydrion.memory.Budget;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
@@ -22,10 +23,10 @@ import io.hydrion.store.Shard;
 import io.hydrion.store.Stores;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.ByteKey;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.hydrion.util.time.Clock;
 import java.nio.ByteBuffer;
-import java.util.Locale;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import java.util.function.Supplier;
@@ -169,7 +170,7 @@ public final class Request extends RequestArguments {
       return row;
     }
     CommandSpec subcommand =
-        length(1) > NAME_MAX ? null : row.subcommands().get(text(1).toLowerCase(Locale.ROOT));
+        length(1) > NAME_MAX ? null : row.subcommands().get(Bytes.lower(text(1)));
     if (subcommand != null) {
       command = subcommand;
       flags = UNKNOWN;
@@ -193,7 +194,12 @@ public final class Request extends RequestArguments {
     return database.values();
   }
 
-  /** The work-memory of this command. */
+  /** The memory that this command may use. All of it is released when its handler returns. */
+  public Budget budget() {
+    return memory.budget();
+  }
+
+  /** The checks of what this command may take. */
   public RequestMemory memory() {
     return memory;
   }
@@ -389,7 +395,7 @@ public final class Request extends RequestArguments {
     if (!worker.isNested()) {
       return buffer(i).slice(offset(i), length(i));
     }
-    memory.reserve(length(i));
+    budget().reserve(length(i));
     byte[] copy = BufferPool.tryTakeTight(length(i));
     if (copy == null) {
       throw NoMemoryException.forWork(length(i));

@@ -1,6 +1,6 @@
 package io.hydrion.execution;
 
-import io.hydrion.memory.Copies;
+import io.hydrion.memory.Budget;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.NoMemoryException;
@@ -11,7 +11,7 @@ import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.util.Set;
 
-/** The work-memory that a running command has reserved, and the checks of what it may take. */
+/** Owns the {@link Budget} of a running command, and checks what the command may take. */
 public final class RequestMemory {
   /** A command may use this much without asking: each thread runs only one. */
   private static final int UNRESERVED_MAX = 256 * 1024;
@@ -24,49 +24,25 @@ public final class RequestMemory {
 
   private final Request request;
   private final Worker worker;
-  private final Reservation reservation;
-  private long neededBytes;
+  private final Budget budget;
+  private boolean isBudgetUsed;
   private long handedOverBytes;
   private byte[] scratch = Bytes.EMPTY;
 
   RequestMemory(Request request) {
     this.request = request;
     worker = request.worker();
-    reservation = worker.context().budget().work().reservation(MemoryBudget.Part.COMMANDS);
+    ServerContext context = worker.context();
+    Reservation reservation = context.budget().work().reservation(MemoryBudget.Part.COMMANDS);
+    budget = new Budget(reservation, UNRESERVED_MAX, context.clock());
   }
 
-  /**
-   * Reserves work-memory until the command ends. Call it before the first change.
-   *
-   * @throws NoMemoryException when that much is not free
-   */
-  public void reserve(long moreBytes) {
-    neededBytes += moreBytes;
-    if (neededBytes - reservation.bytes() >= UNRESERVED_MAX) {
-      long missing = neededBytes - reservation.bytes();
-      if (request.isReplaying()
-          && Heap.fits(neededBytes, missing)) { // it must not be refused for others' work
-        reservation.add(missing);
-      } else if (!reservation.tryGrow(missing)) {
-        neededBytes -= moreBytes;
-        throw NoMemoryException.forWork(missing);
-      }
+  Budget budget() {
+    if (!isBudgetUsed) {
+      isBudgetUsed = true;
+      budget.setMandatory(request.isReplaying());
     }
-  }
-
-  /**
-   * Returns a zeroed array, which is {@linkplain #reserve reserved}.
-   *
-   * @throws NoMemoryException when that much is not free
-   */
-  public byte[] allocate(int length) {
-    return grow(Bytes.EMPTY, length);
-  }
-
-  /** As {@link #allocate}, for a longer copy of an array, which it replaces. */
-  public byte[] grow(byte[] array, int length) {
-    reserve(length - array.length);
-    return Copies.of(array, 0, length);
+    return budget;
   }
 
   /**
@@ -76,20 +52,11 @@ public final class RequestMemory {
    */
   public byte[] scratchCopy(ByteBuffer from, int offset, int length) {
     if (scratch.length < length) {
-      scratch = grow(scratch, Math.max(length, 2 * Math.min(scratch.length, UNRESERVED_MAX)));
+      scratch =
+          budget().grow(scratch, Math.max(length, 2 * Math.min(scratch.length, UNRESERVED_MAX)));
     }
     Buffers.copy(from, offset, scratch, 0, length);
     return scratch;
-  }
-
-  /** As {@link #reserve}; false instead of the exception. */
-  public boolean tryReserve(long moreBytes) {
-    try {
-      reserve(moreBytes);
-      return true;
-    } catch (NoMemoryException e) {
-      return false;
-    }
   }
 
   /**
@@ -100,15 +67,9 @@ public final class RequestMemory {
    */
   public void reserveToWait() {
     if (!request.isRetry() && request.byteCount() > WAITING_FREE) {
-      reserve(Math.max(request.byteCount(), UNRESERVED_MAX));
-      unreserve(Math.max(0, UNRESERVED_MAX - request.byteCount()));
+      budget().reserve(request.byteCount());
+      budget.requireReservation();
     }
-  }
-
-  /** Gives back a part of what it has reserved. */
-  public void unreserve(long fewerBytes) {
-    neededBytes -= fewerBytes;
-    reservation.add(Math.min(0, neededBytes - reservation.bytes()));
   }
 
   /** What the handler had reserved when it made its client wait. */
@@ -120,11 +81,12 @@ public final class RequestMemory {
 
   /** Gives all back, once the handler has returned. */
   void release() {
-    if (neededBytes != 0) {
-      handedOverBytes = request.suspension().work() == null ? 0 : neededBytes;
-      neededBytes = 0;
+    if (isBudgetUsed) {
+      isBudgetUsed = false;
+      handedOverBytes = request.suspension().work() == null ? 0 : budget.bytes();
       scratch = Bytes.EMPTY;
-      reservation.close();
+      budget.releaseAll();
+      budget.limitSteps(Long.MAX_VALUE);
     }
   }
 
@@ -174,9 +136,9 @@ public final class RequestMemory {
    * @throws NoMemoryException in that case
    */
   public void checkDataLimit() {
-    MemoryBudget budget = worker.context().budget();
+    MemoryBudget server = worker.context().budget();
     if (request.keyspace().slabs().isFull()
-        || (!request.isReplaying() && budget.machineExcess() > budget.capacity() / 32)) {
+        || (!request.isReplaying() && server.machineExcess() > server.capacity() / 32)) {
       throw NoMemoryException.forData(request.byteCount());
     }
   }

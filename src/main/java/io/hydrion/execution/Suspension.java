@@ -74,7 +74,7 @@ public final class Suspension {
       Consumer<RespWriter> timeoutReply,
       IntFunction<byte @Nullable []> rewritten) {
     if (!request.isRetry()) {
-      request.memory().reserve(BlockedClient.memory(lastKey - firstKey + 1, request.byteCount()));
+      request.budget().reserve(BlockedClient.memory(lastKey - firstKey + 1, request.byteCount()));
     }
     waits = true;
     if (request.isRetry()) {

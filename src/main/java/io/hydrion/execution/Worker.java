@@ -62,6 +62,9 @@ public final class Worker implements MessageSender {
   /** When the first command within the current one asked for the time; 0: none has. */
   private long nestedMicros;
 
+  /** How long the queries within the current command have taken. */
+  private long nestedQueryNanos;
+
   private @Nullable Session current;
   private final List<OwnedBytes> ownMessages = new ArrayList<>();
 
@@ -375,8 +378,20 @@ public final class Worker implements MessageSender {
   /** Ends what {@link #beginNested} began. */
   public void endNested() {
     nested.get(--depth).clear();
-    nestedMicros = depth == 0 ? 0 : nestedMicros;
+    if (depth == 0) {
+      nestedMicros = 0;
+      nestedQueryNanos = 0;
+    }
     writeHeldMessages();
+  }
+
+  /** How long the queries of the running transaction or script have taken so far. */
+  public long nestedQueryNanos() {
+    return nestedQueryNanos;
+  }
+
+  public void addNestedQueryNanos(long nanos) {
+    nestedQueryNanos += depth == 0 ? 0 : nanos;
   }
 
   /** The request for retrying commands of waiting clients. */

@@ -1,5 +1,6 @@
 package io.hydrion.memory;
 
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicLong;
@@ -23,6 +24,12 @@ public final class Heap {
 
   /** Bytes of the arrays that have been found to fit, and are being allocated. */
   private static final AtomicLong ALLOCATING = new AtomicLong();
+
+  /** Smaller allocations are not worth a shared counter. */
+  private static final int SUMMED_MIN = 1 << 10;
+
+  /** The sum of the small allocations that {@link #require} has seen. */
+  private static final AtomicLong SUMMED = new AtomicLong();
 
   private Heap() {}
 
@@ -61,8 +68,52 @@ public final class Heap {
    * @param newBytes the size of those
    */
   public static boolean fits(long totalBytes, long newBytes) {
-    return sum(MemoryBudget::storedBytes) + totalBytes <= capacity()
-        && HeapTrimmer.collectUnless(() -> fitsBesideGarbage(newBytes));
+    if (sum(MemoryBudget::storedBytes) + totalBytes > capacity()) {
+      return false;
+    } else if (HeapTrimmer.collectUnless(() -> fitsBesideGarbage(newBytes))) {
+      return true;
+    }
+    // Stalled clients may be what fills the heap, and they are closed only during a shortage.
+    BUDGETS.forEach(budget -> budget.work().recordRefusal(newBytes));
+    return false;
+  }
+
+  /**
+   * Fails unless this many more bytes fit. Unlike {@link #fits}, it also checks small allocations,
+   * by their sum: a table may have a thousand columns.
+   *
+   * @throws NoMemoryException when they do not fit
+   */
+  public static void require(long bytes) {
+    boolean isDue =
+        bytes >= UNCHECKED_MAX
+            || (bytes >= SUMMED_MIN && SUMMED.addAndGet(bytes) % UNCHECKED_MAX < bytes);
+    if (isDue && !fits(bytes, bytes)) {
+      throw NoMemoryException.forWork(bytes);
+    }
+  }
+
+  /**
+   * Allocates something that there may be many of, and that {@link #require} has found to fit.
+   *
+   * @param bytes the most that it needs at a time
+   * @param allocation must neither wait nor ask the heap itself
+   */
+  public static <T> T allocate(long bytes, Supplier<T> allocation) {
+    if (bytes <= UNCHECKED_MAX) {
+      require(bytes);
+    }
+    return Copies.make(bytes, allocation);
+  }
+
+  /** As {@link #allocate}, for zeroes. */
+  public static byte[] newBytes(int length) {
+    return allocate(length, () -> new byte[length]);
+  }
+
+  /** As {@link #allocate}, for a copy of a range. It may be longer than the source. */
+  public static byte[] copy(byte[] from, int offset, int length) {
+    return allocate(length, () -> Arrays.copyOfRange(from, offset, offset + length));
   }
 
   private static boolean fitsBesideGarbage(long bytes) {

@@ -19,7 +19,9 @@ import org.jspecify.annotations.Nullable;
 public final class MemoryBudget implements AutoCloseable {
   private enum Kind {
     DATA,
-    WORK
+    WORK,
+    /** It has a limit of its own, and takes nothing from the others. */
+    SEPARATE
   }
 
   /** What holds memory. */
@@ -57,7 +59,7 @@ public final class MemoryBudget implements AutoCloseable {
     /** HTTP and gRPC connections, with their requests and responses. */
     HTTP(Kind.WORK),
     /** Connections that have not logged in. They have a fixed share. */
-    UNAUTHENTICATED(Kind.WORK),
+    UNAUTHENTICATED(Kind.SEPARATE),
     /** The data of running scripts, and what functions keep between calls. */
     LUA(Kind.WORK),
 
@@ -225,7 +227,7 @@ public final class MemoryBudget implements AutoCloseable {
 
   /** What all parts hold. */
   public long used() {
-    return data() + work.used();
+    return data() + work.used() + bytes(Part.UNAUTHENTICATED);
   }
 
   /** How much of {@link #used} counts towards the {@link #limit}. */

@@ -52,6 +52,11 @@ public final class Reservation implements AutoCloseable {
     memory.add(part, delta);
   }
 
+  /** Releases what it has beyond this many bytes. */
+  void shrinkTo(long most) {
+    memory.add(part, Math.min(0, most - bytes.getAndAccumulate(most, Math::min)));
+  }
+
   /** Releases all of it. */
   @Override
   public void close() {

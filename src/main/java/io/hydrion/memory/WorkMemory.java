@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.util.time.Clock;
 import java.util.Comparator;
+import java.util.List;
 import java.util.NavigableSet;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicLong;
@@ -18,24 +19,32 @@ import org.jspecify.annotations.Nullable;
  */
 public final class WorkMemory {
   /*
-   * The oldest request is admitted first, so that none starves. The others follow by size, so that a
-   * small one does not wait until many stalled senders have timed out one after another.
+   * The oldest request may take all that is free, so that it can always finish. That matters because
+   * a request may ask again while it holds memory, for its next argument or command.
    *
-   * A request may ask again while it holds memory, for its next argument or command, and so several
-   * could wait for each other. They do not: all but the oldest stop when requests hold a quarter of
-   * the memory, or all work holds half. That leaves the rest to the oldest, and to the copies,
-   * replies and log records of those that run. Whatever else keeps the oldest waiting ends in a
-   * timeout.
+   * The others together stay within a quarter of what the oldest and all other work leave them. The
+   * rest is for their copies, replies and log records. Each also leaves space for smaller ones, so
+   * that slow or stalled senders do not hold those up.
+   *
+   * Requests that do not fit wait, and are admitted by size. That caution pays only while the oldest
+   * requests end quickly. So for each second in which the oldest has not ended, one more is admitted
+   * if there is space for it and one copy. A request that would have to wait beyond its deadline is
+   * refused.
    */
 
   /** Smaller requests never wait, and smaller needs of a command are not reserved. */
   public static final int LARGE_BYTES = 64 * 1024;
 
-  /** Requests are refused when the oldest waiter has not been admitted for so long. */
+  /** A request may wait for memory until this long after it has begun to arrive. */
   public static final long WAIT_MILLIS_MAX = 15_000;
 
   /** This fraction (one nth) of work-memory is kept for small commands. */
   private static final int SMALL_SHARE = 8;
+
+  /** Until its command ends, a request may need this many times its size. */
+  private static final int GROWTH_FACTOR = 4;
+
+  private static final long SLOW_MILLIS = 1000;
 
   /** What has become of a request for memory. */
   public enum Decision {
@@ -54,16 +63,11 @@ public final class WorkMemory {
   private final NavigableSet<Admission> requests =
       new TreeSet<>(Comparator.comparingLong(each -> each.ticket));
 
-  /** Those among them that wait. */
+  /** Those among them that wait, the one that needs least first. */
   @GuardedBy("this")
-  private final NavigableSet<Admission> waiters = new TreeSet<>(requests.comparator());
-
-  /** The same waiters, the smallest first. */
-  @GuardedBy("this")
-  private final NavigableSet<Admission> waitersBySize =
+  private final NavigableSet<Admission> waiters =
       new TreeSet<>(
-          Comparator.<Admission>comparingLong(each -> each.wantedBytes)
-              .thenComparingLong(each -> each.ticket));
+          Comparator.comparingLong(Admission::neededSpace).thenComparingLong(each -> each.ticket));
 
   @GuardedBy("this")
   private long tickets;
@@ -71,9 +75,9 @@ public final class WorkMemory {
   /** What those requests have been granted. */
   private final AtomicLong admitted = new AtomicLong();
 
-  /** When the queue has last moved, by the monotonic clock. Overtaking does not count. */
+  /** From when on the oldest request counts as slow, by the monotonic clock. */
   @GuardedBy("this")
-  private long movedAtMillis;
+  private long slowFromMillis;
 
   private volatile int waiting;
 
@@ -98,6 +102,11 @@ public final class WorkMemory {
   /** The most that large work could have together: with what it may borrow from the data. */
   public long max() {
     return Math.max(limit() / 4, limit() + budget.unusedByData()) - limit() / SMALL_SHARE;
+  }
+
+  /** During a shortage, idle clients may keep this much, and so may idle cursors. */
+  public long idleMax() {
+    return max() / 2;
   }
 
   /** What all work holds. */
@@ -125,7 +134,8 @@ public final class WorkMemory {
     return reserved.get();
   }
 
-  long reservedBytes(Part part) {
+  /** What is reserved of one part. */
+  public long reservedBytes(Part part) {
     return reservedBy.get(part.ordinal());
   }
 
@@ -157,17 +167,6 @@ public final class WorkMemory {
   }
 
   /**
-   * How much the oldest request lacks, if it waits and the queue has not moved for this long;
-   * otherwise 0.
-   */
-  public synchronized long shortfall(long millis) {
-    if (!isOldestWaiting() || clock.monotonicMillis() - movedAtMillis < millis) {
-      return 0;
-    }
-    return Math.max(0, requests.first().wantedBytes - available());
-  }
-
-  /**
    * Admits the requests that fit now, and refuses those that have waited for too long. To be called
    * often, and when much has been released.
    */
@@ -181,55 +180,60 @@ public final class WorkMemory {
     if (waiters.isEmpty()) {
       return null;
     }
-    Admission next = nextToAdmit();
-    if (tryAdmit(next)) {
-      stopWaiting(next);
-      return () -> next.listener.accept(Decision.ADMITTED);
+    for (Admission next : List.of(requests.first(), waiters.first())) {
+      if (next.isWaiting && tryAdmit(next)) {
+        return () -> next.listener.accept(Decision.ADMITTED);
+      }
     }
-    Admission first = waiters.first();
-    if (clock.monotonicMillis() - movedAtMillis >= WAIT_MILLIS_MAX || first.isBeyond(max())) {
-      stopWaiting(first);
-      return () -> first.listener.accept(Decision.REFUSED);
+    long now = clock.monotonicMillis();
+    Admission smallest = waiters.first();
+    if (now >= slowFromMillis && 2 * smallest.wantedBytes + smallest.heldBytes <= available()) {
+      slowFromMillis = now + SLOW_MILLIS;
+      admit(smallest);
+      return () -> smallest.listener.accept(Decision.ADMITTED);
+    }
+    for (Admission next : requests) {
+      if (now < next.deadlineMillis) {
+        break;
+      } else if (next.isWaiting) {
+        stopWaiting(next);
+        return () -> next.listener.accept(Decision.REFUSED);
+      }
     }
     return null;
   }
 
   @GuardedBy("this")
-  private boolean isOldestWaiting() {
-    return !waiters.isEmpty() && waiters.first() == requests.first();
-  }
-
-  /** Chooses among the waiters, of which there must be one. */
-  @GuardedBy("this")
-  private Admission nextToAdmit() {
-    return isOldestWaiting() ? waiters.first() : waitersBySize.first();
-  }
-
-  @GuardedBy("this")
   private void stopWaiting(Admission request) {
     waiters.remove(request);
-    waitersBySize.remove(request);
+    request.isWaiting = false;
     waiting = waiters.size();
   }
 
   @GuardedBy("this")
   private boolean tryAdmit(Admission request) {
-    long most = max();
-    long wanted = request.wantedBytes;
-    // A command that waits for a thread or the disk is an older request, too.
-    boolean isOldest = request == requests.first() && reservedBytes(Part.WAITING) < wanted / 4;
+    Admission oldest = requests.first();
+    long others = admitted.get() - oldest.heldBytes;
+    // A command that waits for a thread or the disk is an even older request, and may still grow.
+    long promised = (GROWTH_FACTOR - 1) * reservedBytes(Part.WAITING);
+    long free = available();
+    free -= Math.clamp(free, 0, promised);
     boolean fits =
-        used() + wanted <= (isOldest ? most : most / 2)
-            && (request == requests.first() || admitted.get() + wanted <= most / 4);
+        (request == oldest && request.wantedBytes <= free)
+            || request.neededSpace() + GROWTH_FACTOR * others
+                <= free + others + limit() / SMALL_SHARE;
     if (fits) {
-      admitted.addAndGet(wanted);
-      request.heldBytes += wanted;
-      request.granted.add(request.wantedBytes);
-      if (request == waiters.first()) {
-        movedAtMillis = clock.monotonicMillis();
-      }
+      admit(request);
     }
     return fits;
+  }
+
+  @GuardedBy("this")
+  private void admit(Admission request) {
+    stopWaiting(request);
+    admitted.addAndGet(request.wantedBytes);
+    request.heldBytes += request.wantedBytes;
+    request.granted.add(request.wantedBytes);
   }
 
   /**
@@ -251,14 +255,24 @@ public final class WorkMemory {
 
     private long wantedBytes;
     private long heldBytes;
+    private long deadlineMillis;
+    private boolean isWaiting;
 
     private Admission(Reservation granted, Consumer<Decision> listener) {
       this.granted = granted;
       this.listener = listener;
     }
 
-    private boolean isBeyond(long most) {
-      return heldBytes + wantedBytes > most;
+    /**
+     * What has to be free unless it is the oldest: for its growth, and as much again for others.
+     */
+    private long neededSpace() {
+      return 2 * GROWTH_FACTOR * wantedBytes + heldBytes;
+    }
+
+    @GuardedBy("WorkMemory.this")
+    private void restartSlowTimerIfOldest(long now) {
+      slowFromMillis = this == requests.first() ? now + SLOW_MILLIS : slowFromMillis;
     }
 
     /** What has been admitted. A sender that reports its memory otherwise closes it afterwards. */
@@ -269,23 +283,28 @@ public final class WorkMemory {
     /**
      * Asks for more memory for the current request, which keeps its age until it ends. The request
      * must not be waiting.
+     *
+     * @param keptBytes what the sender holds besides, and will not release while it waits. A
+     *     request that could never fit beside that is refused at once.
      */
-    public Decision request(long bytes) {
+    public Decision request(long bytes, long keptBytes) {
       synchronized (WorkMemory.this) {
+        long now = clock.monotonicMillis();
         if (ticket == 0) {
           ticket = ++tickets;
+          deadlineMillis = now + WAIT_MILLIS_MAX;
           requests.add(this);
+          restartSlowTimerIfOldest(now);
         }
         wantedBytes = bytes;
-        waiters.add(this);
-        waitersBySize.add(this);
-        boolean isAdmitted = nextToAdmit() == this && tryAdmit(this);
-        if (isAdmitted || isBeyond(max())) {
-          stopWaiting(this);
-          return isAdmitted ? Decision.ADMITTED : Decision.REFUSED;
-        } else if (waiters.size() == 1) {
-          movedAtMillis = clock.monotonicMillis();
+        if (tryAdmit(this)) {
+          return Decision.ADMITTED;
+        } else if (now >= deadlineMillis || keptBytes + heldBytes + bytes > max()) {
+          recordRefusal(heldBytes + bytes);
+          return Decision.REFUSED;
         }
+        isWaiting = true;
+        waiters.add(this);
         waiting = waiters.size();
         return Decision.WAITING;
       }
@@ -295,6 +314,7 @@ public final class WorkMemory {
     public void end() {
       if (ticket != 0) {
         synchronized (WorkMemory.this) {
+          restartSlowTimerIfOldest(clock.monotonicMillis());
           requests.remove(this);
           stopWaiting(this);
           admitted.addAndGet(-heldBytes);

@@ -10,6 +10,7 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.metrics.HealthWarning;
 import io.hydrion.execution.metrics.InfoSection;
+import io.hydrion.execution.query.QueryRunner;
 import io.hydrion.execution.session.Session;
 import io.hydrion.replication.ReplicatedState;
 import io.hydrion.replication.Replication;
@@ -41,6 +42,9 @@ public interface ModuleContext {
    * For commands that define something beside the keys, in {@code server().keyspace().catalog()}.
    */
   CatalogChanges catalogChanges();
+
+  /** Runs the commands that may compute for long, and keeps their cursors. */
+  QueryRunner queries();
 
   /** The server's one object of a class that several modules use; the first to ask creates it. */
   <T> T shared(Class<T> type, Function<ModuleContext, T> create);

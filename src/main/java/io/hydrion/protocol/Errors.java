@@ -54,7 +54,7 @@ public final class Errors {
 
   /** The reply to a command that has found no memory. It names the setting to raise. */
   public static String of(NoMemoryException failure) {
-    return failure.isForWork() ? NoMemoryException.WORK_ERROR : OUT_OF_MEMORY;
+    return failure.workError() instanceof String error ? error : OUT_OF_MEMORY;
   }
 
   public static String wrongArity(String command) {

@@ -1,7 +1,6 @@
 package io.hydrion.protocol;
 
 import io.hydrion.util.Bytes;
-import java.util.Locale;
 
 /** Finds where replies end. */
 public final class Replies {
@@ -78,6 +77,6 @@ public final class Replies {
     int end = code.length() + 1;
     return reply.length > end
         && reply[end] == ' '
-        && Bytes.equalIgnoreCase(reply, 1, code.length(), code.toLowerCase(Locale.ROOT));
+        && Bytes.equalIgnoreCase(reply, 1, code.length(), Bytes.lower(code));
   }
 }

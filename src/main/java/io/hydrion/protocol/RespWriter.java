@@ -1,5 +1,6 @@
 package io.hydrion.protocol;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.OwnedBytes;
@@ -50,6 +51,12 @@ public final class RespWriter {
   private long drainedBeforeReply;
   private @Nullable ReplySink sink;
   private @Nullable Consumer<String> errorListener;
+
+  /** Pays for the reply that is being {@linkplain #collect collected}. */
+  private Budget budget = Budget.NONE;
+
+  /** Up to where the buffer has been paid for. */
+  private long chargedLength;
 
   public RespWriter() {
     this(() -> Long.MAX_VALUE);
@@ -115,6 +122,37 @@ public final class RespWriter {
       step.run();
     } finally {
       sink = outer;
+    }
+  }
+
+  /**
+   * Runs a step that writes a whole reply or nothing. The reply stays in the buffer, whose growth
+   * is reserved from a budget, and it is taken back if the step throws.
+   */
+  public void collect(Budget from, Runnable step) {
+    if (length > DRAIN_AT) {
+      drain();
+    }
+    int start = length;
+    budget = from;
+    chargedLength = start;
+    try {
+      withoutSink(step);
+    } catch (RuntimeException e) {
+      length = start;
+      throw e;
+    } finally {
+      budget = Budget.NONE;
+    }
+  }
+
+  /** Appends what another writer has, which must not be used again. It copies only if it has to. */
+  public void moveFrom(RespWriter other) {
+    if (length == 0 && sink == null && !muted && other.length > buffer.length) {
+      buffer = other.buffer;
+      length = other.length;
+    } else {
+      raw(other.buffer, 0, other.length);
     }
   }
 
@@ -306,6 +344,8 @@ public final class RespWriter {
     if (needed <= buffer.length) {
       return true;
     }
+    budget.reserve(needed - chargedLength);
+    chargedLength = needed;
     long most = Math.clamp(limit.getAsLong(), KEPT_MAX, Integer.MAX_VALUE - 16);
     long doubled = Math.min(buffer.length * 2L, most);
     long padded = more > DRAIN_AT ? Math.min(needed + TRAILING_BYTES, most) : needed;

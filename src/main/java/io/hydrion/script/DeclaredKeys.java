@@ -3,11 +3,12 @@ package io.hydrion.script;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTable;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.script.AbstractValue.Kind;
 import io.hydrion.script.lua.LuaString;
+import io.hydrion.util.Bytes;
 import java.util.List;
-import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /** Finds out whether a call of {@code redis.call} touches declared keys only. */
@@ -45,6 +46,12 @@ final class DeclaredKeys {
     return true;
   }
 
+  /** Whether the arguments name a command that may compute for long. */
+  static boolean isQuery(CommandTable commands, List<AbstractValue> arguments) {
+    return command(commands, arguments) instanceof CommandSpec command
+        && command.has(CommandTrait.QUERY);
+  }
+
   private static @Nullable CommandSpec command(
       CommandTable commands, List<AbstractValue> arguments) {
     LuaString name = text(arguments, 0);
@@ -55,7 +62,7 @@ final class DeclaredKeys {
     LuaString subcommand = text(arguments, 1);
     return subcommand == null || subcommand.length() > NAME_MAX
         ? null
-        : command.subcommands().get(subcommand.toString().toLowerCase(Locale.ROOT));
+        : command.subcommands().get(Bytes.lower(subcommand.toString()));
   }
 
   private static @Nullable LuaString text(List<AbstractValue> arguments, int i) {

@@ -8,11 +8,11 @@ import io.hydrion.script.lua.LuaString;
 import io.hydrion.script.lua.LuaTable;
 import io.hydrion.script.lua.Values;
 import io.hydrion.script.lua.parser.Chunk;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import java.util.Collections;
 import java.util.EnumSet;
 import java.util.LinkedHashMap;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Future;
@@ -179,7 +179,7 @@ final class FunctionLoader {
       if (key == null) {
         throw error("named argument key given to redis.register_function is not a string");
       }
-      switch (key.toString().toLowerCase(Locale.ROOT)) {
+      switch (Bytes.lower(key.toString())) {
         case "function_name" -> name = text(value, "function_name");
         case "description" -> description = text(value, "description");
         case "callback" -> {
@@ -221,8 +221,7 @@ final class FunctionLoader {
     Object value;
     for (int i = 1; (value = list.get(i)) != null; i++) {
       LuaString text = Values.toString(value);
-      ScriptFlag flag =
-          text == null ? null : ScriptFlag.of(text.toString().toLowerCase(Locale.ROOT));
+      ScriptFlag flag = text == null ? null : ScriptFlag.of(Bytes.lower(text.toString()));
       if (flag == null) {
         throw error("unknown flag given");
       }

@@ -12,7 +12,6 @@ import java.util.Collection;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -59,7 +58,7 @@ public final class Functions {
     @Nullable FunctionLoader loader;
 
     private static String key(String function) {
-      return function.toLowerCase(Locale.ROOT);
+      return Bytes.lower(function);
     }
 
     @Nullable Function function(String name) {

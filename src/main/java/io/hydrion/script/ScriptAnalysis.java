@@ -439,6 +439,7 @@ final class ScriptAnalysis {
       case Kind k when k == Kind.COMMAND_CALL -> {
         given.forEach(this::release);
         keepsToKeys = keepsToKeys && DeclaredKeys.areAllOf(commands, given, isOpen(arguments));
+        isBrief = isBrief && !DeclaredKeys.isQuery(commands, given);
         return Kind.NEW_TABLE;
       }
       case AbstractValue v -> {

@@ -5,11 +5,11 @@ import io.hydrion.protocol.spec.CommandTable;
 import io.hydrion.script.lua.LuaError;
 import io.hydrion.script.lua.parser.Chunk;
 import io.hydrion.util.ByteKey;
+import io.hydrion.util.Bytes;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Comparator;
 import java.util.HexFormat;
-import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
@@ -49,7 +49,7 @@ final class ScriptCache {
   /** The script with this SHA-1, in upper or lower case. */
   @Nullable Script find(String sha) {
     Script script = bySha.get(sha);
-    return used(script != null ? script : bySha.get(sha.toLowerCase(Locale.ROOT)));
+    return used(script != null ? script : bySha.get(Bytes.lower(sha)));
   }
 
   private @Nullable Script used(@Nullable Script script) {

@@ -1,6 +1,6 @@
 package io.hydrion.script;
 
-import java.util.Locale;
+import io.hydrion.util.Bytes;
 import org.jspecify.annotations.Nullable;
 
 /** A flag that a script or function declares. */
@@ -16,7 +16,7 @@ public enum ScriptFlag {
 
   /** Its name in scripts: {@code no-writes}. */
   public String text() {
-    return name().toLowerCase(Locale.ROOT).replace('_', '-');
+    return Bytes.lower(name()).replace('_', '-');
   }
 
   /** The flag of that name, or null. */

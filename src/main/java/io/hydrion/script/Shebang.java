@@ -5,7 +5,6 @@ import io.hydrion.util.text.QuotedWords;
 import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -67,7 +66,7 @@ record Shebang(int length, @Nullable Set<ScriptFlag> flags, String name, String 
     }
     String name = null;
     for (String word : words.subList(1, words.size())) {
-      if (!word.toLowerCase(Locale.ROOT).startsWith("name=")) {
+      if (!Bytes.lower(word).startsWith("name=")) {
         throw new InvalidScriptException("Invalid metadata value given: " + word);
       }
       if (name != null) {

@@ -301,12 +301,28 @@ public final class Bytes {
     return text;
   }
 
-  /** A text in lower case; its characters are bytes, of which only ASCII letters have a case. */
+  /**
+   * A text with its ASCII letters in lower case. The methods of String take quadratic time for some
+   * other letters.
+   */
   public static String lower(String text) {
-    byte[] bytes = of(text);
-    for (int i = 0; i < bytes.length; i++) {
-      bytes[i] = (byte) lower(bytes[i]);
+    return changeCase(text, 'A', 'Z');
+  }
+
+  /** As {@link #lower(String)}, to upper case. */
+  public static String upper(String text) {
+    return changeCase(text, 'a', 'z');
+  }
+
+  private static String changeCase(String text, char first, char last) {
+    char[] changed = null;
+    for (int i = 0; i < text.length(); i++) {
+      char c = text.charAt(i);
+      if (c >= first && c <= last) {
+        changed = changed == null ? text.toCharArray() : changed;
+        changed[i] = (char) (c ^ 32);
+      }
     }
-    return string(bytes);
+    return changed == null ? text : new String(changed);
   }
 }

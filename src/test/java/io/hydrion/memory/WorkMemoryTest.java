@@ -107,55 +107,97 @@ class WorkMemoryTest {
   }
 
   @Test
-  void oldestRequest_isAdmittedFirst_howeverLargeItIs() {
+  void requestThatFits_overtakesOneThatDoesNot() {
     Admission first = sender("first");
     Admission large = sender("large");
-    assertThat(first.request(30 * MB)).isEqualTo(ADMITTED);
-    assertThat(large.request(60 * MB)).isEqualTo(WAITING);
-    assertThat(sender("small").request(MB)).isEqualTo(WAITING);
+    assertThat(first.request(30 * MB, 0)).isEqualTo(ADMITTED);
+    assertThat(large.request(60 * MB, 0)).isEqualTo(WAITING);
+    assertThat(sender("small").request(MB, 0)).isEqualTo(ADMITTED);
     first.end();
     assertThat(decisions).containsExactly("large ADMITTED");
-    large.end();
-    assertThat(decisions).containsExactly("large ADMITTED", "small ADMITTED");
     assertThat(work.waiting()).isZero();
   }
 
-  @Test
-  void smallRequest_overtakesACrowdOfLargerOnes_exceptForTheOldest() {
-    Admission first = sender("first");
-    assertThat(first.request(17 * MB)).isEqualTo(ADMITTED);
+  @ParameterizedTest
+  @CsvSource({"70", "30", "12", "8", "3", "1"})
+  void stalledSenders_leaveSpaceForASmallerRequest(long stalledMb) {
     for (int i = 0; i < 100; i++) {
-      assertThat(sender("crowd " + i).request(10 * MB)).isEqualTo(WAITING);
+      assertThat(sender("stalled").request(stalledMb * MB, 0)).isNotEqualTo(REFUSED);
     }
-    assertThat(sender("small").request(MB)).isEqualTo(WAITING);
-
-    first.end();
-
-    assertThat(decisions).containsExactly("crowd 0 ADMITTED", "small ADMITTED");
-    assertThat(sender("later").request(MB)).isEqualTo(ADMITTED);
+    assertThat(work.waiting()).isPositive();
+    assertThat(sender("small").request(100_000, 0)).isEqualTo(ADMITTED);
   }
 
   @Test
-  void requestThatIsOvertaken_stillTimesOut() {
-    assertThat(sender("slow").request(MB)).isEqualTo(ADMITTED);
-    assertThat(sender("large").request(30 * MB)).isEqualTo(WAITING);
+  void slowSender_holdsUpARequestThatFitsWithItsCopy_forASecond() {
+    assertThat(sender("slow").request(20 * MB, 0)).isEqualTo(ADMITTED);
+    assertThat(sender("second").request(20 * MB, 0)).isEqualTo(WAITING);
+    assertThat(sender("third").request(20 * MB, 0)).isEqualTo(WAITING);
+    clock.advanceMillis(999);
+    work.admitWaiting();
+    assertThat(decisions).isEmpty();
+    for (int i = 0; i < 5; i++) {
+      clock.advanceMillis(i == 0 ? 1 : 1000);
+      work.admitWaiting();
+      assertThat(decisions).containsExactly("second ADMITTED");
+    }
+  }
+
+  @Test
+  void waitingRequests_areAdmittedBySize() {
+    Reservation query = work.reservation(Part.QUERIES);
+    assertThat(sender("slow").request(10 * MB, 0)).isEqualTo(ADMITTED);
+    query.grow(60 * MB);
+    assertThat(sender("large").request(13 * MB, 0)).isEqualTo(WAITING);
+    assertThat(sender("small").request(5 * MB, 0)).isEqualTo(WAITING);
+    query.close();
+    assertThat(decisions).containsExactly("small ADMITTED");
+  }
+
+  @Test
+  void request_hasOneDeadline_fromItsArrival() {
+    Admission first = sender("first");
+    Admission second = sender("second");
+    assertThat(first.request(40 * MB, 0)).isEqualTo(ADMITTED);
+    assertThat(second.request(40 * MB, 0)).isEqualTo(WAITING);
+    assertThat(sender("third").request(40 * MB, 0)).isEqualTo(WAITING);
     clock.advanceMillis(WorkMemory.WAIT_MILLIS_MAX - 1);
-    assertThat(sender("small").request(MB)).isEqualTo(ADMITTED);
+    first.end();
+    assertThat(decisions).containsExactly("second ADMITTED");
+
     clock.advanceMillis(1);
     work.admitWaiting();
-    assertThat(decisions).containsExactly("large REFUSED");
+    assertThat(decisions).containsExactly("second ADMITTED", "third REFUSED");
+    work.reservation(Part.QUERIES).grow(20 * MB);
+    assertThat(second.request(20 * MB, 0)).isEqualTo(REFUSED);
+    assertThat(second.request(MB / 2, 0)).as("what fits is not refused").isEqualTo(ADMITTED);
+  }
+
+  @Test
+  void sender_doesNotWaitForItsOwnMemory() {
+    work.reservation(Part.CLIENTS).grow(60 * MB);
+    assertThat(sender("holder").request(20 * MB, 60 * MB)).isEqualTo(REFUSED);
+    assertThat(work.isShort()).isTrue();
+  }
+
+  @Test
+  void connectionsThatHaveNotLoggedIn_takeNothingFromOthers() {
+    budget.register(Part.UNAUTHENTICATED, () -> 30 * MB);
+    budget.refresh();
+    assertThat(sender("user").request(70 * MB, 0)).isEqualTo(ADMITTED);
+    assertThat(budget.used()).isEqualTo(keys + 100 * MB);
   }
 
   @Test
   void requestThatCanNeverFit_isRefusedAtOnce() {
-    assertThat(sender("huge").request(70 * MB + 1)).isEqualTo(REFUSED);
+    assertThat(sender("huge").request(70 * MB + 1, 0)).isEqualTo(REFUSED);
     assertThat(work.used()).isZero();
   }
 
   @Test
   void queueThatDoesNotMove_isRefusedAfterATimeout() {
     work.reservation(Part.QUERIES).grow(60 * MB);
-    assertThat(sender("a").request(20 * MB)).isEqualTo(WAITING);
+    assertThat(sender("a").request(20 * MB, 0)).isEqualTo(WAITING);
     clock.advanceMillis(WorkMemory.WAIT_MILLIS_MAX - 1);
     work.admitWaiting();
     assertThat(decisions).isEmpty();
@@ -188,7 +230,7 @@ class WorkMemoryTest {
       if (partsLeft[i]-- == 0) {
         senders[i].end();
         finished++;
-      } else if (senders[i].request(5 * MB) == ADMITTED) {
+      } else if (senders[i].request(5 * MB, 0) == ADMITTED) {
         runnable.add(i);
       }
       assertThat(work.available()).isNotNegative();

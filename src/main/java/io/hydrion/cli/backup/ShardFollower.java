@@ -23,7 +23,6 @@ import java.util.Arrays;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
@@ -373,7 +372,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
   }
 
   private static String lowerCase(byte[][] words, int i) {
-    return i < words.length ? Bytes.string(words[i]).toLowerCase(Locale.ROOT) : "";
+    return i < words.length ? Bytes.lower(Bytes.string(words[i])) : "";
   }
 
   private void write(byte[] key, Object... words) throws IOException {

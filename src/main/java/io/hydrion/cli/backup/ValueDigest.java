@@ -1,7 +1,7 @@
 package io.hydrion.cli.backup;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.json.Json;
-import io.hydrion.module.json.JsonBudget;
 import io.hydrion.module.json.JsonCursor;
 import io.hydrion.module.json.JsonKind;
 import io.hydrion.module.json.service.JsonValue;
@@ -99,7 +99,7 @@ final class ValueDigest implements ValueSink {
   private void addJson(long path, Json value) {
     JsonKind kind = value.kind();
     add('j', path, kind.isContainer() ? kind.label().hashCode() : SeededHash.of(value.toBytes()));
-    for (JsonCursor member = new JsonCursor(value, JsonBudget.unlimited()); member.next(); ) {
+    for (JsonCursor member = new JsonCursor(value, Budget.NONE); member.next(); ) {
       long step = kind == JsonKind.OBJECT ? SeededHash.of(member.name().toBytes()) : member.index();
       addJson(SeededHash.of(SeededHash.of(path) + step), member.value());
     }

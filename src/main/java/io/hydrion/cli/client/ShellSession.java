@@ -6,7 +6,6 @@ import io.hydrion.util.io.Network;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.util.List;
-import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -106,7 +105,7 @@ public final class ShellSession implements AutoCloseable {
 
   /** A word in upper case; "" beyond the last. */
   public static String word(List<String> words, int index) {
-    return index < words.size() ? words.get(index).toUpperCase(Locale.ROOT) : "";
+    return index < words.size() ? Bytes.upper(words.get(index)) : "";
   }
 
   private Object exchange(List<String> words) throws IOException {

@@ -4,11 +4,11 @@ import static io.hydrion.cli.client.ShellSession.word;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.joining;
 
+import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -42,7 +42,7 @@ final class CommandDocs {
             (name, docs) -> {
               Map<String, Object> fields = map(docs);
               entries.put(
-                  name.toUpperCase(Locale.ROOT).replace('|', ' '),
+                  Bytes.upper(name).replace('|', ' '),
                   new Entry(text(fields.get("summary")), arguments(fields)));
               addAll(fields.get("subcommands"));
             });

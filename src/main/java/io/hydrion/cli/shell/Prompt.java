@@ -12,7 +12,6 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.util.List;
-import java.util.Locale;
 import java.util.regex.Pattern;
 import org.jline.reader.Candidate;
 import org.jline.reader.EndOfFileException;
@@ -146,7 +145,7 @@ public final class Prompt {
     }
     boolean isLower = line.word().chars().anyMatch(Character::isLowerCase);
     for (String next : docs.completions(before)) {
-      candidates.add(new Candidate(isLower ? next.toLowerCase(Locale.ROOT) : next));
+      candidates.add(new Candidate(isLower ? Bytes.lower(next) : next));
     }
   }
 

@@ -16,7 +16,6 @@ import io.hydrion.util.text.LongDouble;
 import java.math.BigDecimal;
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /** AROP: combines the elements in a range of an array to one value. */
@@ -94,7 +93,7 @@ public final class ArrayAggregation {
 
   private @Nullable String parse() {
     try {
-      operation = Operation.valueOf(request.text(4, 10).toUpperCase(Locale.ROOT));
+      operation = Operation.valueOf(Bytes.upper(request.text(4, 10)));
     } catch (IllegalArgumentException none) {
       return "ERR unknown operation";
     }

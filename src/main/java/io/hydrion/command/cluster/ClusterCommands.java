@@ -42,7 +42,6 @@ import java.nio.ByteBuffer;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
@@ -479,7 +478,7 @@ public final class ClusterCommands {
   private static void call(Cluster cluster, Request request, RespWriter out) {
     CommandSpec command = request.worker().context().commands().find(request.text(3, WORD_MAX));
     if (command != null && !command.subcommands().isEmpty() && request.argc() > 4) {
-      command = command.subcommands().get(request.text(4, WORD_MAX).toLowerCase(Locale.ROOT));
+      command = command.subcommands().get(Bytes.lower(request.text(4, WORD_MAX)));
     }
     if (command == null || !CALLABLE.contains(command.fullName())) {
       throw new CommandError("ERR CLUSTER CALL runs only " + String.join(", ", CALLABLE));

@@ -19,7 +19,6 @@ import io.hydrion.util.Slots;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -108,7 +107,7 @@ final class ClusterReport {
     line(text, "slots_leaving", leaving == null ? 0 : leaving.slots().cardinality());
     if (leaving != null) {
       line(text, "leaving_to", leaving.to());
-      line(text, "leaving_state", leaving.state().name().toLowerCase(Locale.ROOT));
+      line(text, "leaving_state", Bytes.lower(leaving.state().name()));
       line(text, "leaving_bytes_sent", leaving.sent());
     }
     line(text, "moves_done", moves.done());

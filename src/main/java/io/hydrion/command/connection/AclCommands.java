@@ -20,9 +20,9 @@ import io.hydrion.security.acl.AclRules;
 import io.hydrion.security.acl.Denial;
 import io.hydrion.security.acl.User;
 import io.hydrion.security.acl.Users;
+import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -152,7 +152,7 @@ public final class AclCommands {
     } else if (request.argc() == 2) {
       texts(CommandSpec.CATEGORIES, out);
     } else {
-      String category = request.text(2).toLowerCase(Locale.ROOT);
+      String category = Bytes.lower(request.text(2));
       if (CommandSpec.CATEGORIES.contains(category)) {
         texts(
             request.worker().context().commands().all().stream()
@@ -180,7 +180,7 @@ public final class AclCommands {
     }
     CommandSpec command = serverContext.commands().find(request.text(3));
     if (command != null && !command.subcommands().isEmpty() && request.argc() > 4) {
-      command = command.subcommands().get(request.text(4).toLowerCase(Locale.ROOT));
+      command = command.subcommands().get(Bytes.lower(request.text(4)));
     }
     if (command == null) {
       throw new CommandError("ERR Command '" + request.textOfC(3) + "' not found");
@@ -277,7 +277,7 @@ public final class AclCommands {
     out.bulk("count");
     out.integer(entry.count());
     out.bulk("reason");
-    out.bulk(entry.reason().name().toLowerCase(Locale.ROOT));
+    out.bulk(Bytes.lower(entry.reason().name()));
     out.bulk("context");
     out.bulk(entry.context().toString());
     out.bulk("object");
@@ -300,7 +300,7 @@ public final class AclCommands {
 
   private void set(Request request, RespWriter out) {
     redactNames(request);
-    request.memory().reserve(4L * request.byteCount());
+    request.budget().reserve(4L * request.byteCount());
     List<String> rules = IntStream.range(3, request.argc()).mapToObj(request::text).toList();
     String name = request.text(2);
     long most = Math.max(USERS_BYTES_MIN, request.worker().context().budget().limit() / 4);

@@ -367,7 +367,7 @@ public final class ClientCommands {
     // An ID may be named any number of times, and clients may have long names. The text is built,
     // copied and sent.
     request
-        .memory()
+        .budget()
         .reserve(4 * sessions.stream().mapToLong(each -> LINE_BYTES + each.labels().bytes()).sum());
     StringBuilder text = new StringBuilder();
     for (Session session : sessions) {

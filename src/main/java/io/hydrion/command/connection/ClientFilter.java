@@ -4,9 +4,9 @@ import io.hydrion.execution.ClientInfo;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.Errors;
+import io.hydrion.util.Bytes;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
@@ -75,7 +75,7 @@ final class ClientFilter {
   @Nullable String parse(int from) {
     for (int i = from; i < request.argc(); i = next) {
       next = i + 2;
-      String name = request.text(i).toLowerCase(Locale.ROOT);
+      String name = Bytes.lower(request.text(i));
       boolean isNot = name.startsWith(NOT);
       Predicate<Session> test;
       if (next > request.argc()) {
@@ -181,7 +181,7 @@ final class ClientFilter {
       int i, String known, String what, boolean isNot, Function<Session, String> of) {
     String wanted = request.textOfC(i);
     if (!wanted.chars().allMatch(c -> known.indexOf(c) >= 0)) {
-      String where = isNot ? "NOT-" + what.toUpperCase(Locale.ROOT) : "provided";
+      String where = isNot ? "NOT-" + Bytes.upper(what) : "provided";
       return wrong("ERR Unknown " + what + " found in the " + where + " filter: " + wanted);
     }
     return session -> {
@@ -202,7 +202,7 @@ final class ClientFilter {
 
   /** The type that an argument names; null when it names none. */
   private static @Nullable Kind kind(Request request, int i) {
-    return switch (request.text(i).toLowerCase(Locale.ROOT)) {
+    return switch (Bytes.lower(request.text(i))) {
       case "normal" -> Kind.NORMAL;
       case "pubsub" -> Kind.PUBSUB;
       case "replica", "slave" -> Kind.REPLICA;

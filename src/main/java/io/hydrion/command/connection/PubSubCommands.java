@@ -150,7 +150,7 @@ public final class PubSubCommands {
   }
 
   private void publish(Request request, PubSub.Kind kind, RespWriter out) {
-    request.memory().reserve(2L * request.byteCount()); // the message, in both protocols
+    request.budget().reserve(2L * request.byteCount()); // the message, in both protocols
     byte[] channel = request.copy(1);
     ByteBuffer message = request.message(2);
     Cluster cluster = currentCluster.get();

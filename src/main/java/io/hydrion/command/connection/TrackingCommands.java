@@ -24,7 +24,6 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.EnumSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.NavigableSet;
 import java.util.Set;
 import java.util.TreeSet;
@@ -93,7 +92,7 @@ final class TrackingCommands {
   }
 
   private void tracking(Request request, RespWriter out) {
-    request.memory().reserve((long) ARGUMENT_BYTES * request.argc() + request.byteCount());
+    request.budget().reserve((long) ARGUMENT_BYTES * request.argc() + request.byteCount());
     Session session = request.session();
     Set<Mode> modes = EnumSet.noneOf(Mode.class);
     List<byte[]> prefixes = new ArrayList<>();
@@ -114,7 +113,7 @@ final class TrackingCommands {
       } else if (request.is(i, "noloop")) {
         isNoLoop = true;
       } else if (request.is(i, "bcast") || request.is(i, "optin") || request.is(i, "optout")) {
-        modes.add(Mode.valueOf(request.text(i).toUpperCase(Locale.ROOT)));
+        modes.add(Mode.valueOf(Bytes.upper(request.text(i))));
       } else {
         throw new CommandError(Errors.SYNTAX);
       }

@@ -338,7 +338,7 @@ final class GeoSearch {
         new GeoHits(
             limits ? count : Long.MAX_VALUE,
             sorting == Sorting.FARTHEST_FIRST,
-            request.memory()::reserve);
+            request.budget()::reserve);
     collect(places, hits, any ? count : Long.MAX_VALUE);
     if (storeAt > 0) {
       store(hits);

@@ -103,7 +103,7 @@ final class HashRandom {
     long live = hash.liveSize();
     long count = Math.min(most, live);
     if (live >= DRAWN_FROM && live == hash.size() && count <= live / DRAWN_PART) {
-      request.memory().reserve(count * DRAWN_BYTES);
+      request.budget().reserve(count * DRAWN_BYTES);
       head(out, count, values);
       LongOpenHashSet drawn = new LongOpenHashSet();
       while (drawn.size() < count) {

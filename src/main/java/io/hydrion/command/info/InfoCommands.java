@@ -15,7 +15,6 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 
 /** INFO: the state and statistics of the server. */
 public final class InfoCommands {
@@ -68,7 +67,7 @@ public final class InfoCommands {
   private void info(Request request, RespWriter out) {
     List<String> wanted = new ArrayList<>(request.argc() == 1 ? List.of("default") : List.of());
     for (int i = 1; i < request.argc(); i++) {
-      wanted.add(request.text(i, 64).toLowerCase(Locale.ROOT));
+      wanted.add(Bytes.lower(request.text(i, 64)));
     }
     InfoText info = new InfoText();
     new InfoSections(sources, Authorization.visibleDatabases(request), info).report(wanted);

@@ -14,6 +14,7 @@ import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.script.Scripts;
 import io.hydrion.store.Keyspace;
+import io.hydrion.util.Bytes;
 import java.lang.management.ManagementFactory;
 import java.lang.management.MemoryPoolMXBean;
 import java.lang.management.MemoryUsage;
@@ -96,7 +97,7 @@ public final class MemoryReport {
   }
 
   private static String label(Part part) {
-    return "budget." + part.name().toLowerCase(Locale.ROOT);
+    return "budget." + Bytes.lower(part.name());
   }
 
   private static void number(RespWriter out, String name, long value) {

@@ -9,11 +9,11 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.replication.Replica;
+import io.hydrion.util.Bytes;
 import java.util.ArrayDeque;
 import java.util.BitSet;
 import java.util.Deque;
 import java.util.List;
-import java.util.Locale;
 import java.util.stream.IntStream;
 
 /** The main figures of the last hour, for INFO.HISTORY (decision 165). Thread-safe. */
@@ -186,7 +186,7 @@ public final class MetricHistory {
     List<Sample> shown = after(sinceMillis);
     out.map(Column.values().length);
     for (Column column : Column.values()) {
-      out.bulk(column.name().toLowerCase(Locale.ROOT));
+      out.bulk(Bytes.lower(column.name()));
       out.array(shown.size());
       for (Sample sample : shown) {
         if (sample.get(column) == NONE) {

@@ -200,7 +200,7 @@ public final class SortCommand {
       if (!by.isConstant() && isElsewhere(by)) {
         throw new CommandError("ERR BY option of SORT" + DENIED);
       }
-      if (!by.isConstant() && !Authorization.mayAccessAnyKey(request, false)) {
+      if (!by.isConstant() && !Authorization.keys(request, false).allowsAll()) {
         throw new CommandError("ERR BY option of SORT" + NO_PERMISSION);
       }
       sorts &= !by.isConstant(); // once turned off, sorting stays off
@@ -208,13 +208,13 @@ public final class SortCommand {
     }
     if (request.is(i, "get") && rest >= 1) {
       if (wanted.isEmpty()) {
-        request.memory().reserve(2L * request.byteCount()); // all patterns are kept
+        request.budget().reserve(2L * request.byteCount()); // all patterns are kept
       }
       Pattern pattern = Pattern.of(request.copy(i + 1));
       if (!pattern.isElement() && isElsewhere(pattern)) {
         throw new CommandError("ERR GET option of SORT" + DENIED);
       }
-      if (!Authorization.mayAccessAnyKey(request, false)) {
+      if (!Authorization.keys(request, false).allowsAll()) {
         throw new CommandError("ERR GET option of SORT" + NO_PERMISSION);
       }
       wanted.add(pattern);

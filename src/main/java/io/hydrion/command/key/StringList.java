@@ -35,7 +35,7 @@ final class StringList {
       if (used + (long) len > grown) {
         throw new NoMemoryException("the strings have more than 2 GiB");
       }
-      bytes = request.memory().grow(bytes, (int) grown);
+      bytes = request.budget().grow(bytes, (int) grown);
     }
     Buffers.copy(a, off, bytes, used, len);
     put(used, len);
@@ -49,7 +49,7 @@ final class StringList {
 
   private void put(int offset, int length) {
     if (size == offsets.length) {
-      request.memory().reserve(size * 16L); // with what is needed to sort them
+      request.budget().reserve(size * 16L); // with what is needed to sort them
       offsets = Arrays.copyOf(offsets, size * 2);
       lengths = Arrays.copyOf(lengths, size * 2);
     }

@@ -172,7 +172,7 @@ public final class ListBatchMoves {
     long bytes = ListCommands.replyBytes(from, n);
     out.expect(bytes);
     // A long copy may take twice its length, and the target needs its space beside that.
-    request.memory().reserve((long) n * BYTES_AN_ELEMENT + 3 * bytes);
+    request.budget().reserve((long) n * BYTES_AN_ELEMENT + 3 * bytes);
     List<byte[]> elements = new ArrayList<>(n);
     from.visit(n, (a, at, len) -> elements.add(Buffers.copy(a, at, len)));
     if (isReversed) {

@@ -5,8 +5,8 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.replication.Failover;
 import io.hydrion.replication.Replica;
 import io.hydrion.replication.Replication;
+import io.hydrion.util.Bytes;
 import java.util.List;
-import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /** The options of FAILOVER, and whether it is possible with them. */
@@ -22,7 +22,7 @@ final class FailoverOptions {
   @Nullable String parse(Request request) {
     for (int i = 1; i < request.argc(); i++) {
       int left = request.argc() - 1 - i;
-      String option = request.text(i).toLowerCase(Locale.ROOT);
+      String option = Bytes.lower(request.text(i));
       if (option.equals("abort") && request.argc() == 2) {
         aborts = true;
       } else if (option.equals("timeout") && left >= 1 && timeoutMillis == 0) {

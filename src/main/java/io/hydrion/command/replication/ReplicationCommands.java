@@ -24,10 +24,10 @@ import io.hydrion.replication.Replica;
 import io.hydrion.replication.Replicas;
 import io.hydrion.replication.Replication;
 import io.hydrion.security.acl.RuleException;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.util.List;
-import java.util.Locale;
 import java.util.function.Supplier;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -194,7 +194,7 @@ public final class ReplicationCommands {
   /** Applies an option that only another node of the cluster has; false if it is none. */
   private boolean configureNode(Request request) {
     Session node = request.session();
-    switch (request.text(1).toLowerCase(Locale.ROOT)) {
+    switch (Bytes.lower(request.text(1))) {
       case "cluster-id" -> {
         if (!isNode(request.text(2))) {
           throw new CommandError(OTHER_NODE);
@@ -244,7 +244,7 @@ public final class ReplicationCommands {
 
   private @Nullable String option(Request request, int i, Replica replica) {
     int value = i + 1;
-    switch (request.text(i).toLowerCase(Locale.ROOT)) {
+    switch (Bytes.lower(request.text(i))) {
       case "listening-port":
         if (!request.isLong(value)) {
           return Errors.NOT_INTEGER;

@@ -18,6 +18,7 @@ import io.hydrion.replication.PrimaryLink.State;
 import io.hydrion.replication.Replica;
 import io.hydrion.replication.Replication;
 import io.hydrion.replication.ReplicationHistory;
+import io.hydrion.util.Bytes;
 import java.util.List;
 import java.util.Locale;
 
@@ -160,7 +161,7 @@ public final class ReplicationReport {
     out.bulk("slave");
     out.bulk(link.host());
     out.integer(link.port());
-    out.bulk(link.state().name().toLowerCase(Locale.ROOT));
+    out.bulk(Bytes.lower(link.state().name()));
     out.integer(link.isUp() ? offset : -1);
   }
 }

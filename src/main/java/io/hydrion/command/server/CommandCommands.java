@@ -17,7 +17,6 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Glob;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.function.BiConsumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -148,7 +147,7 @@ public final class CommandCommands {
   private static @Nullable String findKeys(Request request, BiConsumer<byte[], String> to) {
     CommandSpec command = table(request).find(request.text(2));
     if (command != null && !command.subcommands().isEmpty() && request.argc() > 3) {
-      command = command.subcommands().get(request.text(3).toLowerCase(Locale.ROOT));
+      command = command.subcommands().get(Bytes.lower(request.text(3)));
     }
     if (command == null) {
       return "ERR Invalid command specified";
@@ -241,7 +240,7 @@ public final class CommandCommands {
   }
 
   private static @Nullable Predicate<CommandSpec> filter(Request request) {
-    byte[] wanted = Bytes.of(request.text(4).toLowerCase(Locale.ROOT));
+    byte[] wanted = Bytes.of(Bytes.lower(request.text(4)));
     if (request.is(3, "module")) {
       String name = request.text(4);
       List<CommandSpec> own =
@@ -251,7 +250,7 @@ public final class CommandCommands {
               .toList();
       return command -> own.contains(command.parent() == null ? command : command.parent());
     } else if (request.is(3, "aclcat")) {
-      String category = request.text(4).toLowerCase(Locale.ROOT);
+      String category = Bytes.lower(request.text(4));
       return command -> command.categories().contains(category);
     } else if (request.is(3, "pattern")) {
       return command -> Glob.matches(wanted, Bytes.of(command.fullName()));

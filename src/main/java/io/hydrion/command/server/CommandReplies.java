@@ -6,10 +6,10 @@ import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.protocol.spec.SyntaxParser;
+import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
 
 /** Writes the rows of commands as COMMAND INFO and COMMAND DOCS show them. */
@@ -51,7 +51,7 @@ final class CommandReplies {
   static void keyFlags(String flags, RespWriter out) {
     simpleSet(
         List.of(flags.split(" ")).stream()
-            .map(flag -> UPPER_CASE_FLAGS.contains(flag) ? flag : flag.toLowerCase(Locale.ROOT))
+            .map(flag -> UPPER_CASE_FLAGS.contains(flag) ? flag : Bytes.lower(flag))
             .toList(),
         out);
   }
@@ -77,7 +77,7 @@ final class CommandReplies {
         out.bulk("spec");
         out.map(2);
         out.bulk("keyword");
-        out.bulk(spec.keyword().toUpperCase(Locale.ROOT));
+        out.bulk(Bytes.upper(spec.keyword()));
         out.bulk("startfrom");
         out.integer(spec.beginIndex());
       }

@@ -38,7 +38,6 @@ import io.hydrion.util.text.Printable;
 import io.hydrion.util.text.UserData;
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -120,7 +119,7 @@ public final class DebugCommands {
           Map.entry("stringmatch-len", new Tool(4, 4, DebugCommands::stringMatch)));
 
   private void debug(Request request, RespWriter out) {
-    Tool tool = tools.get(request.text(1).toLowerCase(Locale.ROOT));
+    Tool tool = tools.get(Bytes.lower(request.text(1)));
     if (tool == null || request.argc() < tool.argcMin || request.argc() > tool.argcMax) {
       unknown(request, out);
     } else {
@@ -429,7 +428,7 @@ public final class DebugCommands {
 
   /** Redis stores large list elements separately; here the limit has no effect. */
   private static void packedThreshold(Request request, RespWriter out) {
-    Matcher memory = MEMORY.matcher(request.text(2).toLowerCase(Locale.ROOT));
+    Matcher memory = MEMORY.matcher(Bytes.lower(request.text(2)));
     if (!memory.matches() || bytes(memory) > 4 * GIB) {
       out.error("ERR argument must be a memory value bigger than 1 and smaller than 4gb");
     } else {

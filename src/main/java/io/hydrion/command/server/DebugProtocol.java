@@ -3,7 +3,6 @@ package io.hydrion.command.server;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
-import java.util.Locale;
 
 /** DEBUG PROTOCOL: a value of each protocol type, the same as in Redis. */
 final class DebugProtocol {
@@ -12,7 +11,7 @@ final class DebugProtocol {
   private DebugProtocol() {}
 
   static void reply(Request request, RespWriter out) {
-    switch (request.text(2).toLowerCase(Locale.ROOT)) {
+    switch (Bytes.lower(request.text(2))) {
       case "string" -> out.bulk("Hello World");
       case "integer" -> out.integer(12345);
       case "double" -> out.real("3.141");

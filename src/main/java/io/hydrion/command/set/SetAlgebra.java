@@ -230,7 +230,7 @@ public final class SetAlgebra {
    */
   private static @Nullable List<SetValue> operands(
       Request request, Operation operation, int first, int count) {
-    request.memory().reserve((long) count * BYTES_A_SET);
+    request.budget().reserve((long) count * BYTES_A_SET);
     List<SetValue> sets = new ArrayList<>();
     boolean isFirstThere = false;
     Entry entry = new Entry();

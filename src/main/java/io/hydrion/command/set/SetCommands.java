@@ -377,7 +377,7 @@ public final class SetCommands {
     long wanted = Math.min(count, size);
     RandomGenerator random = request.random();
     if (size >= DRAWN_FROM && wanted * DRAWN_PART <= size) {
-      request.memory().reserve(wanted * DRAWN_BYTES);
+      request.budget().reserve(wanted * DRAWN_BYTES);
       out.array(wanted);
       LongOpenHashSet drawn = new LongOpenHashSet();
       while (drawn.size() < wanted) {

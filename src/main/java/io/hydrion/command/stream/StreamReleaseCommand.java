@@ -11,8 +11,8 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.stream.ConsumerGroup;
 import io.hydrion.store.stream.StreamValue;
+import io.hydrion.util.Bytes;
 import java.util.List;
-import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /** XNACK: a consumer releases entries that it cannot process, so that others can claim them. */
@@ -78,7 +78,7 @@ public final class StreamReleaseCommand {
 
   private @Nullable String parse() {
     try {
-      mode = Mode.valueOf(request.text(3, 10).toUpperCase(Locale.ROOT));
+      mode = Mode.valueOf(Bytes.upper(request.text(3, 10)));
     } catch (IllegalArgumentException none) {
       return "ERR mode must be SILENT, FAIL, or FATAL";
     }

@@ -24,7 +24,6 @@ import io.hydrion.util.algorithm.Bits;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /** Bitmaps: strings as arrays of bits, starting with the highest bit of the first byte. */
@@ -413,7 +412,7 @@ public final class BitmapCommands {
 
   private static @Nullable Combination combination(Request request) {
     for (Combination one : Combination.values()) {
-      if (request.is(1, one.name().toLowerCase(Locale.ROOT))) {
+      if (request.is(1, Bytes.lower(one.name()))) {
         return one;
       }
     }
@@ -421,7 +420,7 @@ public final class BitmapCommands {
   }
 
   private static byte[] combine(Request request, Combination combination, int length) {
-    byte[] result = request.memory().allocate(length);
+    byte[] result = request.budget().allocate(length);
     switch (combination) {
       case AND -> combine(request, Bits.Operator.AND, result, 3);
       case OR -> combine(request, Bits.Operator.OR, result, 3);
@@ -440,7 +439,7 @@ public final class BitmapCommands {
         add(request, 3, (a, at, n) -> Bits.combine(Bits.Operator.AND, result, a, at, n));
       }
       case ONE -> {
-        byte[] again = request.memory().allocate(length);
+        byte[] again = request.budget().allocate(length);
         for (int i = 3; i < request.argc(); i++) {
           add(request, i, (a, at, n) -> Bits.countOnce(result, again, a, at, n));
         }

@@ -13,11 +13,11 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.type.ValueDraft;
 import io.hydrion.store.zset.ScoredList;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.text.DoubleText;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -182,7 +182,7 @@ public final class SortedSetAlgebra {
   }
 
   private void find(int keys) {
-    request.memory().reserve((long) keys * BYTES_A_SET);
+    request.budget().reserve((long) keys * BYTES_A_SET);
     for (int i = numkeys + 1; i <= numkeys + keys; i++) {
       Entry entry = request.key(i, new Entry());
       boolean isThere = request.db().read(entry);
@@ -240,7 +240,7 @@ public final class SortedSetAlgebra {
 
   private @Nullable Aggregate aggregateAt(int i) {
     for (Aggregate one : Aggregate.values()) {
-      if (request.is(i, one.name().toLowerCase(Locale.ROOT))) {
+      if (request.is(i, Bytes.lower(one.name()))) {
         return one;
       }
     }
@@ -251,7 +251,7 @@ public final class SortedSetAlgebra {
 
   /** The members of the result, in order. */
   private ScoredList result() {
-    ScoredList result = new ScoredList(request.keyspace().seed(), request.memory()::reserve);
+    ScoredList result = new ScoredList(request.keyspace().seed(), request.budget()::reserve);
     switch (operation) {
       case INTERSECTION -> {
         operands.sort(SMALLEST_FIRST);

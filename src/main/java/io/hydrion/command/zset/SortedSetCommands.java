@@ -375,7 +375,7 @@ public final class SortedSetCommands {
     long wanted = Math.min(count, size);
     RandomGenerator random = request.random();
     if (size >= DRAWN_FROM && wanted * DRAWN_PART <= size) {
-      request.memory().reserve(wanted * DRAWN_BYTES);
+      request.budget().reserve(wanted * DRAWN_BYTES);
       replyHead(wanted, withScores, out);
       LongOpenHashSet drawn = new LongOpenHashSet();
       while (drawn.size() < wanted) {

@@ -1,9 +1,9 @@
 package io.hydrion.config.value;
 
+import io.hydrion.util.Bytes;
 import io.hydrion.util.text.CNumbers;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 
 /**
  * The settings of a named store.
@@ -66,8 +66,8 @@ public record StoreOptions(
     Compression codec = compression;
     boolean isSaved = persists;
     for (int i = 0; i < words.size(); i += 2) {
-      String name = words.get(i).toUpperCase(Locale.ROOT);
-      String value = words.get(i + 1).toLowerCase(Locale.ROOT);
+      String name = Bytes.upper(words.get(i));
+      String value = Bytes.lower(words.get(i + 1));
       switch (name) {
         case "MAXMEMORY" -> memory = bytes(name, value);
         case "POLICY" -> evicts = value;
@@ -108,7 +108,7 @@ public record StoreOptions(
   }
 
   private static String text(Object choice) {
-    return choice.toString().toLowerCase(Locale.ROOT);
+    return Bytes.lower(choice.toString());
   }
 
   /** All options in the form that {@link #with} takes, with names in lower case. */

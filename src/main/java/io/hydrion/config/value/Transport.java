@@ -4,6 +4,5 @@ package io.hydrion.config.value;
 public enum Transport {
   AUTO,
   EPOLL,
-  IO_URING,
   NIO
 }

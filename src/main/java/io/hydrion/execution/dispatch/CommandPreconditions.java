@@ -22,7 +22,6 @@ import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import io.hydrion.util.time.LogThrottle;
-import java.util.Locale;
 import java.util.Map;
 import java.util.stream.IntStream;
 import org.apache.logging.log4j.LogManager;
@@ -274,7 +273,7 @@ final class CommandPreconditions {
       return "ERR unknown subcommand '"
           + cut(request, 1, QUOTED_MAX)
           + "'. Try "
-          + row.name().toUpperCase(Locale.ROOT)
+          + Bytes.upper(row.name())
           + " HELP.";
     }
     return Errors.wrongArity(command.fullName());
@@ -285,7 +284,7 @@ final class CommandPreconditions {
         && !context.settings().get(ENABLE_DEBUG_COMMAND).allows(session.addresses().isLoopback())) {
       context.audit().denied(session.actor(), "protected-command", command.fullName());
       return "ERR "
-          + command.name().toUpperCase(Locale.ROOT)
+          + Bytes.upper(command.name())
           + " command not allowed. If the enable-debug-command option is set to \"local\", you can"
           + " run it from a local connection, otherwise you need to set this option in the"
           + " configuration file, and then restart the server.";

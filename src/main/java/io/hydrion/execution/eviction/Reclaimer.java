@@ -18,9 +18,9 @@ import io.hydrion.memory.SlabAllocator;
 import io.hydrion.store.Defragmenter;
 import io.hydrion.store.Defragmenter.Progress;
 import io.hydrion.store.NamedStore;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import io.hydrion.util.time.LogThrottle;
-import java.util.Locale;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
@@ -169,7 +169,7 @@ public final class Reclaimer implements DirectReclaim {
           "Less than half of the memory limit of {} bytes is left for keys: budget.{} takes {}."
               + " See MEMORY STATS. This is logged at most once a minute.",
           budget.limit(),
-          largest.name().toLowerCase(Locale.ROOT),
+          Bytes.lower(largest.name()),
           budget.bytes(largest));
     }
   }

@@ -4,7 +4,7 @@ import static io.hydrion.execution.metrics.MetricFamily.Type.COUNTER;
 import static io.hydrion.execution.metrics.MetricFamily.Type.GAUGE;
 import static io.hydrion.execution.metrics.MetricFamily.Type.SUMMARY;
 
-import java.util.Locale;
+import io.hydrion.util.Bytes;
 
 /**
  * The metrics of the core. In lower case, a constant is the field of INFO. For Prometheus it has
@@ -248,7 +248,7 @@ public enum Metric implements MetricFamily {
   private static final String UNUSED = "Always 0; for dashboards made for Redis";
 
   private final Type type;
-  private final String field = name().toLowerCase(Locale.ROOT);
+  private final String field = Bytes.lower(name());
   private final String exportedName;
   private final String help;
 

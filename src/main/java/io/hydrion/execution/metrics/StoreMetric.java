@@ -3,7 +3,7 @@ package io.hydrion.execution.metrics;
 import static io.hydrion.execution.metrics.MetricFamily.Type.COUNTER;
 import static io.hydrion.execution.metrics.MetricFamily.Type.GAUGE;
 
-import java.util.Locale;
+import io.hydrion.util.Bytes;
 
 /** The numbers of STORE.INFO. In lower case, a constant is the field. */
 enum StoreMetric implements MetricFamily {
@@ -47,7 +47,7 @@ enum StoreMetric implements MetricFamily {
 
   @Override
   public String field() {
-    return name().toLowerCase(Locale.ROOT);
+    return Bytes.lower(name());
   }
 
   @Override

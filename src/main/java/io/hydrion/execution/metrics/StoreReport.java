@@ -7,6 +7,7 @@ import io.hydrion.store.Partition;
 import io.hydrion.store.Stores;
 import io.hydrion.store.tier.DiskTier;
 import io.hydrion.store.tier.TierException;
+import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -49,7 +50,7 @@ public final class StoreReport {
                 String scale = field.substring(ESTIMATE.length(), field.length() - 1);
                 out.sample(Metric.STORE_ESTIMATED_HIT_RATIO, value, "store", name, "scale", scale);
               } else if (NUMBER.matcher(value.toString()).matches()) {
-                StoreMetric metric = StoreMetric.valueOf(field.toUpperCase(Locale.ROOT));
+                StoreMetric metric = StoreMetric.valueOf(Bytes.upper(field));
                 String[] owner = metric.isShared() ? new String[0] : new String[] {"store", name};
                 out.sample(metric, value, owner);
               } else if (options.contains(field)) {
@@ -76,7 +77,7 @@ public final class StoreReport {
     fields.put("expires", store.sum(Partition::expiring));
     fields.put("used_memory", store.memory());
     for (NamedStore.Count count : NamedStore.Count.values()) {
-      fields.put(count.name().toLowerCase(Locale.ROOT), store.counted(count));
+      fields.put(Bytes.lower(count.name()), store.counted(count));
     }
     if (store.isTiered() || store.sumCold(ColdKeys::onDisk) > 0) {
       fields.put("keys_on_disk", store.sumCold(ColdKeys::onDisk));
@@ -110,8 +111,7 @@ public final class StoreReport {
     fields.put("tier_file_bytes", disk == null ? 0 : disk.fileBytes());
     fields.put("tier_memory", disk == null ? 0 : disk.engineMemory());
     for (DiskTier.Count count : DiskTier.Count.values()) {
-      fields.put(
-          TIER + count.name().toLowerCase(Locale.ROOT), disk == null ? 0 : disk.counted(count));
+      fields.put(TIER + Bytes.lower(count.name()), disk == null ? 0 : disk.counted(count));
     }
   }
 }

@@ -13,6 +13,9 @@ public final class BufferStats {
   /** Whether the server waits for more of a large request. */
   public volatile boolean awaitsInput;
 
+  /** Whether its input is a large RESP request, which work-memory has admitted or queued. */
+  public volatile boolean hasLargeRequest;
+
   /** How many bytes of large requests have arrived so far. Only the client's thread writes it. */
   public volatile long receivedBytes;
 

@@ -58,6 +58,9 @@ public final class ClientMemory {
   /** While memory is short, a client that holds some is closed after so long without progress. */
   public static final long STALL_MILLIS = 5000;
 
+  private static final String IDLE = "others need the memory that it keeps";
+  private static final String FULL = "work-memory is used up";
+
   private record Holder(Session session, long bytes) {}
 
   /** A longer time between two checks was the server's delay, and counts as this much. */
@@ -204,24 +207,30 @@ public final class ClientMemory {
     checkedMillis = now;
     if (work.isShort()) {
       holders().forEach(session -> closeIfStalled(session, passed, next));
+      long idle =
+          holders().filter(ClientMemory::isCounted).mapToLong(ClientMemory::idleBytes).sum();
+      evict(idle - work.idleMax(), ClientMemory::settledBytes, Session::user, IDLE);
     }
     progress = next;
-    closeKeepersOfNames(work.shortfall(STALL_MILLIS));
     if (excess(budget.bytes(Part.RETAINED)) > 0) {
       closeLargest();
     }
   }
 
+  /** All that a client holds, except for a request that is arriving and so is not at fault. */
+  private static long settledBytes(Session session) {
+    BufferStats buffers = session.buffers();
+    return session.heldBytes.get() - (buffers.awaitsInput ? buffers.queryCapacity : 0);
+  }
+
   /**
-   * Frees this many bytes for a request, as far as watched keys, subscriptions and other names take
-   * more than the share of clients. Unlike replies, they would stay however long the request
-   * waited.
+   * What a client keeps however long others wait. Replies, large requests and HTTP requests end, or
+   * have timeouts of their own.
    */
-  private void closeKeepersOfNames(long bytes) {
-    if (bytes > 0) {
-      long kept = holders().filter(ClientMemory::isCounted).mapToLong(Session::namesBytes).sum();
-      evict(Math.min(bytes, kept - share()), Session::namesBytes, Session::user);
-    }
+  private static long idleBytes(Session session) {
+    BufferStats buffers = session.buffers();
+    boolean hasTimeout = session.isHttp || buffers.hasLargeRequest;
+    return session.namesBytes() + (hasTimeout ? 0 : buffers.queryCapacity + session.queuedBytes());
   }
 
   private static boolean isCounted(Session session) {
@@ -245,7 +254,7 @@ public final class ClientMemory {
             >= WorkMemory.LARGE_BYTES) {
       next.put(session, new Progress(received, unsent, 0, session.output().ping()));
     } else if (last.stalledMillis + passedMillis >= STALL_MILLIS) {
-      evict(session);
+      evict(session, "it has stalled while others need its memory");
     } else {
       next.put(
           session,
@@ -353,21 +362,19 @@ public final class ClientMemory {
         total.get() - wanted,
         each ->
             each.modes().isNoEvict || each.peer() != Session.Peer.CLIENT ? 0 : each.heldBytes.get(),
-        each -> "");
+        each -> "",
+        "maxmemory-clients is exceeded");
     // A reply keeps a deleted value alive. So do the log, snapshots and the backlog, within their
     // own limits.
     long retained =
         Math.min(
             budget.bytes(Part.RETAINED), holders().mapToLong(ClientMemory::referencedBytes).sum());
-    // A request that has been admitted, and is arriving, is not at fault.
     evict(
         excess(retained),
-        each ->
-            each.heldBytes.get()
-                - (each.buffers().awaitsInput ? each.buffers().queryCapacity : 0)
-                + (retained > 0 ? referencedBytes(each) : 0),
-        Session::user);
-    evict(excess(0), each -> each.heldBytes.get(), Session::user);
+        each -> settledBytes(each) + (retained > 0 ? referencedBytes(each) : 0),
+        Session::user,
+        FULL);
+    evict(excess(0), each -> each.heldBytes.get(), Session::user, FULL);
     long left = total.get();
     exhaustedUpTo = left > wanted ? left + left / 16 : 0;
   }
@@ -376,7 +383,8 @@ public final class ClientMemory {
    * Closes the largest clients of the group that holds most, until this many bytes are free: a
    * user's many small connections give way before another's large one.
    */
-  private void evict(long bytes, ToLongFunction<Session> size, Function<Session, String> groupOf) {
+  private void evict(
+      long bytes, ToLongFunction<Session> size, Function<Session, String> groupOf, String reason) {
     if (bytes <= 0) {
       return;
     }
@@ -401,19 +409,19 @@ public final class ClientMemory {
       } else {
         sums.merge(group, -largest.bytes, Long::sum);
         left -= largest.bytes;
-        evict(largest);
+        evict(largest, reason);
       }
     }
   }
 
   /** Closes a client for the memory that it holds. */
-  public synchronized void evict(Session session) {
+  private void evict(Session session, String reason) {
     if (!session.isCutOff()) {
-      evict(new Holder(session, session.heldBytes.get()));
+      evict(new Holder(session, session.heldBytes.get()), reason);
     }
   }
 
-  private void evict(Holder holder) {
+  private void evict(Holder holder, String reason) {
     Session session = holder.session;
     String name = session.labels().name();
     LOG.warn(
@@ -421,7 +429,7 @@ public final class ClientMemory {
         session.id(),
         session.address(),
         new UserData(Printable.line(name.substring(0, Math.min(name.length(), LOGGED_NAME_MAX)))),
-        holder.bytes);
+        holder.bytes + ", because " + reason);
     session.cutOff();
     stopCounting(session);
     countEvicted();

@@ -1,6 +1,7 @@
 package io.hydrion.execution.session;
 
 import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandTrait;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -46,7 +47,7 @@ public final class Transaction {
   // only the session's own thread writes it
   public void add(QueuedCommand command) {
     commands.add(command);
-    flags |= command.flags();
+    flags |= command.flags() | (command.command().has(CommandTrait.QUERY) ? CommandFlags.LONG : 0);
     lacking |= ~command.flags() & (CommandFlags.STALE | CommandFlags.LOADING);
     memory += command.memory();
     size = commands.size();

@@ -1,5 +1,6 @@
 package io.hydrion.module.json;
 
+import io.hydrion.memory.Budget;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -25,11 +26,11 @@ public final class CborReader {
   private static final int BFLOAT16_TAG = 0x10000;
 
   private final DataInputStream in;
-  private final JsonBudget budget;
+  private final Budget budget;
   private final JsonStrings.Encoder strings;
   private final char[] chars = new char[256];
 
-  private CborReader(InputStream in, JsonBudget budget) {
+  private CborReader(InputStream in, Budget budget) {
     this.in = new DataInputStream(in);
     this.budget = budget;
     strings = new JsonStrings.Encoder(budget);
@@ -41,7 +42,7 @@ public final class CborReader {
    * @throws IOException when it is not one value that JSON has
    * @throws JsonException when that exceeds a limit
    */
-  public static Json read(InputStream in, JsonBudget budget) throws IOException {
+  public static Json read(InputStream in, Budget budget) throws IOException {
     Json value = new CborReader(in, budget).value(0);
     require(in.read() < 0);
     return value;

@@ -1,5 +1,6 @@
 package io.hydrion.module.json;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
 import java.nio.charset.StandardCharsets;
@@ -92,7 +93,7 @@ public final class FlatJson implements Json {
   }
 
   @Override
-  public int size(JsonBudget budget) {
+  public int size(Budget budget) {
     budget.spend(length());
     boolean isString = text[start] == '"';
     int size = 0;

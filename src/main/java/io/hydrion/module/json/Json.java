@@ -1,5 +1,6 @@
 package io.hydrion.module.json;
 
+import io.hydrion.memory.Budget;
 import java.nio.ByteBuffer;
 
 /**
@@ -18,6 +19,17 @@ public sealed interface Json permits FlatJson, LongJson {
 
   /** The maximum length of a member's name, in UTF-16 units. */
   int NAME_MAX = 64 * 1024;
+
+  /** The steps of a {@link Budget} for visiting a value, besides one for each of its bytes. */
+  int VISIT_STEPS = 16;
+
+  /** An operation may take this many steps, and {@link #STEPS_PER_BYTE} for its input. */
+  long STEPS_FREE = 1 << 26;
+
+  long STEPS_PER_BYTE = 64;
+
+  /** Why an operation has exceeded those. */
+  String TOO_COSTLY = "the path or its result is too costly for a document of this size";
 
   /** Receives text in pieces, which may end anywhere. */
   @FunctionalInterface
@@ -46,7 +58,7 @@ public sealed interface Json permits FlatJson, LongJson {
   long bytes();
 
   /** The members of an object, the elements of an array, or the UTF-8 bytes of a string. */
-  int size(JsonBudget budget);
+  int size(Budget budget);
 
   void writeTo(Sink out);
 

@@ -1,5 +1,6 @@
 package io.hydrion.module.json;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.util.Bytes;
 import java.util.Arrays;
 import java.util.Objects;
@@ -10,7 +11,7 @@ public final class JsonBuilder {
   private static final int INITIAL = 32;
 
   private final JsonKind kind;
-  private final JsonBudget budget;
+  private final Budget budget;
   private @Nullable Rope finished;
 
   // The next leaf.
@@ -18,7 +19,7 @@ public final class JsonBuilder {
   private int length;
   private int size;
 
-  public JsonBuilder(JsonKind kind, JsonBudget budget) {
+  public JsonBuilder(JsonKind kind, Budget budget) {
     assert kind.isContainer() || kind == JsonKind.STRING;
     this.kind = kind;
     this.budget = budget;
@@ -82,8 +83,8 @@ public final class JsonBuilder {
   }
 
   private void append(Rope rope) {
-    budget.spend(JsonBudget.VISIT);
-    budget.hold(Rope.Branch.OVERHEAD);
+    budget.spend(Json.VISIT_STEPS);
+    budget.reserve(Rope.Branch.OVERHEAD);
     finished = finished == null ? rope : Rope.concat(finished, rope);
   }
 
@@ -105,7 +106,7 @@ public final class JsonBuilder {
   private void endLeaf(@Nullable LongJson tail) {
     if (size > 0) {
       budget.spend(length);
-      budget.hold((long) Rope.Leaf.OVERHEAD + length);
+      budget.reserve((long) Rope.Leaf.OVERHEAD + length);
       append(new Rope.Leaf(kind == JsonKind.OBJECT, Arrays.copyOf(text, length), size, tail));
       length = 0;
       size = 0;

@@ -1,5 +1,6 @@
 package io.hydrion.module.json;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
@@ -8,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 /** Moves forward through the members of an object or the elements of an array. */
 public final class JsonCursor {
   private final boolean hasNames;
-  private final JsonBudget budget;
+  private final Budget budget;
 
   /** The subtrees after the current leaf, the nearest last. */
   private final List<Rope> ahead = new ArrayList<>();
@@ -28,7 +29,7 @@ public final class JsonCursor {
   private int valueStart;
 
   /** Begins before the first member. A value that is not an object or array has none. */
-  public JsonCursor(Json value, JsonBudget budget) {
+  public JsonCursor(Json value, Budget budget) {
     this.budget = budget;
     JsonKind kind = value.kind();
     hasNames = kind == JsonKind.OBJECT;
@@ -71,7 +72,7 @@ public final class JsonCursor {
         return true;
       }
     }
-    budget.spend(JsonBudget.VISIT);
+    budget.spend(Json.VISIT_STEPS);
     if (!NameFilter.mayContain(((Rope.Leaf) rest).names, hash)) {
       index += rest.size;
       return false;
@@ -141,7 +142,7 @@ public final class JsonCursor {
   }
 
   private void enter(Rope rope) {
-    budget.spend(JsonBudget.VISIT);
+    budget.spend(Json.VISIT_STEPS);
     switch (rope) {
       case Rope.Branch branch -> {
         ahead.add(branch.right);

@@ -1,5 +1,6 @@
 package io.hydrion.module.json;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.util.Bytes;
 
 /** The layout of a value's text: what JSON.GET calls INDENT, NEWLINE and SPACE. */
@@ -25,7 +26,7 @@ public final class JsonFormat {
    *
    * @throws JsonException when that is too much
    */
-  public int measure(Json value, JsonBudget budget) {
+  public int measure(Json value, Budget budget) {
     budget.spend(value.length());
     if (isCompact()) {
       return value.length();

@@ -1,6 +1,6 @@
 package io.hydrion.module.json;
 
-import java.util.Locale;
+import io.hydrion.util.Bytes;
 
 /** The types of JSON values. */
 public enum JsonKind {
@@ -23,6 +23,6 @@ public enum JsonKind {
 
   /** Its name in replies. */
   public String label() {
-    return name().toLowerCase(Locale.ROOT);
+    return Bytes.lower(name());
   }
 }

@@ -1,5 +1,6 @@
 package io.hydrion.module.json;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.util.Bytes;
 import java.util.AbstractList;
 import java.util.ArrayList;
@@ -19,10 +20,10 @@ public final class JsonList extends AbstractList<@Nullable Json> {
   private final PagedInts packed;
 
   private final List<Json> kept = new ArrayList<>();
-  private final JsonBudget budget;
+  private final Budget budget;
 
   /** A list of nulls. */
-  public JsonList(int size, JsonBudget budget) {
+  public JsonList(int size, Budget budget) {
     this.budget = budget;
     places = new PagedInts(budget);
     packed = new PagedInts(budget);
@@ -42,7 +43,7 @@ public final class JsonList extends AbstractList<@Nullable Json> {
         packed.add(Bytes.getInt(words, at));
       }
     } else {
-      budget.hold(FlatJson.OVERHEAD);
+      budget.reserve(FlatJson.OVERHEAD);
       places.set(index, ~kept.size());
       kept.add(value);
     }

@@ -1,5 +1,6 @@
 package io.hydrion.module.json;
 
+import io.hydrion.memory.Budget;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -23,7 +24,7 @@ public final class JsonOperations {
   }
 
   /** Two strings, or two arrays, as one. */
-  public static Json concat(Json first, Json second, JsonBudget budget) {
+  public static Json concat(Json first, Json second, Budget budget) {
     JsonBuilder result = new JsonBuilder(first.kind(), budget);
     result.addAll(first);
     result.addAll(second);
@@ -31,7 +32,7 @@ public final class JsonOperations {
   }
 
   /** The elements of an array from one index up to, but without, another. */
-  public static Json slice(Json array, int from, int to, JsonBudget budget) {
+  public static Json slice(Json array, int from, int to, Budget budget) {
     JsonBuilder result = new JsonBuilder(array.kind(), budget);
     JsonCursor elements = new JsonCursor(array, budget);
     elements.skipUntil(from);
@@ -40,7 +41,7 @@ public final class JsonOperations {
   }
 
   /** An array or object with the content of another in place of a range of its own. */
-  public static Json splice(Json container, int from, int to, Json inserted, JsonBudget budget) {
+  public static Json splice(Json container, int from, int to, Json inserted, Budget budget) {
     JsonBuilder result = new JsonBuilder(container.kind(), budget);
     JsonCursor members = new JsonCursor(container, budget);
     members.copyUntil(from, result);
@@ -51,7 +52,7 @@ public final class JsonOperations {
   }
 
   /** An object with one more member, whose name is new. */
-  public static Json withMember(Json object, FlatJson name, Json value, JsonBudget budget) {
+  public static Json withMember(Json object, FlatJson name, Json value, Budget budget) {
     JsonBuilder result = new JsonBuilder(JsonKind.OBJECT, budget);
     result.addAll(object);
     result.add(name, value);
@@ -59,7 +60,7 @@ public final class JsonOperations {
   }
 
   /** Applies a merge patch (RFC 7396). */
-  public static Json merge(Json target, Json patch, JsonBudget budget) {
+  public static Json merge(Json target, Json patch, Budget budget) {
     if (patch.kind() != JsonKind.OBJECT) {
       return patch;
     }
@@ -79,11 +80,11 @@ public final class JsonOperations {
     return result;
   }
 
-  private static Json mergeInOnePass(Json target, Json patch, JsonBudget budget) {
+  private static Json mergeInOnePass(Json target, Json patch, Budget budget) {
     Map<FlatJson, Json> changes = new LinkedHashMap<>();
     for (JsonCursor change = new JsonCursor(patch, budget); change.next(); ) {
-      budget.spend(4 * JsonBudget.VISIT);
-      budget.hold(ENTRY_BYTES);
+      budget.spend(4 * Json.VISIT_STEPS);
+      budget.reserve(ENTRY_BYTES);
       changes.put(change.name(), change.value());
     }
     long held = (long) ENTRY_BYTES * changes.size();
@@ -101,7 +102,7 @@ public final class JsonOperations {
   }
 
   private static void addMerged(
-      JsonBuilder to, FlatJson name, Json old, Json change, JsonBudget budget) {
+      JsonBuilder to, FlatJson name, Json old, Json change, Budget budget) {
     if (change.kind() != JsonKind.NULL) {
       to.add(name, merge(old, change, budget));
     }
@@ -111,19 +112,19 @@ public final class JsonOperations {
    * Gives each name of an object that has just been read its first place and its last value. Only
    * the names that a filter suspects are kept, since a set of all would be larger than the object.
    */
-  static Json withoutDuplicates(Json object, int size, JsonBudget budget) {
+  static Json withoutDuplicates(Json object, int size, Budget budget) {
     if (size < 2) {
       return object;
     }
     long filterBytes = (long) Long.BYTES * NameFilter.words(size);
-    budget.hold(filterBytes);
+    budget.reserve(filterBytes);
     long[] seen = new long[NameFilter.words(size)];
     Map<FlatJson, Json> suspects = new HashMap<>();
     for (JsonCursor member = new JsonCursor(object, budget); member.next(); ) {
       long hash = member.name().hash();
       if (NameFilter.mayContain(seen, hash)
           && suspects.put(member.name(), member.value()) == null) {
-        budget.hold(2 * ENTRY_BYTES);
+        budget.reserve(2 * ENTRY_BYTES);
       }
       NameFilter.add(seen, hash);
     }
@@ -132,7 +133,7 @@ public final class JsonOperations {
     return result;
   }
 
-  private static Json withLastValues(Json object, Map<FlatJson, Json> last, JsonBudget budget) {
+  private static Json withLastValues(Json object, Map<FlatJson, Json> last, Budget budget) {
     JsonBuilder result = new JsonBuilder(JsonKind.OBJECT, budget);
     JsonCursor kept = new JsonCursor(object, budget);
     Set<FlatJson> placed = new HashSet<>();
@@ -153,8 +154,8 @@ public final class JsonOperations {
   }
 
   /** Whether values are equal, in whatever order their members are; 1 is not 1.0. */
-  public static boolean areEqual(Json a, Json b, JsonBudget budget) {
-    budget.spend(JsonBudget.VISIT);
+  public static boolean areEqual(Json a, Json b, Budget budget) {
+    budget.spend(Json.VISIT_STEPS);
     JsonKind kind = a.kind();
     if (a.length() != b.length() || kind != b.kind()) {
       return false;

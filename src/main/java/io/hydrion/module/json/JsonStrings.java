@@ -1,5 +1,6 @@
 package io.hydrion.module.json;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.memory.Copies;
 import io.hydrion.util.Bytes;
 import java.io.Writer;
@@ -25,7 +26,7 @@ public final class JsonStrings {
    *
    * @throws JsonException when it has half of a surrogate pair
    */
-  public static Json of(String content, JsonBudget budget) {
+  public static Json of(String content, Budget budget) {
     Encoder encoder = new Encoder(budget);
     for (int i = 0; i < content.length(); i++) {
       encoder.write(content.charAt(i));
@@ -40,7 +41,7 @@ public final class JsonStrings {
     }
     for (int i = 0; i < content.length(); i++) {
       if (!isPlain(content.charAt(i))) {
-        return new FlatJson(of(content, JsonBudget.unlimited()).toBytes());
+        return new FlatJson(of(content, Budget.NONE).toBytes());
       }
     }
     return FlatJson.ascii('"' + content + '"');
@@ -56,7 +57,7 @@ public final class JsonStrings {
   }
 
   /** The content of a string in UTF-8, for brief use. */
-  public static byte[] content(Json string, JsonBudget budget) {
+  public static byte[] content(Json string, Budget budget) {
     budget.spend(string.length());
     int size = string.size(budget);
     byte[] content = Copies.make(size, () -> new byte[size]);
@@ -89,7 +90,7 @@ public final class JsonStrings {
 
   /** Makes strings of the characters that are written to it. It never cuts an escape in two. */
   static final class Encoder extends Writer {
-    private final JsonBudget budget;
+    private final Budget budget;
     private final byte[] piece = new byte[PIECE + ESCAPE_MAX];
     private JsonBuilder string;
     private int length;
@@ -99,7 +100,7 @@ public final class JsonStrings {
 
     private char highSurrogate;
 
-    Encoder(JsonBudget budget) {
+    Encoder(Budget budget) {
       this.budget = budget;
       string = new JsonBuilder(JsonKind.STRING, budget);
     }

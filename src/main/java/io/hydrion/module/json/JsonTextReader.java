@@ -6,6 +6,7 @@ import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.core.StreamReadConstraints;
+import io.hydrion.memory.Budget;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -28,12 +29,12 @@ public final class JsonTextReader {
                   .build())
           .build();
 
-  private final JsonBudget budget;
+  private final Budget budget;
   private final JsonStrings.Encoder strings;
   private final StringCutter text;
   private final int depthMax;
 
-  private JsonTextReader(InputStream in, int depthMax, JsonBudget budget) {
+  private JsonTextReader(InputStream in, int depthMax, Budget budget) {
     this.depthMax = depthMax;
     text = new StringCutter(new InputStreamReader(in, StandardCharsets.UTF_8.newDecoder()));
     this.budget = budget;
@@ -45,7 +46,7 @@ public final class JsonTextReader {
    *
    * @throws JsonException when the text is anything else, or exceeds a limit
    */
-  public static Json read(byte[] a, int off, int len, JsonBudget budget) {
+  public static Json read(byte[] a, int off, int len, Budget budget) {
     if (Bytes.isLong(a, off, len)) {
       return new FlatJson(Bytes.copy(a, off, len));
     }
@@ -57,11 +58,11 @@ public final class JsonTextReader {
   }
 
   /** As above, for a saved document. */
-  public static Json read(InputStream in, JsonBudget budget) throws IOException {
+  public static Json read(InputStream in, Budget budget) throws IOException {
     return read(in, Json.DEPTH_MAX, budget);
   }
 
-  private static Json read(InputStream in, int depthMax, JsonBudget budget) throws IOException {
+  private static Json read(InputStream in, int depthMax, Budget budget) throws IOException {
     JsonTextReader reader = new JsonTextReader(in, depthMax, budget);
     try (JsonParser parser = FACTORY.createParser(reader.text)) {
       parser.nextToken();

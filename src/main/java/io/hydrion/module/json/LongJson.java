@@ -1,5 +1,6 @@
 package io.hydrion.module.json;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.util.Bytes;
 
 /** An object, array or string whose content is longer than {@link Rope#LEAF_MAX}. */
@@ -25,7 +26,7 @@ record LongJson(JsonKind kind, Rope content) implements Json {
   }
 
   @Override
-  public int size(JsonBudget budget) {
+  public int size(Budget budget) {
     return content.size;
   }
 

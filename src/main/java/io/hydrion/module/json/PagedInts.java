@@ -1,5 +1,6 @@
 package io.hydrion.module.json;
 
+import io.hydrion.memory.Budget;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -9,11 +10,11 @@ public final class PagedInts {
   private static final int PAGE = 4096;
   private static final int FIRST_PAGE = 8;
 
-  private final JsonBudget budget;
+  private final Budget budget;
   private final List<int[]> pages = new ArrayList<>(1);
   private int size;
 
-  public PagedInts(JsonBudget budget) {
+  public PagedInts(Budget budget) {
     this.budget = budget;
   }
 
@@ -30,7 +31,7 @@ public final class PagedInts {
     if (size == Integer.MAX_VALUE) {
       throw new JsonException("the path has too many matches");
     }
-    budget.hold(Integer.BYTES);
+    budget.reserve(Integer.BYTES);
     if (size % PAGE == 0) {
       pages.add(new int[size == 0 ? FIRST_PAGE : PAGE]);
     } else if (size == pages.getFirst().length) {

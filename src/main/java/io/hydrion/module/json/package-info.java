@@ -2,7 +2,7 @@
  * JSON documents. A {@link io.hydrion.module.json.Json} is immutable, so any thread may read it;
  * {@link io.hydrion.module.json.JsonCursor} takes one apart and {@link
  * io.hydrion.module.json.JsonBuilder} makes its successor. All work is charged to a {@link
- * io.hydrion.module.json.JsonBudget}.
+ * io.hydrion.memory.Budget}.
  */
 @NullMarked
 package io.hydrion.module.json;

@@ -1,6 +1,6 @@
 package io.hydrion.module.table;
 
-import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.memory.Heap;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.util.SeededHash;
@@ -56,7 +56,7 @@ final class HashIndex {
     }
 
     private void grow() {
-      MemoryTracker.requireHeap(2L * ENTRY_BYTES * rows.length); // equal values share one part
+      Heap.require(2L * ENTRY_BYTES * rows.length); // equal values share one part
       rows = Arrays.copyOf(rows, 2 * rows.length);
       hashes = Arrays.copyOf(hashes, rows.length);
       next = new int[rows.length];

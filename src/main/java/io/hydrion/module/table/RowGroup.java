@@ -1,9 +1,9 @@
 package io.hydrion.module.table;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.Casts;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Comparison;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.StringPool;
 import io.hydrion.module.table.data.Type;
@@ -71,7 +71,7 @@ public record RowGroup(
     if (value instanceof byte[] string) {
       return Vector.ofStrings(type, 1, StringPool.of(string), null, null);
     }
-    ColumnBuilder one = new ColumnBuilder(type, MemoryTracker.unlimited());
+    ColumnBuilder one = new ColumnBuilder(type, Budget.NONE);
     one.appendValue(value);
     return one.view();
   }

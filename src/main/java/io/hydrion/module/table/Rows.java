@@ -1,7 +1,7 @@
 package io.hydrion.module.table;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.StringPool;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -18,10 +18,10 @@ public final class Rows {
   private final List<ColumnBuilder> columns = new ArrayList<>();
 
   public Rows(Schema schema) {
-    this(schema, MemoryTracker.unlimited());
+    this(schema, Budget.NONE);
   }
 
-  public Rows(Schema schema, MemoryTracker memory) {
+  public Rows(Schema schema, Budget memory) {
     this.schema = schema;
     for (Column column : schema.columns()) {
       columns.add(new ColumnBuilder(column.type(), memory));

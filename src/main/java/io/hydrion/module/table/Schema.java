@@ -3,9 +3,9 @@ package io.hydrion.module.table;
 import io.hydrion.module.table.data.Casts;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -83,7 +83,7 @@ public record Schema(int version, int nextId, List<Column> columns) {
         return i;
       }
     }
-    throw TableException.invalid("there is no column '%s'", name.toLowerCase(Locale.ROOT));
+    throw TableException.invalid("there is no column '%s'", Bytes.lower(name));
   }
 
   public Column column(String name) {

@@ -1,9 +1,9 @@
 package io.hydrion.module.table;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.memory.Heap;
 import io.hydrion.module.table.data.Casts;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -84,7 +84,7 @@ public final class Table {
     Tail(Schema schema, long first) {
       this.first = first;
       for (Column column : schema.columns()) {
-        columns.add(new ColumnBuilder(column.type(), MemoryTracker.unlimited()));
+        columns.add(new ColumnBuilder(column.type(), Budget.NONE));
       }
     }
 
@@ -177,7 +177,7 @@ public final class Table {
       int size = Math.min(RowGroup.ROWS, added.size() - from);
       List<Segment> segments = new ArrayList<>();
       for (Column column : schema.columns()) {
-        ColumnBuilder part = new ColumnBuilder(column.type(), MemoryTracker.unlimited());
+        ColumnBuilder part = new ColumnBuilder(column.type(), Budget.NONE);
         part.append(added.column(segments.size()).view(), from, size);
         segments.add(new OpenSegment(part.view(), 0).encoded(column.hasDictionary()));
       }
@@ -446,10 +446,7 @@ public final class Table {
     private void reserve(long bytes) {
       reserved += bytes;
       if (reserved >= UNCHECKED_MAX) {
-        if (!Heap.fits(reserved, reserved)) {
-          throw new TableException(
-              TableException.Reason.MEMORY, "'work-memory' has too little left for the table");
-        }
+        Heap.require(reserved);
         reserved = 0;
       }
     }

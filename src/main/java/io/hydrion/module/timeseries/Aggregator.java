@@ -1,7 +1,7 @@
 package io.hydrion.module.timeseries;
 
+import io.hydrion.util.Bytes;
 import java.math.BigDecimal;
-import java.util.Locale;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -35,7 +35,7 @@ public record Aggregator(Kind kind, double percent) {
     /** Its number in files. */
     final int id;
 
-    private final String label = name().toLowerCase(Locale.ROOT).replace('_', '.');
+    private final String label = Bytes.lower(name()).replace('_', '.');
 
     Kind(int id) {
       this.id = id;
@@ -46,7 +46,7 @@ public record Aggregator(Kind kind, double percent) {
    * The aggregator of a name such as {@code avg}, {@code std.p} or {@code p99.9}, ignoring case.
    */
   public static @Nullable Aggregator named(String name) {
-    String lower = name.toLowerCase(Locale.ROOT);
+    String lower = Bytes.lower(name);
     for (Kind kind : Kind.values()) {
       if (kind != Kind.PERCENTILE && kind.label.equals(lower)) {
         return new Aggregator(kind, 0);

@@ -1,5 +1,6 @@
 package io.hydrion.module.timeseries;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.memory.Copies;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.object.ModuleInput;
@@ -16,7 +17,7 @@ final class BucketSummary {
   private static final double[] NO_VALUES = {};
 
   private final Aggregator aggregator;
-  private final SeriesBudget budget;
+  private final Budget budget;
   private long count;
   private double sum;
   private double squares;
@@ -40,7 +41,7 @@ final class BucketSummary {
   /** For a percentile: all values. */
   private double[] values = NO_VALUES;
 
-  BucketSummary(Aggregator aggregator, SeriesBudget budget) {
+  BucketSummary(Aggregator aggregator, Budget budget) {
     this.aggregator = aggregator;
     this.budget = budget;
     clear();

@@ -1,5 +1,6 @@
 package io.hydrion.module.timeseries;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ModuleOutput;
 import io.hydrion.util.ByteKey;
@@ -33,6 +34,7 @@ public final class CompactionRule {
   private BucketSummary summary;
 
   private @Nullable Checkpoint checkpoint;
+  private long samplesRead;
 
   /**
    * The beginning of the bucket that was read last.
@@ -46,7 +48,7 @@ public final class CompactionRule {
     this.destination = destination;
     this.aggregator = aggregator;
     this.buckets = buckets;
-    summary = new BucketSummary(aggregator, SeriesBudget.UNLIMITED);
+    summary = new BucketSummary(aggregator, Budget.NONE);
   }
 
   public ByteKey destination() {
@@ -76,7 +78,7 @@ public final class CompactionRule {
     return (long) BYTES + destination.bytes().length;
   }
 
-  private boolean isPercentile() {
+  boolean isPercentile() {
     return aggregator.kind() == Aggregator.Kind.PERCENTILE;
   }
 
@@ -88,8 +90,8 @@ public final class CompactionRule {
   private BucketSummary current(TimeSeries source) {
     BucketSummary current = summary;
     if (isPercentile()) {
-      current = new BucketSummary(aggregator, SeriesBudget.UNLIMITED);
-      read(source.view(buckets.start(open), buckets.last(open)), current, SeriesBudget.UNLIMITED);
+      current = new BucketSummary(aggregator, Budget.NONE);
+      read(source.view(buckets.start(open), buckets.last(open)), current);
     }
     return current;
   }
@@ -145,16 +147,22 @@ public final class CompactionRule {
     }
   }
 
-  /** Follows a sample that has been added before the source's last, or has replaced any. */
-  void changed(TimeSeries source, long time, @Nullable TimeSeries target, SeriesBudget budget) {
+  /**
+   * Follows a sample that has been added before the source's last, or has replaced any.
+   *
+   * @return how many samples it has read again
+   */
+  long changed(TimeSeries source, long time, @Nullable TimeSeries target) {
+    long before = samplesRead;
     if (checkpoint != null && time <= checkpoint.to) {
       checkpoint = null;
     }
     if (buckets.of(time) == buckets.of(source.lastTime())) {
-      reopen(source, time, budget);
+      reopen(source, time);
     } else {
-      rewrite(source, time, target, budget);
+      rewrite(source, time, target);
     }
+    return samplesRead - before;
   }
 
   /** Follows the deletion of the samples from one time to another, which is not after the last. */
@@ -170,16 +178,16 @@ public final class CompactionRule {
       }
     }
     if (first < current) {
-      rewrite(source, from, target, SeriesBudget.UNLIMITED);
+      rewrite(source, from, target);
     }
     if (last < current && last != first) {
-      rewrite(source, to, target, SeriesBudget.UNLIMITED);
+      rewrite(source, to, target);
     }
     if (source.isEmpty()) {
       open = NO_BUCKET;
       summary.clear();
     } else if (last >= current) {
-      reopen(source, source.lastTime(), SeriesBudget.UNLIMITED);
+      reopen(source, source.lastTime());
     }
   }
 
@@ -189,20 +197,19 @@ public final class CompactionRule {
   }
 
   /** Makes the bucket of a time the open one. */
-  private void reopen(TimeSeries source, long time, SeriesBudget budget) {
+  private void reopen(TimeSeries source, long time) {
     open = buckets.of(time);
     if (!isPercentile()) {
-      summary = summarize(source, time, budget);
+      summary = summarize(source, time);
     }
   }
 
   /** Writes the bucket of a time to the destination. */
-  private void rewrite(
-      TimeSeries source, long time, @Nullable TimeSeries target, SeriesBudget budget) {
+  private void rewrite(TimeSeries source, long time, @Nullable TimeSeries target) {
     if (target != null) {
       long last = buckets.last(buckets.of(time));
       Sample next = isWeighted() ? source.view(last, last).after() : null;
-      write(buckets.of(time), summarize(source, time, budget), next, target);
+      write(buckets.of(time), summarize(source, time), next, target);
     }
   }
 
@@ -214,7 +221,7 @@ public final class CompactionRule {
   }
 
   /** Reads the bucket of a time that has changed. */
-  private BucketSummary summarize(TimeSeries source, long time, SeriesBudget budget) {
+  private BucketSummary summarize(TimeSeries source, long time) {
     long bucket = buckets.of(time);
     Checkpoint begun =
         checkpoint != null && checkpoint.bucket == bucket && checkpoint.from >= source.horizon()
@@ -222,19 +229,19 @@ public final class CompactionRule {
             : begin(source, bucket);
     long safe = source.view(time, time).chunks().getFirst().firstTime() - 1;
     if (!isPercentile() && safe > begun.to && safe < time) {
-      read(source.view(begun.to + 1, safe), begun.summary, budget);
+      read(source.view(begun.to + 1, safe), begun.summary);
       begun = new Checkpoint(bucket, begun.from, safe, begun.summary);
       checkpoint = begun.summary.isEmpty() ? null : begun;
     }
     BucketSummary whole = begun.summary.copy();
-    read(source.view(begun.to + 1, buckets.last(bucket)), whole, budget);
+    read(source.view(begun.to + 1, buckets.last(bucket)), whole);
     return whole;
   }
 
   /** A checkpoint before the first sample of a bucket. */
   private Checkpoint begin(TimeSeries source, long bucket) {
     long start = buckets.start(bucket);
-    BucketSummary empty = new BucketSummary(aggregator, SeriesBudget.UNLIMITED);
+    BucketSummary empty = new BucketSummary(aggregator, Budget.NONE);
     if (isWeighted()) {
       SampleView view = source.view(start, buckets.last(bucket));
       SampleView.Cursor first = view.cursor();
@@ -246,8 +253,8 @@ public final class CompactionRule {
     return new Checkpoint(bucket, start, start - 1, empty);
   }
 
-  private static void read(SampleView view, BucketSummary into, SeriesBudget budget) {
-    for (SampleView.Cursor sample = view.cursor(false, budget); sample.next(); ) {
+  private void read(SampleView view, BucketSummary into) {
+    for (SampleView.Cursor sample = view.cursor(); sample.next(); samplesRead++) {
       into.add(sample.time(), sample.value());
     }
   }

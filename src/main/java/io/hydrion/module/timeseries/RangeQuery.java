@@ -1,5 +1,6 @@
 package io.hydrion.module.timeseries;
 
+import io.hydrion.memory.Budget;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
@@ -10,6 +11,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Selects samples of a range, and may aggregate them. Not changed once it is used. */
 public final class RangeQuery {
+  /** The steps of a {@link Budget} for merging one sample. */
+  private static final int REDUCE_STEPS = 8;
+
   private final long from;
   private final long to;
   private final boolean isReverse;
@@ -86,7 +90,7 @@ public final class RangeQuery {
   }
 
   /** Computes the result, from what {@link #view} has returned. */
-  public SampleList run(SampleView view, SeriesBudget budget) {
+  public SampleList run(SampleView view, Budget budget) {
     SampleList result = new SampleList(budget);
     SampleView.Cursor cursor = view.cursor(isReverse, budget);
     if (aggregation == null) {
@@ -110,7 +114,7 @@ public final class RangeQuery {
   }
 
   /** Combines the values that several of its results have at each time, apart from NaN. */
-  public SampleList reduce(List<SampleList> results, Aggregator reducer, SeriesBudget budget) {
+  public SampleList reduce(List<SampleList> results, Aggregator reducer, Budget budget) {
     int[] positions = new int[results.size()];
     Comparator<Integer> byTime = Comparator.comparingLong(i -> results.get(i).time(positions[i]));
     Queue<Integer> queue =
@@ -118,7 +122,7 @@ public final class RangeQuery {
     IntStream.range(0, positions.length).filter(i -> results.get(i).size() > 0).forEach(queue::add);
     SampleList reduced = new SampleList(budget);
     BucketSummary summary = new BucketSummary(reducer, budget);
-    for (long steps = 1; !queue.isEmpty() && reduced.size() < count; steps++) {
+    while (!queue.isEmpty() && reduced.size() < count) {
       int i = queue.remove();
       long time = results.get(i).time(positions[i]);
       double value = results.get(i).value(positions[i]);
@@ -134,9 +138,7 @@ public final class RangeQuery {
         reduced.add(time, hasValue ? summary.value() : Double.NaN);
         summary.clear();
       }
-      if (steps % SampleChunk.COUNT_MAX == 0) {
-        budget.step();
-      }
+      budget.spend(REDUCE_STEPS);
     }
     return reduced;
   }
@@ -155,7 +157,7 @@ public final class RangeQuery {
       buckets = how.buckets;
     }
 
-    void run(SampleView view, SampleView.Cursor cursor, SeriesBudget budget) {
+    void run(SampleView view, SampleView.Cursor cursor, Budget budget) {
       // Only a time-weighted average looks beyond the range.
       boolean isWeighted = how.aggregator.kind() == Aggregator.Kind.TWA;
       Sample previous = !isWeighted ? null : isReverse ? view.after() : view.before();

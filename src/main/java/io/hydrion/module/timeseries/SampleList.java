@@ -1,5 +1,6 @@
 package io.hydrion.module.timeseries;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.memory.Copies;
 import io.hydrion.memory.NoMemoryException;
 import java.nio.ByteBuffer;
@@ -11,19 +12,19 @@ public final class SampleList {
   private static final int SIZE_MAX = Integer.MAX_VALUE / SAMPLE_BYTES;
   private static final long[] NONE = {};
 
-  private final SeriesBudget budget;
+  private final Budget budget;
 
   /** Times and the bits of values, by turns. */
   private long[] pairs = NONE;
 
   private int size;
 
-  public SampleList(SeriesBudget budget) {
+  public SampleList(Budget budget) {
     this.budget = budget;
   }
 
   /** Reads what {@link #toBytes} has written. */
-  public static SampleList of(ByteBuffer bytes, SeriesBudget budget) {
+  public static SampleList of(ByteBuffer bytes, Budget budget) {
     SampleList list = new SampleList(budget);
     list.expect(bytes.remaining() / SAMPLE_BYTES);
     list.size = bytes.remaining() / SAMPLE_BYTES;

@@ -1,5 +1,6 @@
 package io.hydrion.module.timeseries;
 
+import io.hydrion.memory.Budget;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -70,30 +71,29 @@ public final class SampleView {
 
   /** The last sample before the range. */
   @Nullable Sample before() {
-    return new Cursor(horizon, from - 1, true, SeriesBudget.UNLIMITED).first();
+    return new Cursor(horizon, from - 1, true, Budget.NONE).first();
   }
 
   /** The first sample after the range. */
   @Nullable Sample after() {
     return to == Long.MAX_VALUE
         ? null
-        : new Cursor(Math.max(horizon, to + 1), Long.MAX_VALUE, false, SeriesBudget.UNLIMITED)
-            .first();
+        : new Cursor(Math.max(horizon, to + 1), Long.MAX_VALUE, false, Budget.NONE).first();
   }
 
   /** Goes through the range, from the oldest sample on. */
   public Cursor cursor() {
-    return cursor(false, SeriesBudget.UNLIMITED);
+    return cursor(false, Budget.NONE);
   }
 
-  Cursor cursor(boolean isReverse, SeriesBudget budget) {
+  Cursor cursor(boolean isReverse, Budget budget) {
     return new Cursor(from, to, isReverse, budget);
   }
 
   /** Decodes one chunk at a time. It begins before its first sample. */
   public final class Cursor {
-    private final SampleList decoded = new SampleList(SeriesBudget.UNLIMITED);
-    private final SeriesBudget budget;
+    private final SampleList decoded = new SampleList(Budget.NONE);
+    private final Budget budget;
     private final long low;
     private final long high;
     private final int step;
@@ -101,7 +101,7 @@ public final class SampleView {
     private int at;
     private int left;
 
-    private Cursor(long low, long high, boolean isReverse, SeriesBudget budget) {
+    private Cursor(long low, long high, boolean isReverse, Budget budget) {
       this.low = low;
       this.high = high;
       this.budget = budget;
@@ -122,7 +122,7 @@ public final class SampleView {
           return false;
         }
         nextChunk += step;
-        budget.step();
+        budget.spend(chunk.count());
         decoded.clear();
         decoded.add(chunk);
         int start = decoded.search(low);

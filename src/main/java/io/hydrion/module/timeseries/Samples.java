@@ -1,5 +1,6 @@
 package io.hydrion.module.timeseries;
 
+import io.hydrion.memory.Budget;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -87,7 +88,7 @@ final class Samples {
     }
     boolean isNearEnd = isBeyondSealed(time);
     int chunk = isNearEnd ? sealed.size() : SampleChunk.search(sealed, time);
-    SampleList list = new SampleList(SeriesBudget.UNLIMITED);
+    SampleList list = new SampleList(Budget.NONE);
     list.expect(SampleChunk.COUNT_MAX + 1);
     list.add(isNearEnd ? tail() : sealed.get(chunk));
     int at = list.search(time);
@@ -123,7 +124,7 @@ final class Samples {
     int last = Math.min(SampleChunk.search(sealed, to), sealed.size() - 1);
     int start = first > 0 && isSmall(sealed.get(first - 1)) ? first - 1 : first;
     int end = last + 1 < sealed.size() && isSmall(sealed.get(last + 1)) ? last + 2 : last + 1;
-    SampleList kept = new SampleList(SeriesBudget.UNLIMITED);
+    SampleList kept = new SampleList(Budget.NONE);
     long removed = 0;
     for (int i = start; i < end; i++) {
       removed += sealed.get(i).count();

@@ -1,5 +1,6 @@
 package io.hydrion.module.timeseries;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.memory.Copies;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
@@ -78,7 +79,7 @@ final class SeriesFormat {
     int most = size / (options.isCompressed() ? COMPRESSED_SAMPLE_BYTES : PLAIN_SAMPLE_BYTES);
     long chunks = Math.max(1, Math.ceilDiv(count, most));
     out.unsigned(chunks);
-    SampleList list = new SampleList(SeriesBudget.UNLIMITED);
+    SampleList list = new SampleList(Budget.NONE);
     for (long left = chunks; left > 0; left--) {
       list.clear();
       while (list.size() < most && cursor.next()) {
@@ -163,11 +164,15 @@ final class SeriesFormat {
 
   private static void readRules(ModuleInput in, TimeSeries series) throws IOException {
     long count = in.unsigned();
-    require(count >= 0 && count <= TimeSeries.RULES_MAX, "the number of rules");
-    for (int i = 0; i < count; i++) {
+    require(count >= 0, "the number of rules");
+    for (long i = 0; i < count; i++) {
       ByteKey destination = key(in);
       require(series.rule(destination) == null, "the destination of a rule");
-      series.addRule(CompactionRule.load(destination, in));
+      CompactionRule rule = CompactionRule.load(destination, in);
+      if (TimeSeries.checkLimits(series.rules(), rule.aggregator()) instanceof String error) {
+        throw new IOException(error);
+      }
+      series.addRule(rule);
     }
   }
 

@@ -20,7 +20,11 @@ public final class TimeSeries implements ObjectValue {
   public static final ObjectType TYPE =
       new ObjectType("TSDB-TYPE", 8, (in, bytesMax) -> SeriesFormat.read(in, bytesMax));
 
-  public static final int RULES_MAX = 1024;
+  /** A late sample makes each rule read its bucket again, under the lock of the series. */
+  public static final int RULES_MAX = 64;
+
+  /** A percentile also has to sort that bucket. */
+  public static final int PERCENTILE_RULES_MAX = 16;
 
   private static final int OWN_BYTES = 32;
   private static final int KEY_BYTES = 40;
@@ -36,11 +40,14 @@ public final class TimeSeries implements ObjectValue {
     BLOCKED
   }
 
-  /**
-   * Finds what a change of a source needs. Its {@link #step} must not throw; if another method
-   * does, nothing has changed.
-   */
-  public interface Destinations extends SeriesBudget {
+  /** Finds what a change of a source needs. If a method throws, nothing has changed. */
+  public interface Destinations {
+    /** Checks that this many bytes are free for a moment. */
+    void reserve(long bytes);
+
+    /** Counts the samples that a rule has read again. It must not throw. */
+    void countRead(long samples);
+
     /** The destination of a rule, which is about to change; null if it is gone. */
     @Nullable TimeSeries open(CompactionRule rule);
   }
@@ -163,7 +170,7 @@ public final class TimeSeries implements ObjectValue {
       samples.dropChunksBefore(horizon());
     } else if (samples.put(time, value, policy)) {
       for (int i = 0; i < targets.length; i++) {
-        rules.get(i).changed(this, time, targets[i], destinations);
+        destinations.countRead(rules.get(i).changed(this, time, targets[i]));
       }
     } else {
       return Outcome.BLOCKED;
@@ -236,6 +243,17 @@ public final class TimeSeries implements ObjectValue {
       }
     }
     return null;
+  }
+
+  /** Why a series may not have these rules and one more; null if it may. */
+  public static @Nullable String checkLimits(List<CompactionRule> rules, Aggregator added) {
+    if (rules.size() >= RULES_MAX) {
+      return "a series has at most " + RULES_MAX + " rules";
+    }
+    return added.kind() == Aggregator.Kind.PERCENTILE
+            && rules.stream().filter(CompactionRule::isPercentile).count() >= PERCENTILE_RULES_MAX
+        ? "a series has at most " + PERCENTILE_RULES_MAX + " rules with a percentile"
+        : null;
   }
 
   public void addRule(CompactionRule rule) {

@@ -208,7 +208,7 @@ record AofManifest(@Nullable Part base, List<Part> increments, List<Part> histor
       char type = 0;
       for (int i = 0; i < words.size(); i += 2) {
         String value = words.get(i + 1);
-        switch (Bytes.string(Bytes.of(words.get(i))).toLowerCase(java.util.Locale.ROOT)) {
+        switch (Bytes.lower(Bytes.string(Bytes.of(words.get(i))))) {
           case "file" -> {
             name = decode(value);
             if (name.contains("/") || name.contains("\\")) {

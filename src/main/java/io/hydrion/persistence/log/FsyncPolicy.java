@@ -1,6 +1,6 @@
 package io.hydrion.persistence.log;
 
-import java.util.Locale;
+import io.hydrion.util.Bytes;
 
 /** When an append log syncs its file, and what a reply waits for. */
 public enum FsyncPolicy {
@@ -13,6 +13,6 @@ public enum FsyncPolicy {
 
   /** The policy of a value of {@code appendfsync}. */
   public static FsyncPolicy of(String text) {
-    return valueOf(text.toUpperCase(Locale.ROOT));
+    return valueOf(Bytes.upper(text));
   }
 }

@@ -33,7 +33,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiConsumer;
 import java.util.function.LongConsumer;
@@ -159,7 +158,7 @@ public final class KeyspaceLoader
   public void auxField(RdbString name, RdbString value) {
     boolean isNumber = Bytes.isLong(value.bytes(), value.offset(), value.length());
     long number = isNumber ? Long.parseLong(value.text()) : -1;
-    switch (name.text().toLowerCase(Locale.ROOT)) {
+    switch (Bytes.lower(name.text())) {
       case "used-mem" -> writerMemory = Math.max(0, number);
       case "repl-stream-db" -> selected = Math.clamp(number, 0, keyspace.stores().capacity() - 1);
       case RdbFileWriter.STORE_FIELD -> define(value.text());

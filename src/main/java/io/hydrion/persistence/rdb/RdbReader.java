@@ -11,7 +11,6 @@ import io.hydrion.persistence.rdb.encoding.Zipmap;
 import io.hydrion.store.Partition;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.DoubleText;
-import java.util.Locale;
 
 /** Reads values in all encodings of every {@link RdbVersion}, and trusts none of them. */
 public final class RdbReader {
@@ -143,7 +142,7 @@ public final class RdbReader {
       return packedParts(type);
     } catch (RdbFormatException e) {
       String kind = type == RdbType.ZSET_ZIPLIST || type == RdbType.ZSET_LISTPACK ? "Zset " : "";
-      String reason = kind.isEmpty() ? e.reason() : kind + e.reason().toLowerCase(Locale.ROOT);
+      String reason = kind.isEmpty() ? e.reason() : kind + Bytes.lower(e.reason());
       throw new RdbFormatException(reason);
     }
   }

@@ -1,11 +1,11 @@
 package io.hydrion.protocol.spec;
 
+import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.EnumSet;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -49,7 +49,7 @@ public final class CommandSpec {
   public record Change(String version, String what) {}
 
   private CommandSpec(Builder<?> b) {
-    name = b.name.toLowerCase(Locale.ROOT);
+    name = Bytes.lower(b.name);
     parent = b.parent;
     fullName = parent == null ? name : parent.name + "|" + name;
     arity = b.arity;
@@ -417,7 +417,7 @@ public final class CommandSpec {
       this.group = group;
       this.since = since;
       this.flags = flags;
-      event = name.toLowerCase(Locale.ROOT);
+      event = Bytes.lower(name);
       categories =
           List.of(
               switch (group) {

@@ -7,7 +7,6 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -109,7 +108,7 @@ public final class CommandTable {
     CommandSpec command = find(a, off, len);
     return command != null || renamedByName.isEmpty()
         ? command
-        : renamedByName.get(Bytes.string(a, off, len).toLowerCase(Locale.ROOT));
+        : renamedByName.get(Bytes.lower(Bytes.string(a, off, len)));
   }
 
   /**
@@ -144,7 +143,7 @@ public final class CommandTable {
 
   /** A command by name, or a subcommand by {@code container|name}, ignoring case. */
   public @Nullable CommandSpec find(String name) {
-    String lower = name.toLowerCase(Locale.ROOT);
+    String lower = Bytes.lower(name);
     int bar = lower.indexOf('|');
     if (bar < 0) {
       return byName.get(lower);

@@ -26,6 +26,12 @@ public enum CommandTrait {
    */
   MONITORING,
 
+  /**
+   * It may compute for long, as a query. A transaction or script that has it runs on a thread of
+   * its own, so that the event loop goes on serving other clients.
+   */
+  QUERY,
+
   /** It replies with an element for each key. A cluster gathers those from any slots. */
   GATHERS_KEYS,
 

@@ -1,6 +1,6 @@
 package io.hydrion.protocol.spec;
 
-import java.util.Locale;
+import io.hydrion.util.Bytes;
 
 /**
  * The positions of a command's keys: starting at a first argument, either a range or a number given
@@ -73,7 +73,7 @@ public record KeySpec(
    */
   public static KeySpec keyword(
       String word, int from, int last, int step, int limit, String flags) {
-    String keyword = word.toLowerCase(Locale.ROOT);
+    String keyword = Bytes.lower(word);
     return new KeySpec(Begin.KEYWORD, from, keyword, Find.RANGE, last, step, limit, flags);
   }
 

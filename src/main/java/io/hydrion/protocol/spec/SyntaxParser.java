@@ -1,9 +1,9 @@
 package io.hydrion.protocol.spec;
 
 import io.hydrion.protocol.spec.ArgumentSpec.Type;
+import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -358,7 +358,7 @@ public final class SyntaxParser {
   private ArgumentSpec leaf(Word word) {
     Type type = word.type() == null ? Type.PURE_TOKEN : word.type();
     String token = word.type() == null ? word.text() : null;
-    String name = word.label() != null ? word.label() : word.text().toLowerCase(Locale.ROOT);
+    String name = word.label() != null ? word.label() : Bytes.lower(word.text());
     int keySpec = type == Type.KEY ? nextKeySpec : -1;
     if (word.marks().keySpec() != null) {
       keySpec = word.marks().keySpec();

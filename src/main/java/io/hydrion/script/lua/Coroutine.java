@@ -1,6 +1,6 @@
 package io.hydrion.script.lua;
 
-import java.util.Locale;
+import io.hydrion.util.Bytes;
 import org.jspecify.annotations.Nullable;
 
 /** A coroutine. It runs in a {@link CoroutineThread} from its first resumption on. */
@@ -42,7 +42,7 @@ public final class Coroutine {
    */
   public @Nullable Object resume(@Nullable Object[] args) {
     if (status() != Status.SUSPENDED) {
-      String now = status().name().toLowerCase(Locale.ROOT);
+      String now = Bytes.lower(status().name());
       throw LuaError.of(LuaString.of("cannot resume " + now + " coroutine"), 0);
     }
     if (state.nested >= LuaState.NESTED_MAX) {

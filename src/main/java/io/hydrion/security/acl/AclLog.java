@@ -3,6 +3,7 @@ package io.hydrion.security.acl;
 import static io.hydrion.config.Directives.ACLLOG_MAX_LEN;
 
 import io.hydrion.config.Settings;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -10,7 +11,6 @@ import java.util.Arrays;
 import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
-import java.util.Locale;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -33,7 +33,7 @@ public final class AclLog {
 
     @Override
     public String toString() {
-      return name().toLowerCase(Locale.ROOT);
+      return Bytes.lower(name());
     }
   }
 

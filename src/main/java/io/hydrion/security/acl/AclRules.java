@@ -10,7 +10,6 @@ import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.Locale;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.function.ToIntFunction;
@@ -107,7 +106,7 @@ public final class AclRules {
     if (rule.isEmpty()) {
       return;
     }
-    switch (rule.toLowerCase(Locale.ROOT)) {
+    switch (Bytes.lower(rule)) {
       case "on" -> isEnabled = true;
       case "off" -> isEnabled = false;
       case "skip-sanitize-payload" -> skipsSanitizing = true;
@@ -227,29 +226,20 @@ public final class AclRules {
     return denial;
   }
 
-  /** Whether a command may run that reads keys whose names are not among its arguments. */
-  boolean allowAnyKey(CommandSpec command, Arguments arguments, int database, boolean writes) {
-    return all().stream()
-        .anyMatch(p -> p.allowAllKeys(writes) && p.check(command, arguments, database) == null);
+  /** The keys that a call may read, or also write, besides those among its arguments. */
+  KeyPermission keys(CommandSpec command, Arguments arguments, int database, boolean writes) {
+    return new KeyPermission(
+        all().stream().filter(each -> each.check(command, arguments, database) == null).toList(),
+        writes ? KeyPattern.READ | KeyPattern.WRITE : KeyPattern.READ);
   }
 
-  /** Whether one selector allows both a command and all keys that begin with a prefix. */
-  public boolean allowPrefix(
-      CommandSpec command, Arguments arguments, int database, String prefix, boolean writes) {
-    return all().stream()
-        .anyMatch(
-            p -> p.allowPrefix(prefix, writes) && p.check(command, arguments, database) == null);
-  }
-
-  /** Whether one selector allows both a database and reading a key. */
-  public boolean allowReading(int database, byte[] key) {
-    return all().stream().anyMatch(selector -> selector.allowsReading(database, key));
-  }
-
-  /** Whether one selector allows both a database and some access to a key. */
+  /** Whether one selector allows both a database and some access to a key, by any command. */
   public boolean allowKey(int database, byte[] key) {
-    return root.allowsKey(database, key)
-        || selectors.stream().anyMatch(selector -> selector.allowsKey(database, key));
+    Predicate<AclSelector> allows =
+        selector ->
+            selector.databases().has(database)
+                && selector.allowsKeys(0, keys -> keys.matches(key, 0, key.length));
+    return allows.test(root) || selectors.stream().anyMatch(allows);
   }
 
   /** Whether the databases of any selector pass a test. */

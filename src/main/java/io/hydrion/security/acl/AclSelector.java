@@ -11,9 +11,9 @@ import java.util.BitSet;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -87,7 +87,7 @@ final class AclSelector {
 
   /** Applies a rule of ACL SETUSER about commands, keys, channels or databases. */
   void apply(String rule) throws RuleException {
-    switch (rule.toLowerCase(Locale.ROOT)) {
+    switch (Bytes.lower(rule)) {
       case "allkeys", "~*" -> resetKeys(true);
       case "resetkeys" -> resetKeys(false);
       case "allchannels", "&*" -> resetChannels(true);
@@ -205,7 +205,7 @@ final class AclSelector {
     if (command != null) {
       allow(command, isAllowed);
       addRule(command.fullName(), isAllowed);
-    } else if (MISSING.contains(name.toLowerCase(Locale.ROOT))) {
+    } else if (MISSING.contains(Bytes.lower(name))) {
       addRule(name, isAllowed);
     } else if (isAllowed && bar >= 0) {
       allowFirstArgument(name.substring(0, bar), name.substring(bar + 1));
@@ -216,7 +216,7 @@ final class AclSelector {
   }
 
   private void applyToCategory(String name, boolean isAllowed) throws RuleException {
-    String category = name.substring(1).toLowerCase(Locale.ROOT);
+    String category = Bytes.lower(name.substring(1));
     if (!CommandSpec.CATEGORIES.contains(category)) {
       throw RuleException.unknownName();
     }
@@ -249,14 +249,12 @@ final class AclSelector {
     } else if (!command.subcommands().isEmpty()) {
       throw RuleException.unknownName();
     }
-    firstArguments
-        .computeIfAbsent(command.id(), id -> new HashSet<>())
-        .add(argument.toLowerCase(Locale.ROOT));
+    firstArguments.computeIfAbsent(command.id(), id -> new HashSet<>()).add(Bytes.lower(argument));
   }
 
   /** Adds a rule at the end, in place of older ones about the same command or its subcommands. */
   private void addRule(String name, boolean isAllowed) {
-    String lower = name.toLowerCase(Locale.ROOT);
+    String lower = Bytes.lower(name);
     commandRules.removeIf(
         rule -> rule.substring(1).equals(lower) || rule.startsWith(lower + "|", 1));
     commandRules.add((isAllowed ? "+" : "-") + lower);
@@ -292,22 +290,13 @@ final class AclSelector {
         || (first != null
             && arguments.argc() > 1
             && first.contains(
-                Bytes.string(arguments.bytes(1), arguments.offset(1), arguments.length(1))
-                    .toLowerCase(Locale.ROOT)));
+                Bytes.lower(
+                    Bytes.string(arguments.bytes(1), arguments.offset(1), arguments.length(1)))));
   }
 
-  boolean allowsKey(int database, byte[] key) {
-    return databases().has(database)
-        && (hasAllKeys || keys.stream().anyMatch(pattern -> Glob.matches(pattern.bytes(), key)));
-  }
-
-  boolean allowsReading(int database, byte[] key) {
-    return databases().has(database)
-        && (hasAllKeys
-            || keys.stream()
-                .anyMatch(
-                    pattern ->
-                        pattern.allows(KeyPattern.READ) && Glob.matches(pattern.bytes(), key)));
+  /** Whether it has all keys, or a pattern that gives some access and passes a test. */
+  boolean allowsKeys(int access, Predicate<KeyPattern> test) {
+    return hasAllKeys || keys.stream().anyMatch(each -> each.allows(access) && test.test(each));
   }
 
   private boolean allowsKey(Arguments arguments, int i, int access) {
@@ -322,18 +311,6 @@ final class AclSelector {
   private static boolean matches(byte[] pattern, Arguments arguments, int i) {
     return Glob.matches(
         pattern, 0, pattern.length, arguments.buffer(i), arguments.offset(i), arguments.length(i));
-  }
-
-  /** Whether all keys may be read, or also written, whatever their names. */
-  boolean allowAllKeys(boolean writes) {
-    int access = writes ? KeyPattern.READ | KeyPattern.WRITE : KeyPattern.READ;
-    return hasAllKeys || keys.stream().anyMatch(p -> p.allows(access) && p.text().equals("*"));
-  }
-
-  /** The same for all keys that begin with a prefix, which has one character per byte. */
-  boolean allowPrefix(String prefix, boolean writes) {
-    int access = writes ? KeyPattern.READ | KeyPattern.WRITE : KeyPattern.READ;
-    return hasAllKeys || keys.stream().anyMatch(p -> p.allows(access) && p.matchesAllAfter(prefix));
   }
 
   private @Nullable Denial checkChannels(CommandSpec command, Arguments arguments) {

@@ -1,6 +1,6 @@
 package io.hydrion.security.acl;
 
-import java.util.Locale;
+import io.hydrion.util.Bytes;
 
 /**
  * Why a user may not run a command.
@@ -19,7 +19,7 @@ public record Denial(Reason reason, int argument) {
 
     /** The reason as the audit log has it. */
     public String auditName() {
-      return "acl-" + name().toLowerCase(Locale.ROOT);
+      return "acl-" + Bytes.lower(name());
     }
   }
 

@@ -2,6 +2,7 @@ package io.hydrion.security.acl;
 
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Glob;
+import java.nio.ByteBuffer;
 
 /** Keys that a user may read, write, or both. Immutable. */
 final class KeyPattern {
@@ -66,5 +67,9 @@ final class KeyPattern {
       case WRITE -> "%W~" + text;
       default -> "~" + text;
     };
+  }
+
+  boolean matches(byte[] key, int offset, int length) {
+    return Glob.matches(bytes, 0, bytes.length, ByteBuffer.wrap(key), offset, length);
   }
 }

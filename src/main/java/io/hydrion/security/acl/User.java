@@ -55,13 +55,10 @@ public final class User {
     return rules.allowMessage(channel);
   }
 
-  /**
-   * Whether the user may run a command that reads, or also writes, keys whose names are not among
-   * its arguments.
-   */
-  public boolean mayAccessAnyKey(
+  /** The keys that a call may read, or also write, besides those among its arguments. */
+  public KeyPermission keys(
       CommandSpec command, Arguments arguments, int database, boolean writes) {
-    return rules.allowAnyKey(command, arguments, database, writes);
+    return isLimited() ? rules.keys(command, arguments, database, writes) : KeyPermission.ALL;
   }
 
   @Override

@@ -10,7 +10,6 @@ import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.logging.log4j.LogManager;
@@ -46,7 +45,7 @@ public final class AuditLog implements AutoCloseable {
 
     @Override
     public String toString() {
-      return name().toLowerCase(Locale.ROOT);
+      return Bytes.lower(name());
     }
   }
 

@@ -23,6 +23,7 @@ import static io.hydrion.config.Directives.TLS_SESSION_CACHING;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.io.OsErrors;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.handler.ssl.ApplicationProtocolConfig;
@@ -44,7 +45,6 @@ import java.nio.file.Path;
 import java.security.cert.CertificateParsingException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
 import java.util.TreeSet;
 import javax.net.ssl.KeyManagerFactory;
@@ -201,7 +201,7 @@ final class TlsContexts {
     Set<String> protocols = new TreeSet<>();
     for (String word : (text.isBlank() ? TLS_1_2 + " " + TLS_1_3 : text).trim().split(" +", -1)) {
       protocols.add(
-          switch (word.toLowerCase(Locale.ROOT)) {
+          switch (Bytes.lower(word)) {
             case "tlsv1.2" -> TLS_1_2;
             case "tlsv1.3" -> TLS_1_3;
             default ->

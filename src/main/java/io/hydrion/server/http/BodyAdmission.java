@@ -42,7 +42,7 @@ final class BodyAdmission {
    */
   boolean admits(long expectedBytes) {
     if (decision == Decision.ADMITTED && expectedBytes > admittedBytes) {
-      decision = admission.request(expectedBytes - admittedBytes);
+      decision = admission.request(expectedBytes - admittedBytes, 0);
       admittedBytes = expectedBytes;
       setWaiting(isWaiting());
     }

@@ -253,6 +253,10 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     return account.isCutOff();
   }
 
+  boolean hasLoggedIn() {
+    return account.pendingLogin() == null;
+  }
+
   /** A request has logged in, or needs no password. */
   void loggedIn() {
     if (account.pendingLogin() != null) {

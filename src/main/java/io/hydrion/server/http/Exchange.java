@@ -274,6 +274,8 @@ public final class Exchange {
   public boolean isAdmitted(long expectedBytes) {
     if (hasEnded || expectedBytes < WorkMemory.LARGE_BYTES) {
       return true;
+    } else if (!connection.memory().hasLoggedIn()) { // it must not hold up those that have
+      throw OutputBuffer.outOfMemory();
     } else if (admission == null) {
       admission = new BodyAdmission(work(), connection, request(), this::awaitProgress);
     }

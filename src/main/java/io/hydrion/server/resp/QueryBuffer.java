@@ -198,8 +198,9 @@ final class QueryBuffer {
       admission = place;
     }
     isLarge = true;
+    session.buffers().hasLargeRequest = true;
     place.granted().add(-place.granted().bytes()); // what it has been granted is in use by now
-    proceed(bytes == 0 ? Decision.REFUSED : place.request(bytes), place);
+    proceed(bytes == 0 ? Decision.REFUSED : place.request(bytes, session.namesBytes()), place);
   }
 
   private void resume(Decision decision) {
@@ -254,6 +255,7 @@ final class QueryBuffer {
     if (admission != null && session.queuedBytes() == 0) {
       boolean wasWaiting = isWaiting;
       isLarge = false;
+      session.buffers().hasLargeRequest = false;
       isWaiting = false;
       admittedBytes = 0;
       session.buffers().awaitsInput = false;

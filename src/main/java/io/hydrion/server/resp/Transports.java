@@ -4,6 +4,7 @@ import static io.hydrion.config.Directives.TRANSPORT;
 import static io.hydrion.config.Directives.UNIXSOCKET;
 
 import io.hydrion.config.value.Transport;
+import io.hydrion.util.Bytes;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelOption;
@@ -18,17 +19,11 @@ import io.netty.channel.epoll.EpollSocketChannel;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.channel.socket.nio.NioSocketChannel;
-import io.netty.channel.uring.IoUring;
-import io.netty.channel.uring.IoUringIoHandler;
-import io.netty.channel.uring.IoUringServerSocketChannel;
-import io.netty.channel.uring.IoUringSocketChannel;
-import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /** The ways to access sockets. */
 enum Transports {
   EPOLL,
-  IO_URING,
   NIO;
 
   /** The requested transport; without a request epoll where it works, else NIO. */
@@ -36,12 +31,11 @@ enum Transports {
     Transports transport =
         switch (wanted) {
           case EPOLL -> EPOLL;
-          case IO_URING -> IO_URING;
           case NIO -> NIO;
           case AUTO -> Epoll.isAvailable() ? EPOLL : NIO;
         };
     if (transport.unavailability() instanceof Throwable obstacle) {
-      String name = wanted.name().toLowerCase(Locale.ROOT);
+      String name = Bytes.lower(wanted.name());
       throw TRANSPORT.error("transport " + name + " is not available: " + obstacle);
     }
     return transport;
@@ -51,7 +45,6 @@ enum Transports {
   private @Nullable Throwable unavailability() {
     return switch (this) {
       case EPOLL -> Epoll.unavailabilityCause();
-      case IO_URING -> IoUring.unavailabilityCause();
       case NIO -> null;
     };
   }
@@ -59,7 +52,6 @@ enum Transports {
   IoHandlerFactory handlers() {
     return switch (this) {
       case EPOLL -> EpollIoHandler.newFactory();
-      case IO_URING -> IoUringIoHandler.newFactory();
       case NIO -> NioIoHandler.newFactory();
     };
   }
@@ -67,7 +59,6 @@ enum Transports {
   Class<? extends ServerChannel> serverChannel() {
     return switch (this) {
       case EPOLL -> EpollServerSocketChannel.class;
-      case IO_URING -> IoUringServerSocketChannel.class;
       case NIO -> NioServerSocketChannel.class;
     };
   }
@@ -76,7 +67,6 @@ enum Transports {
   Class<? extends Channel> channel() {
     return switch (this) {
       case EPOLL -> EpollSocketChannel.class;
-      case IO_URING -> IoUringSocketChannel.class;
       case NIO -> NioSocketChannel.class;
     };
   }
@@ -85,7 +75,7 @@ enum Transports {
   Class<? extends ServerChannel> domainServerChannel() {
     return switch (this) {
       case EPOLL -> EpollServerDomainSocketChannel.class;
-      case IO_URING, NIO -> throw UNIXSOCKET.error("unixsocket needs the epoll transport");
+      case NIO -> throw UNIXSOCKET.error("unixsocket needs the epoll transport");
     };
   }
 

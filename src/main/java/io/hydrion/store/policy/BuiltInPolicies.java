@@ -1,9 +1,9 @@
 package io.hydrion.store.policy;
 
 import io.hydrion.config.value.MaxmemoryPolicy;
+import io.hydrion.util.Bytes;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 import java.util.stream.Stream;
 
 /** Provides Hydrion's own policies. */
@@ -13,7 +13,7 @@ public final class BuiltInPolicies implements EvictionPolicy.Provider {
     return Stream.concat(
             Stream.of("fifo", "lfu", "lru", "session", "ttl"),
             Arrays.stream(MaxmemoryPolicy.values())
-                .map(kind -> kind.name().toLowerCase(Locale.ROOT).replace('_', '-')))
+                .map(kind -> Bytes.lower(kind.name()).replace('_', '-')))
         .toList();
   }
 
@@ -26,7 +26,7 @@ public final class BuiltInPolicies implements EvictionPolicy.Provider {
       case "session" -> new SessionPolicy(parameters);
       case "ttl" -> new ExpiryPolicy();
       default -> {
-        var kind = MaxmemoryPolicy.valueOf(name.toUpperCase(Locale.ROOT).replace('-', '_'));
+        var kind = MaxmemoryPolicy.valueOf(Bytes.upper(name).replace('-', '_'));
         yield kind.lfu()
             ? new RedisPolicy(
                 kind, parameters.number("log-factor", 10), parameters.number("decay-time", 1))

@@ -1,5 +1,6 @@
 package io.hydrion.util.text;
 
+import io.hydrion.util.Bytes;
 import java.math.BigInteger;
 import java.util.OptionalLong;
 
@@ -73,7 +74,7 @@ public final class CNumbers {
       at++;
     }
     long unit =
-        switch (text.substring(at).toLowerCase(java.util.Locale.ROOT)) {
+        switch (Bytes.lower(text.substring(at))) {
           case "", "b" -> 1L;
           case "k" -> 1000L;
           case "kb" -> 1L << 10;

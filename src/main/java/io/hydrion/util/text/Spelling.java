@@ -1,7 +1,7 @@
 package io.hydrion.util.text;
 
+import io.hydrion.util.Bytes;
 import java.util.Collection;
-import java.util.Locale;
 
 /** Finds the name that a mistyped word was meant to be. */
 public final class Spelling {
@@ -17,12 +17,12 @@ public final class Spelling {
     if (word.length() <= 2) {
       return ""; // one edit turns it into anything
     }
-    String typed = word.toLowerCase(Locale.ROOT);
+    String typed = Bytes.lower(word);
     int fewest = Math.clamp(typed.length() / LETTERS_PER_EDIT, 1, EDITS_MAX) + 1;
     String question = "";
     for (String name : names) {
       if (Math.abs(name.length() - typed.length()) < fewest) {
-        int edits = edits(typed, name.toLowerCase(Locale.ROOT));
+        int edits = edits(typed, Bytes.lower(name));
         if (edits < fewest) {
           fewest = edits;
           question = ". Did you mean '" + name + "'?";

@@ -98,7 +98,7 @@ class ClientMemoryTest {
     assertThat(stalled.closed).isFalse();
 
     var admission = engine.context().budget().work().admission(Part.CLIENTS, any -> {});
-    assertThat(admission.request(4 * MB)).isEqualTo(WorkMemory.Decision.WAITING);
+    assertThat(admission.request(4 * MB, 0)).isEqualTo(WorkMemory.Decision.WAITING);
     pass(0);
     reading.pending -= MB;
     pass(ClientMemory.STALL_MILLIS - 1);
@@ -118,10 +118,8 @@ class ClientMemoryTest {
     assertThat(large.closed).as("while nobody waits").isFalse();
 
     var admission = engine.context().budget().work().admission(Part.CLIENTS, any -> {});
-    assertThat(admission.request(4 * MB)).isEqualTo(WorkMemory.Decision.WAITING);
-    pass(ClientMemory.STALL_MILLIS - 1);
-    assertThat(large.closed).isFalse();
-    pass(1);
+    assertThat(admission.request(4 * MB, 0)).isEqualTo(WorkMemory.Decision.WAITING);
+    pass(0);
     assertThat(large.closed).isTrue();
     pass(0);
     assertThat(small.closed).isFalse();
@@ -136,7 +134,7 @@ class ClientMemoryTest {
     var admission = work.admission(Part.CLIENTS, any -> {});
     try (Reservation query = work.reservation(Part.QUERIES)) {
       query.grow(4 * MB);
-      assertThat(admission.request(4 * MB)).isEqualTo(WorkMemory.Decision.WAITING);
+      assertThat(admission.request(4 * MB, 0)).isEqualTo(WorkMemory.Decision.WAITING);
       pass(2 * ClientMemory.STALL_MILLIS);
     }
     assertThat(client.closed).isFalse();
@@ -158,7 +156,7 @@ class ClientMemoryTest {
     List<Runnable> waiting = new CopyOnWriteArrayList<>();
     client.thread = waiting::add;
     var admission = engine.context().budget().work().admission(Part.CLIENTS, any -> {});
-    assertThat(admission.request(4 * MB)).isEqualTo(WorkMemory.Decision.WAITING);
+    assertThat(admission.request(4 * MB, 0)).isEqualTo(WorkMemory.Decision.WAITING);
 
     pass(2 * ClientMemory.STALL_MILLIS);
     waiting.forEach(Runnable::run);

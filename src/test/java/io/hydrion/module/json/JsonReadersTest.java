@@ -3,6 +3,7 @@ package io.hydrion.module.json;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.testing.Integration;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayInputStream;
@@ -18,13 +19,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Text and CBOR become canonical text, or are refused. */
 class JsonReadersTest {
   private static String text(byte[] input) {
-    return shown(JsonTextReader.read(input, 0, input.length, JsonBudget.unlimited()));
+    return shown(JsonTextReader.read(input, 0, input.length, Budget.NONE));
   }
 
   private static String cbor(String hex) throws IOException {
     return shown(
-        CborReader.read(
-            new ByteArrayInputStream(HexFormat.of().parseHex(hex)), JsonBudget.unlimited()));
+        CborReader.read(new ByteArrayInputStream(HexFormat.of().parseHex(hex)), Budget.NONE));
   }
 
   private static String shown(Json value) {

@@ -20,7 +20,7 @@ class CompactionRuleTest {
     final TimeSeries source;
     final TimeSeries destination = new TimeSeries(SeriesOptions.DEFAULT, Labels.NONE);
     final CompactionRule rule;
-    long chunksRead;
+    long samplesRead;
 
     Pair(String aggregator, long retention) {
       source =
@@ -45,8 +45,8 @@ class CompactionRuleTest {
     public void reserve(long bytes) {}
 
     @Override
-    public void step() {
-      chunksRead++;
+    public void countRead(long samples) {
+      samplesRead += samples;
     }
   }
 
@@ -68,7 +68,8 @@ class CompactionRuleTest {
     }
     assertThat(pair.destination.last()).isEqualTo(new Sample(0, BUCKET));
     assertThat(pair.rule.latest(pair.source)).isEqualTo(new Sample(BUCKET, BUCKET));
-    assertThat(pair.chunksRead).isLessThan(5 * 1000); // a bucket has 20
+    assertThat(pair.samplesRead)
+        .isLessThan(5 * 1000 * SampleChunk.COUNT_MAX); // a bucket has 20 chunks
   }
 
   @ParameterizedTest

@@ -2,6 +2,7 @@ package io.hydrion.module.timeseries;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import java.util.ArrayList;
@@ -43,8 +44,7 @@ class SamplesTest {
   private static List<Sample> read(Samples samples, long from, long to, boolean isReverse) {
     List<Sample> read = new ArrayList<>();
     SampleView view = new SampleView(samples.around(from, to), 0, from, to);
-    for (SampleView.Cursor cursor = view.cursor(isReverse, SeriesBudget.UNLIMITED);
-        cursor.next(); ) {
+    for (SampleView.Cursor cursor = view.cursor(isReverse, Budget.NONE); cursor.next(); ) {
       read.add(cursor.sample());
     }
     assertThat(view.count()).isEqualTo(read.size());

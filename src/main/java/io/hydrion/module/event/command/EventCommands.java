@@ -254,7 +254,7 @@ public final class EventCommands {
 
   private void append(Request request, RespWriter out) {
     String stream = stream(request, 1);
-    request.memory().reserve(request.byteCount());
+    request.budget().reserve(request.byteCount());
     EventOptions options = EventOptions.parse(request, 3, EventOptions.APPEND);
     List<NewEvent> all = options.endEvent(request);
     reply(
@@ -314,7 +314,7 @@ public final class EventCommands {
    * not.
    */
   private static void requireAllKeys(Request request, boolean writes) {
-    boolean isAllowed = Authorization.mayAccessAnyKey(request, writes);
+    boolean isAllowed = Authorization.keys(request, writes).allowsAll();
     if (!isAllowed) {
       throw new CommandError("NOPERM No permissions to access a key");
     }
@@ -333,7 +333,7 @@ public final class EventCommands {
 
   private void restore(Request request, RespWriter out) {
     requireAllKeys(request, true);
-    request.memory().reserve(request.byteCount());
+    request.budget().reserve(request.byteCount());
     byte[] records = request.copy(1);
     reply(
         request,
@@ -395,7 +395,7 @@ public final class EventCommands {
   private void saveSnapshot(Request request, RespWriter out) {
     String stream = stream(request, 2);
     long version = request.integer(3);
-    request.memory().reserve(request.byteCount());
+    request.budget().reserve(request.byteCount());
     byte[] data = request.copy(4);
     reply(
         request, store -> store.saveSnapshot(stream, version, data).join(), (to, where) -> to.ok());

@@ -85,7 +85,7 @@ enum EventPermission {
         new WordArguments(
             subcommand.isEmpty() ? List.of(name, key) : List.of(name, subcommand, key));
     Denial denial = user.check(command, call, 0);
-    if (denial == null && stream == null && !user.mayAccessAnyKey(command, call, 0, false)) {
+    if (denial == null && stream == null && !user.keys(command, call, 0, false).allowsAll()) {
       denial = new Denial(Denial.Reason.KEY, 0);
     }
     if (denial != null) {

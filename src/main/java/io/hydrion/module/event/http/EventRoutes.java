@@ -30,7 +30,6 @@ import io.vertx.ext.web.handler.HttpException;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -337,7 +336,7 @@ public final class EventRoutes implements Routes {
   }
 
   private static boolean flag(RoutingContext context, String name) {
-    return switch (context.request().getParam(name, "false").toLowerCase(Locale.ROOT)) {
+    return switch (Bytes.lower(context.request().getParam(name, "false"))) {
       case "true" -> true;
       case "false" -> false;
       default -> throw new HttpException(400, "ERR " + name + " must be true or false");

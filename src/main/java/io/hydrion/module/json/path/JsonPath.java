@@ -1,8 +1,8 @@
 package io.hydrion.module.json.path;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.json.FlatJson;
 import io.hydrion.module.json.Json;
-import io.hydrion.module.json.JsonBudget;
 import io.hydrion.module.json.JsonException;
 import io.hydrion.module.json.JsonKind;
 import io.hydrion.module.json.JsonOperations;
@@ -54,12 +54,12 @@ public final class JsonPath {
   }
 
   /** Passes on the matches in a document. */
-  public void forEach(Json document, JsonBudget budget, Consumer<PathMatch> to) {
+  public void forEach(Json document, Budget budget, Consumer<PathMatch> to) {
     new PathSelector.Search(document, budget).follow(steps, 0, PathMatch.root(document), to);
   }
 
   /** The matches in a document, ready to be changed. */
-  public PathEdit find(Json document, JsonBudget budget) {
+  public PathEdit find(Json document, Budget budget) {
     return new PathEdit(document, this, budget, match -> true);
   }
 
@@ -69,7 +69,7 @@ public final class JsonPath {
    * @return the new document; null if it has no object for the member
    * @throws JsonException unless the path ends with a name
    */
-  public @Nullable Json create(Json document, Json value, JsonBudget budget) {
+  public @Nullable Json create(Json document, Json value, Budget budget) {
     assert isStatic() : text;
     if (!(steps.getLast() instanceof PathSelector.Name(FlatJson name))) {
       throw new JsonException("array index out of range");
@@ -83,7 +83,7 @@ public final class JsonPath {
   }
 
   /** Whether a value can be set here: there is a match, or {@link #create} would make one. */
-  public boolean hasPlaceIn(Json document, JsonBudget budget) {
+  public boolean hasPlaceIn(Json document, Budget budget) {
     return find(document, budget).size() > 0
         || (isStatic()
             && steps.getLast() instanceof PathSelector.Name
@@ -96,7 +96,7 @@ public final class JsonPath {
         .allMatch(step -> step instanceof PathSelector.Name || step instanceof PathSelector.Index);
   }
 
-  private PathEdit parentObjects(Json document, JsonBudget budget) {
+  private PathEdit parentObjects(Json document, Budget budget) {
     JsonPath parent = new JsonPath(text, steps.subList(0, steps.size() - 1));
     return new PathEdit(document, parent, budget, match -> match.value().kind() == JsonKind.OBJECT);
   }

@@ -1,7 +1,7 @@
 package io.hydrion.module.json.path;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.json.Json;
-import io.hydrion.module.json.JsonBudget;
 import io.hydrion.module.json.JsonException;
 import io.hydrion.module.json.JsonKind;
 import io.hydrion.module.json.JsonNumbers;
@@ -33,7 +33,7 @@ interface PathCondition {
 
     static Operand literal(Json value) {
       return (current, search, test) -> {
-        search.budget().spend(JsonBudget.VISIT);
+        search.budget().spend(Json.VISIT_STEPS);
         return test.test(value);
       };
     }
@@ -51,7 +51,7 @@ interface PathCondition {
   /** What an operator says of two values. */
   @FunctionalInterface
   interface Relation {
-    boolean holds(Json left, Json right, JsonBudget budget);
+    boolean holds(Json left, Json right, Budget budget);
 
     /** The condition that it holds for some values of two operands. */
     default PathCondition between(Operand left, Operand right) {
@@ -89,7 +89,7 @@ interface PathCondition {
     private @Nullable Regex regex;
 
     @Override
-    public boolean holds(Json left, Json right, JsonBudget budget) {
+    public boolean holds(Json left, Json right, Budget budget) {
       if (left.kind() != JsonKind.STRING || right.kind() != JsonKind.STRING) {
         return false;
       }
@@ -103,7 +103,7 @@ interface PathCondition {
       return matches;
     }
 
-    private Regex compile(Json wanted, JsonBudget budget) {
+    private Regex compile(Json wanted, Budget budget) {
       if (regex != null && wanted.equals(pattern)) {
         return regex;
       } else if (wanted.size(budget) > PATTERN_MAX) {
@@ -118,7 +118,7 @@ interface PathCondition {
       }
       pattern = wanted;
       budget.spend((long) STATE_COST * (regex.size() + text.length));
-      budget.hold((long) STATE_COST * regex.size());
+      budget.reserve((long) STATE_COST * regex.size());
       return regex;
     }
   }

@@ -1,7 +1,7 @@
 package io.hydrion.module.json.path;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.json.Json;
-import io.hydrion.module.json.JsonBudget;
 import io.hydrion.module.json.JsonBuilder;
 import io.hydrion.module.json.JsonCursor;
 import io.hydrion.module.json.PagedInts;
@@ -29,7 +29,7 @@ public final class PathEdit {
   private static final int END = -1;
 
   private final Json document;
-  private final JsonBudget budget;
+  private final Budget budget;
 
   /** For each match its number, the indexes that lead to it from the root, and {@link #END}. */
   private final PagedInts locations;
@@ -38,7 +38,7 @@ public final class PathEdit {
   private final PagedInts targets;
 
   /** Finds the matches of a path that pass a filter. Each takes 12 bytes, and 4 for each level. */
-  public PathEdit(Json document, JsonPath path, JsonBudget budget, Predicate<PathMatch> filter) {
+  public PathEdit(Json document, JsonPath path, Budget budget, Predicate<PathMatch> filter) {
     this.document = document;
     this.budget = budget;
     locations = new PagedInts(budget);
@@ -55,7 +55,7 @@ public final class PathEdit {
   }
 
   private void add(PathMatch match) {
-    budget.spend(2L * JsonBudget.VISIT + match.depth());
+    budget.spend(2L * Json.VISIT_STEPS + match.depth());
     targets.add(locations.size());
     locations.add(size() - 1);
     for (int index : match.location()) {

@@ -1,7 +1,7 @@
 package io.hydrion.module.json.path;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.json.Json;
-import io.hydrion.module.json.JsonBudget;
 import io.hydrion.module.json.JsonException;
 import io.hydrion.module.json.JsonStrings;
 import io.hydrion.module.json.JsonTextReader;
@@ -208,12 +208,12 @@ final class PathParser {
       steps(steps);
       return Operand.path(isRelative, steps);
     } else if (isAt("'\"")) {
-      return Operand.literal(JsonStrings.of(quoted(), JsonBudget.unlimited()));
+      return Operand.literal(JsonStrings.of(quoted(), Budget.NONE));
     }
     int start = at;
     byte[] word = Bytes.utf8(word(DELIMITERS.replace(".", ""), "a path or a value"));
     try {
-      return Operand.literal(JsonTextReader.read(word, 0, word.length, JsonBudget.unlimited()));
+      return Operand.literal(JsonTextReader.read(word, 0, word.length, Budget.NONE));
     } catch (JsonException e) {
       at = start;
       throw expected("a path or a value");

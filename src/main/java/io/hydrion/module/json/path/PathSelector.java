@@ -1,8 +1,8 @@
 package io.hydrion.module.json.path;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.json.FlatJson;
 import io.hydrion.module.json.Json;
-import io.hydrion.module.json.JsonBudget;
 import io.hydrion.module.json.JsonCursor;
 import io.hydrion.module.json.JsonKind;
 import java.util.ArrayDeque;
@@ -13,10 +13,10 @@ import java.util.function.Consumer;
 /** A step of a path, which leads from one value to any number of others. */
 sealed interface PathSelector {
   /** What all steps of a search share. */
-  record Search(Json root, JsonBudget budget) {
+  record Search(Json root, Budget budget) {
     /** Passes on where the steps from {@code first} on lead. */
     void follow(List<PathSelector> steps, int first, PathMatch from, Consumer<PathMatch> to) {
-      budget.spend(JsonBudget.VISIT);
+      budget.spend(Json.VISIT_STEPS);
       if (first == steps.size()) {
         to.accept(from);
       } else if (from.value().kind().isContainer()) {
@@ -25,7 +25,7 @@ sealed interface PathSelector {
     }
 
     JsonCursor members(PathMatch of) {
-      budget.spend(JsonBudget.VISIT);
+      budget.spend(Json.VISIT_STEPS);
       return new JsonCursor(of.value(), budget);
     }
   }
@@ -97,7 +97,7 @@ sealed interface PathSelector {
   record Union(List<PathSelector> selectors) implements PathSelector {
     @Override
     public void select(PathMatch from, Search search, Consumer<PathMatch> to) {
-      search.budget().spend((long) JsonBudget.VISIT * selectors.size());
+      search.budget().spend((long) Json.VISIT_STEPS * selectors.size());
       for (PathSelector selector : selectors) {
         selector.select(from, search, to);
       }

@@ -6,9 +6,9 @@ import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.memory.Budget;
 import io.hydrion.module.json.FlatJson;
 import io.hydrion.module.json.Json;
-import io.hydrion.module.json.JsonBudget;
 import io.hydrion.module.json.JsonBuilder;
 import io.hydrion.module.json.JsonCursor;
 import io.hydrion.module.json.JsonException;
@@ -117,7 +117,7 @@ public final class JsonArrayCommands {
         : -1;
   }
 
-  private static Updated pop(Json array, long index, JsonBudget budget) {
+  private static Updated pop(Json array, long index, Budget budget) {
     int at = nearest(index, array.size(budget));
     JsonCursor element = new JsonCursor(array, budget);
     JsonBuilder rest = new JsonBuilder(JsonKind.ARRAY, budget);
@@ -126,7 +126,8 @@ public final class JsonArrayCommands {
       return new Updated(array, null);
     }
     Json popped = element.value();
-    budget.hold(array instanceof FlatJson ? array.length() : 0); // the element keeps its text alive
+    budget.reserve(
+        array instanceof FlatJson ? array.length() : 0); // the element keeps its text alive
     element.copyRest(rest);
     return new Updated(rest.build(), popped);
   }
@@ -151,7 +152,7 @@ public final class JsonArrayCommands {
   }
 
   /** The range does not include {@code stop}, and 0 stands for the end there. */
-  private static int indexOf(Json array, Json value, long start, long stop, JsonBudget budget) {
+  private static int indexOf(Json array, Json value, long start, long stop, Budget budget) {
     int size = array.size(budget);
     long end = stop == 0 ? size : fromStart(stop, size);
     JsonCursor element = new JsonCursor(array, budget);

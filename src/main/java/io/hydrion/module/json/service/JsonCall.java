@@ -6,8 +6,9 @@ import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.BudgetException;
 import io.hydrion.module.json.Json;
-import io.hydrion.module.json.JsonBudget;
 import io.hydrion.module.json.JsonBuilder;
 import io.hydrion.module.json.JsonException;
 import io.hydrion.module.json.JsonKind;
@@ -69,15 +70,20 @@ final class JsonCall {
 
   final Request request;
   final RespWriter out;
-  final JsonBudget budget;
-  private long reservedBytes;
+  final Budget budget;
 
   private JsonCall(Request request, RespWriter out) {
     this.request = request;
     this.out = out;
+    budget = request.budget();
     // Steps depend on where leaves end, and what has run on a primary must run on its replicas.
-    budget = new JsonBudget(!request.isReplaying(), this::checkMemory);
-    budget.allowFor(request.byteCount() + (long) ARGUMENT_BYTES * request.argc());
+    budget.limitSteps(request.isReplaying() ? Long.MAX_VALUE : Json.STEPS_FREE);
+    allowFor(request.byteCount() + (long) ARGUMENT_BYTES * request.argc());
+  }
+
+  /** Allows more steps, for an input of this many bytes. */
+  void allowFor(long length) {
+    budget.allowSteps(Json.STEPS_PER_BYTE * length);
   }
 
   /** Begins the row of a command whose first argument is its key. */
@@ -97,6 +103,8 @@ final class JsonCall {
         command.accept(new JsonCall(request, out));
       } catch (JsonException e) {
         throw new CommandError("ERR " + shown(String.valueOf(e.getMessage())));
+      } catch (BudgetException e) {
+        throw new CommandError("ERR " + Json.TOO_COSTLY);
       }
     };
   }
@@ -120,15 +128,6 @@ final class JsonCall {
     return new CommandError(
         "WRONGTYPE wrong type of path value - expected %s but found %s"
             .formatted(wanted.noun(), found));
-  }
-
-  private void checkMemory(long heldBytes, long newBytes) {
-    if (request.isReplaying()) {
-      JsonValue.checkHeap(heldBytes, newBytes);
-    } else {
-      request.memory().reserve(Math.max(0, heldBytes - reservedBytes));
-      reservedBytes = Math.max(reservedBytes, heldBytes);
-    }
   }
 
   // ---- arguments
@@ -171,7 +170,7 @@ final class JsonCall {
         && request.db().partition(entry).object(entry) instanceof JsonValue value)) {
       throw new CommandError(WRONG_TYPE);
     }
-    budget.allowFor(value.document().length());
+    allowFor(value.document().length());
     return value.document();
   }
 

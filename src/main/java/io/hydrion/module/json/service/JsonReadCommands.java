@@ -8,9 +8,9 @@ import static io.hydrion.protocol.spec.CommandFlags.*;
 import io.hydrion.command.Help;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.memory.Budget;
 import io.hydrion.module.json.FlatJson;
 import io.hydrion.module.json.Json;
-import io.hydrion.module.json.JsonBudget;
 import io.hydrion.module.json.JsonBuilder;
 import io.hydrion.module.json.JsonCursor;
 import io.hydrion.module.json.JsonFormat;
@@ -103,7 +103,7 @@ public final class JsonReadCommands {
         }
       } else if (!request.is(
           i, "noescape")) { // which old clients send; nothing is escaped needlessly
-        call.budget.hold(ENTRY_BYTES + (long) request.length(i));
+        call.budget.reserve(ENTRY_BYTES + (long) request.length(i));
         paths.add(i);
       }
     }
@@ -134,7 +134,7 @@ public final class JsonReadCommands {
     }
     paths.intStream().forEach(i -> all.add(call.map(document, call.path(i), value -> value)));
     Json result = all.build();
-    call.budget.spend((long) JsonBudget.VISIT * result.length());
+    call.budget.spend((long) Json.VISIT_STEPS * result.length());
     JsonReplies.members(
         call.out, result, (out, matches) -> JsonReplies.members(out, matches, format::write));
   }
@@ -175,7 +175,7 @@ public final class JsonReadCommands {
     Request request = call.request;
     int keys = request.argc() - 2;
     JsonPath path = call.path(keys + 1);
-    call.budget.hold((long) ENTRY_BYTES * keys);
+    call.budget.reserve((long) ENTRY_BYTES * keys);
     // A key that is named again is not searched again, and adds nothing to the budget.
     Map<JsonValue, Optional<Json>> searched = new HashMap<>();
     List<Optional<Json>> results = new ArrayList<>(keys);
@@ -196,12 +196,13 @@ public final class JsonReadCommands {
   }
 
   private static Optional<Json> search(JsonCall call, Json document, JsonPath path) {
-    call.budget.allowFor(document.length());
+    call.allowFor(document.length());
     if (path.isLegacy()) {
       return Optional.ofNullable(call.first(document, path));
     }
     Json values = values(call, document, path);
-    call.budget.hold(values instanceof FlatJson ? values.bytes() : 0); // leaves have been counted
+    call.budget.reserve(
+        values instanceof FlatJson ? values.bytes() : 0); // leaves have been counted
     return Optional.of(values);
   }
 
@@ -213,7 +214,7 @@ public final class JsonReadCommands {
       return;
     }
     Json result = values(call, document, path);
-    call.budget.spend((long) JsonBudget.VISIT * result.length());
+    call.budget.spend((long) Json.VISIT_STEPS * result.length());
     if (path.isLegacy()) {
       JsonReplies.marked(call.out, result);
     } else {
@@ -266,7 +267,7 @@ public final class JsonReadCommands {
     return path.isLegacy() && call.first(document, path) == null;
   }
 
-  private static Json names(Json object, JsonBudget budget) {
+  private static Json names(Json object, Budget budget) {
     JsonBuilder names = new JsonBuilder(JsonKind.ARRAY, budget);
     for (JsonCursor member = new JsonCursor(object, budget); member.next(); ) {
       names.add(member.name());

@@ -1,7 +1,7 @@
 package io.hydrion.module.json.service;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.json.Json;
-import io.hydrion.module.json.JsonBudget;
 import io.hydrion.module.json.JsonCursor;
 import io.hydrion.module.json.JsonFormat;
 import io.hydrion.module.json.JsonKind;
@@ -51,17 +51,17 @@ final class JsonReplies {
 
   /** A value in the types of RESP. */
   static void plain(RespWriter out, Json value) {
-    write(out, value, false, JsonBudget.unlimited());
+    write(out, value, false, Budget.NONE);
   }
 
   /** As {@link #plain}, but each array and object begins with its bracket, as in JSON.RESP. */
   static void marked(RespWriter out, Json value) {
-    write(out, value, true, JsonBudget.unlimited());
+    write(out, value, true, Budget.NONE);
   }
 
   /** An array as an array, or an object as a map. */
   static void members(RespWriter out, Json container, BiConsumer<RespWriter, Json> writer) {
-    JsonBudget budget = JsonBudget.unlimited();
+    Budget budget = Budget.NONE;
     boolean hasNames = container.kind() == JsonKind.OBJECT;
     if (hasNames) {
       out.map(container.size(budget));
@@ -76,7 +76,7 @@ final class JsonReplies {
     }
   }
 
-  private static void write(RespWriter out, Json value, boolean marks, JsonBudget budget) {
+  private static void write(RespWriter out, Json value, boolean marks, Budget budget) {
     switch (value.kind()) {
       case NULL -> out.nil();
       case BOOLEAN -> out.simple(value.toString());

@@ -5,8 +5,8 @@ import io.hydrion.module.json.Json;
 import io.hydrion.module.json.JsonException;
 import io.hydrion.module.json.JsonKind;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.Bytes;
 import java.util.List;
-import java.util.Locale;
 
 /** The option FORMAT of JSON.GET and JSON.ARRPOP. */
 enum JsonReplyFormat {
@@ -27,7 +27,7 @@ enum JsonReplyFormat {
   /** The format that an argument names; of those with only text, a command has just its default. */
   static JsonReplyFormat parse(Request request, int i, JsonReplyFormat usual) {
     for (JsonReplyFormat format : List.of(usual, EXPAND1, EXPAND)) {
-      if (request.is(i, format.name().toLowerCase(Locale.ROOT))) {
+      if (request.is(i, Bytes.lower(format.name()))) {
         return format;
       }
     }

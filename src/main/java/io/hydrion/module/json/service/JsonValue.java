@@ -1,10 +1,9 @@
 package io.hydrion.module.json.service;
 
-import io.hydrion.memory.Heap;
+import io.hydrion.memory.Budget;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.json.CborReader;
 import io.hydrion.module.json.Json;
-import io.hydrion.module.json.JsonBudget;
 import io.hydrion.module.json.JsonException;
 import io.hydrion.module.json.JsonTextReader;
 import io.hydrion.store.object.ModuleInput;
@@ -31,9 +30,6 @@ public final class JsonValue implements ObjectValue {
   public static final ObjectType TYPE = new ObjectType("ReJSON-RL", TEXT_VERSION, new Loader());
 
   private static final int OVERHEAD = 16;
-
-  /** How much space there must be for the next parts of a document, in bytes. */
-  private static final int HEADROOM = 1 << 20;
 
   private Json document;
 
@@ -85,13 +81,6 @@ public final class JsonValue implements ObjectValue {
                 }));
   }
 
-  /** The check for what a server has stored before, which may take all of the memory. */
-  static void checkHeap(long heldBytes, long newBytes) {
-    if (!Heap.fits(heldBytes, HEADROOM + newBytes)) {
-      throw NoMemoryException.forData(heldBytes);
-    }
-  }
-
   private static final class Loader implements ObjectType.Loader {
     @Override
     public boolean readsLater(int version) {
@@ -103,7 +92,7 @@ public final class JsonValue implements ObjectValue {
       if (in.version() < TEXT_VERSION) {
         throw new IOException("encoding version " + in.version() + " of ReJSON-RL is too old");
       }
-      JsonBudget budget = new JsonBudget(false, JsonValue::checkHeap);
+      Budget budget = new Budget();
       Pieces saved = new Pieces(budget);
       in.string(
           length -> {
@@ -134,9 +123,9 @@ public final class JsonValue implements ObjectValue {
     private static final int PIECE_MAX = 32 * 1024;
 
     private final Deque<ByteBuffer> pieces = new ArrayDeque<>();
-    private final JsonBudget budget;
+    private final Budget budget;
 
-    Pieces(JsonBudget budget) {
+    Pieces(Budget budget) {
       this.budget = budget;
     }
 
@@ -151,7 +140,7 @@ public final class JsonValue implements ObjectValue {
         public void write(byte[] a, int off, int len) {
           for (int at = 0; at < len; at += PIECE_MAX) {
             int length = Math.min(PIECE_MAX, len - at);
-            budget.hold(length);
+            budget.reserve(length);
             pieces.add(ByteBuffer.wrap(Bytes.copy(a, off + at, length)));
           }
         }

@@ -165,9 +165,9 @@ public final class JsonWriteCommands {
       Json current = earlier == null ? call.document(request.writeKey(i)) : earlier.successor();
       Json successor = withTriple(call, earlier == null ? null : earlier.old(), current, i + 1);
       if (earlier == null) {
-        call.budget.hold(STAGED_BYTES + 2L * request.length(i));
+        call.budget.reserve(STAGED_BYTES + 2L * request.length(i));
       }
-      call.budget.hold(successor instanceof FlatJson ? successor.length() : 0);
+      call.budget.reserve(successor instanceof FlatJson ? successor.length() : 0);
       staged.put(name, new Staged(i, earlier == null ? current : earlier.old(), successor));
     }
     long growth = 0;

@@ -2,25 +2,28 @@ package io.hydrion.module.search.aggregate;
 
 import static io.hydrion.module.search.aggregate.Datum.None.MISSING;
 
+import io.hydrion.memory.Budget;
 import java.util.Arrays;
 
 /** What the steps of a run share: its use of the budget, and the count that leads its reply. */
 final class AggregateContext {
-  private static final long RESERVE_STEP = 16 * 1024;
-  private static final long WORK_PER_CHECK = 1024;
-  private static final long BYTES_PER_WORK = 256;
+  /**
+   * The steps of a {@link Budget} for a piece of work, and for how many bytes it takes one more.
+   */
+  private static final long WORK_STEPS = 8;
 
-  private final AggregateBudget budget;
+  private static final long BYTES_PER_STEP = 32;
+
+  private final Budget budget;
   private final int width;
-  private long reserved;
+
   private long held;
   private long scratch;
-  private long work;
 
   /** The documents or groups that the current page has seen, less those filtered out. */
   long total;
 
-  AggregateContext(AggregateBudget budget, int width) {
+  AggregateContext(Budget budget, int width) {
     this.budget = budget;
     this.width = width;
   }
@@ -34,31 +37,19 @@ final class AggregateContext {
 
   /** Counts a piece of work that touches so many bytes. */
   void work(long bytes) {
-    work += 1 + bytes / BYTES_PER_WORK;
-    if (work >= WORK_PER_CHECK) {
-      work = 0;
-      budget.check();
-    }
+    budget.spend(WORK_STEPS + bytes / BYTES_PER_STEP);
   }
 
   /** Charges memory until it is dropped, or the run ends. */
   void hold(long bytes) {
     work(bytes);
-    long lacking = held + bytes - reserved;
-    if (lacking > 0) {
-      budget.reserve(lacking + RESERVE_STEP);
-      reserved += lacking + RESERVE_STEP;
-    }
+    budget.reserve(bytes);
     held += bytes;
   }
 
   void drop(long bytes) {
     held -= bytes;
-    long spare = reserved - held - RESERVE_STEP;
-    if (spare > 4 * RESERVE_STEP) {
-      budget.release(spare);
-      reserved -= spare;
-    }
+    budget.release(bytes);
   }
 
   long held() {
@@ -79,11 +70,7 @@ final class AggregateContext {
   }
 
   void close() {
-    if (reserved > 0) {
-      budget.release(reserved);
-    }
-    reserved = 0;
-    held = 0;
+    drop(held);
     scratch = 0;
   }
 }

@@ -1,5 +1,6 @@
 package io.hydrion.module.search.aggregate;
 
+import io.hydrion.memory.Budget;
 import java.util.List;
 import java.util.random.RandomGenerator;
 
@@ -91,7 +92,7 @@ public final class AggregatePlan {
    *     the values but not the array, so that may be reused.
    * @param random for RANDOM_SAMPLE
    */
-  public AggregateRun start(RowSource source, AggregateBudget budget, RandomGenerator random) {
+  public AggregateRun start(RowSource source, Budget budget, RandomGenerator random) {
     AggregateContext context = new AggregateContext(budget, width);
     RowSource rows = documents(source, context);
     for (AggregateStep.Stage stage : stages) {

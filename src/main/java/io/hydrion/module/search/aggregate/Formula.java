@@ -1,5 +1,6 @@
 package io.hydrion.module.search.aggregate;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.protocol.CommandError;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -47,6 +48,11 @@ public final class Formula {
     return new FormulaParser(text).parse();
   }
 
+  /** The most heap that a text of this length takes once it has been parsed, in bytes. */
+  public static long heapBytes(int length) {
+    return 48L * length;
+  }
+
   /**
    * The names of the properties that it reads, without at signs; maybe {@code __key} or {@link
    * #TERMS}.
@@ -61,10 +67,9 @@ public final class Formula {
    * as such beside a number.
    *
    * @param values one for each of {@link #properties}, as for a {@link AggregatePlan.Load}
-   * @param budget for the strings that functions make. It must not refuse with a {@code
-   *     CommandError}, which would count as a failure of the formula.
+   * @param budget for the strings that functions make
    */
-  public boolean test(Datum[] values, AggregateBudget budget) {
+  public boolean test(Datum[] values, Budget budget) {
     AggregateContext context = new AggregateContext(budget, 0);
     try {
       return root.evaluate(new Frame(values, ownSlots, context, true)).isTrue();

@@ -18,7 +18,6 @@ import java.time.LocalDateTime;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 import java.util.function.DoubleUnaryOperator;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -50,7 +49,7 @@ final class FormulaFunctions {
    * @param terms makes the node that reads the matched terms
    */
   static Node call(String name, List<Node> arguments, Supplier<Node> terms) {
-    String lower = name.toLowerCase(Locale.ROOT);
+    String lower = Bytes.lower(name);
     Definition function = define(lower, terms);
     if (function == null) {
       throw new CommandError("Unknown function name '" + Printable.abbreviate(name, 200) + "'");

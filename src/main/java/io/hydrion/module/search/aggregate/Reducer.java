@@ -14,7 +14,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.function.ToDoubleFunction;
@@ -66,7 +65,7 @@ record Reducer(String name, List<String> properties, Factory factory) {
   }
 
   private static Factory parseFunction(String function, StepArguments in, List<String> properties) {
-    String upper = function.toUpperCase(Locale.ROOT);
+    String upper = Bytes.upper(function);
     if (upper.equals("COUNT")) {
       return (context, random) -> new Count();
     }

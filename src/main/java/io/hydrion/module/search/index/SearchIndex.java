@@ -75,6 +75,9 @@ public final class SearchIndex {
   private long bufferedBytes;
 
   @GuardedBy("this")
+  private long definitionBytes;
+
+  @GuardedBy("this")
   private long chargedBytes;
 
   @GuardedBy("this")
@@ -94,6 +97,10 @@ public final class SearchIndex {
   public SearchIndex(IndexDefinition definition, LongConsumer memory) {
     this.memory = memory;
     schema = new Schema(definition, 0, vectors(definition, Map.of()));
+    synchronized (this) {
+      definitionBytes = definition.parsedBytes();
+      charge();
+    }
   }
 
   private static Map<Integer, VectorIndex> vectors(
@@ -118,6 +125,8 @@ public final class SearchIndex {
         schema.version + (definition.synonyms().equals(schema.definition.synonyms()) ? 0 : 1);
     schema = new Schema(definition, version, vectors(definition, schema.vectors));
     latest = null;
+    definitionBytes = isClosed ? 0 : definition.parsedBytes();
+    charge();
   }
 
   // ---- writes
@@ -237,7 +246,7 @@ public final class SearchIndex {
    */
   @GuardedBy("this")
   private void charge() {
-    long bytes = bufferedBytes + vectorBytes();
+    long bytes = definitionBytes + bufferedBytes + vectorBytes();
     for (IndexSegment segment : segments) {
       boolean isDue = SegmentMerge.Policy.BUSY.isWasteful(segment);
       bytes += isDue ? segment.liveBytes() : segment.size().total();
@@ -249,6 +258,7 @@ public final class SearchIndex {
   /** Gives all memory back, and ignores later writes. Running queries keep their snapshots. */
   public synchronized void close() {
     isClosed = true;
+    definitionBytes = 0;
     segments.forEach(IndexSegment::retire);
     segments.clear();
     buffer.clear();

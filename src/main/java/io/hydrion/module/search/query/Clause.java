@@ -3,11 +3,11 @@ package io.hydrion.module.search.query;
 import io.hydrion.module.search.aggregate.Datum;
 import io.hydrion.module.search.schema.IndexField;
 import io.hydrion.protocol.CommandError;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.algorithm.geo.GeoHash;
 import it.unimi.dsi.fastutil.longs.LongSet;
 import java.util.BitSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -80,7 +80,7 @@ public sealed interface Clause {
       double longitude = Datum.of(words.get(0)).toNumber();
       double latitude = Datum.of(words.get(1)).toNumber();
       double radius = Datum.of(words.get(2)).toNumber();
-      Double unit = METERS.get(words.get(3).toLowerCase(Locale.ROOT));
+      Double unit = METERS.get(Bytes.lower(words.get(3)));
       if (unit == null) {
         throw new CommandError("Invalid GeoFilter unit");
       } else if (Double.isNaN(longitude + latitude)

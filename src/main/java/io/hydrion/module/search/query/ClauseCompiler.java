@@ -1,5 +1,6 @@
 package io.hydrion.module.search.query;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.search.index.ByteColumn;
 import io.hydrion.module.search.index.DocumentTable;
 import io.hydrion.module.search.index.IndexSegment;
@@ -42,7 +43,7 @@ final class ClauseCompiler {
   private final List<SegmentView> views;
   private final IndexDefinition definition;
   private final QueryOptions options;
-  private final QueryWork work;
+  private final Budget budget;
   private final Function<VectorQuery, LongSet> vectorsWithin;
   private final long count;
   private final double averageLength;
@@ -51,11 +52,11 @@ final class ClauseCompiler {
       IndexSnapshot snapshot,
       IndexDefinition definition,
       QueryOptions options,
-      QueryWork work,
+      Budget budget,
       Function<VectorQuery, LongSet> vectorsWithin) {
     this.definition = definition;
     this.options = options;
-    this.work = work;
+    this.budget = budget;
     this.vectorsWithin = vectorsWithin;
     views = snapshot.segments();
     count = snapshot.count();
@@ -68,7 +69,7 @@ final class ClauseCompiler {
    * @param needsPositions whether it is within a phrase or a limit on distances
    */
   Source compile(Clause clause, boolean needsPositions) {
-    work.spend(views.size());
+    budget.spend(views.size());
     return switch (clause) {
       case Clause.Constant constant ->
           constant == Clause.Constant.ALL ? this::all : segment -> null;
@@ -107,7 +108,7 @@ final class ClauseCompiler {
         table.size(),
         document -> true,
         document -> options.scorer.weigh(1, table, document, averageLength),
-        work);
+        budget);
   }
 
   Source and(Clause.And clause, List<Source> sources) {
@@ -120,13 +121,13 @@ final class ClauseCompiler {
         }
         parts.add(part);
       }
-      return new IntersectionMatcher(parts, clause, work);
+      return new IntersectionMatcher(parts, clause, budget);
     };
   }
 
   private Source or(List<Source> sources) {
     return segment -> {
-      work.spend(sources.size());
+      budget.spend(sources.size());
       List<ClauseMatcher> parts = new ArrayList<>();
       for (Source source : sources) {
         if (source.open(segment) instanceof ClauseMatcher part) {
@@ -144,15 +145,15 @@ final class ClauseCompiler {
           views.get(segment).size(),
           document -> unwanted == null || unwanted.seek(document) != document,
           document -> 0,
-          work);
+          budget);
     };
   }
 
   // ---- terms
 
   private Source term(byte[] term, @Nullable BitSet fields) {
-    work.reserve(256L + (long) Integer.BYTES * views.size());
-    work.spend(20L * views.size());
+    budget.reserve(256L + (long) Integer.BYTES * views.size());
+    budget.spend(20L * views.size());
     int[] places = new int[views.size()];
     double having = 0;
     for (int i = 0; i < places.length; i++) {
@@ -171,7 +172,7 @@ final class ClauseCompiler {
           definition,
           (document, frequency) ->
               idf * options.scorer.weigh(frequency, in.documents(), document, averageLength),
-          work);
+          budget);
     };
   }
 
@@ -199,7 +200,7 @@ final class ClauseCompiler {
           pattern,
           dictionary,
           term -> {
-            work.reserve(64L + dictionary.terms().length(term));
+            budget.reserve(64L + dictionary.terms().length(term));
             terms.add(Bytes.string(dictionary.terms().copy(term)));
             return terms.size() <= options.expansionsMax;
           });
@@ -217,7 +218,8 @@ final class ClauseCompiler {
           in.dictionary(),
           term -> {
             ClauseMatcher having =
-                new TermMatcher(in.postings(term), clause.fields(), definition, (d, f) -> 0, work);
+                new TermMatcher(
+                    in.postings(term), clause.fields(), definition, (d, f) -> 0, budget);
             while (having.seek(having.document + 1) != ClauseMatcher.END) {
               found.set(having.document);
             }
@@ -233,20 +235,20 @@ final class ClauseCompiler {
     dictionary.forEachWithPrefix(
         pattern.start(),
         i ->
-            !pattern.matches(terms.page(i), terms.offset(i), terms.length(i), work)
+            !pattern.matches(terms.page(i), terms.offset(i), terms.length(i), budget)
                 || wantsMore.test(i));
   }
 
   // ---- sets of documents
 
   private BitSet newSet(int size) {
-    work.reserve(64L + size / Byte.SIZE);
+    budget.reserve(64L + size / Byte.SIZE);
     return new BitSet(size);
   }
 
   private Source labels(LongSet labels) {
     return segment -> {
-      work.spend(2L * labels.size());
+      budget.spend(2L * labels.size());
       SegmentView view = views.get(segment);
       BitSet found = null;
       for (LongIterator each = labels.iterator(); each.hasNext(); ) {
@@ -282,9 +284,9 @@ final class ClauseCompiler {
           size,
           document -> column.first(document) >= least && column.first(document) <= greatest,
           document -> 0,
-          work);
+          budget);
     }
-    work.spend(40 + Math.max(0, to - from) / 2);
+    budget.spend(40 + Math.max(0, to - from) / 2);
     BitSet found = newSet(size);
     for (int rank = from; rank < to; rank++) {
       found.set(column.documentAt(rank));
@@ -301,7 +303,7 @@ final class ClauseCompiler {
     for (int cell = 0; cell < shape.cells(); cell++) {
       int end = column.rankOf((double) shape.end(cell));
       for (int rank = column.rankOf((double) shape.first(cell)); rank < end; rank++) {
-        work.spend(5);
+        budget.spend(5);
         if (shape.contains((long) column.valueAt(rank))) {
           found.set(column.documentAt(rank));
         }

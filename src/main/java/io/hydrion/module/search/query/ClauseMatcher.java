@@ -1,5 +1,6 @@
 package io.hydrion.module.search.query;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.search.index.Postings;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
 import java.util.BitSet;
@@ -62,7 +63,7 @@ abstract class ClauseMatcher {
 
   /** The documents that pass a test, of so many. It is asked in ascending order. */
   static ClauseMatcher scan(
-      int size, IntPredicate test, IntToDoubleFunction scores, QueryWork work) {
+      int size, IntPredicate test, IntToDoubleFunction scores, Budget budget) {
     return new ClauseMatcher(size) {
       @Override
       int advance(int target) {
@@ -70,7 +71,7 @@ abstract class ClauseMatcher {
         while (next < size && !test.test(next)) {
           next++;
         }
-        work.spend(1 + next - target);
+        budget.spend(1 + next - target);
         return next < size ? next : END;
       }
 

@@ -9,10 +9,10 @@ import io.hydrion.module.search.schema.IndexField.Type;
 import io.hydrion.module.search.schema.IndexTerms;
 import io.hydrion.module.search.text.TextTokenizer;
 import io.hydrion.protocol.CommandError;
+import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -67,7 +67,7 @@ final class FieldFilters {
       return field.apply(Type.GEO) instanceof IndexField geo
           ? Clause.Circle.of(geo, words)
           : Clause.Constant.NOTHING;
-    } else if (words.size() == 2 && SHAPES.contains(words.getFirst().toUpperCase(Locale.ROOT))) {
+    } else if (words.size() == 2 && SHAPES.contains(Bytes.upper(words.getFirst()))) {
       throw new CommandError("GEOSHAPE queries are not supported");
     } else if (words.size() != 2 && (words.size() != 1 || words.getFirst().startsWith("("))) {
       throw in.syntaxError();

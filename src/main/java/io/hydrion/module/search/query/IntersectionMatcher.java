@@ -1,5 +1,6 @@
 package io.hydrion.module.search.query;
 
+import io.hydrion.memory.Budget;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -14,14 +15,14 @@ final class IntersectionMatcher extends ClauseMatcher {
   private final ClauseMatcher[] byCost;
 
   private final Clause.And clause;
-  private final QueryWork work;
+  private final Budget budget;
   private final List<IntArrayList> positions = new ArrayList<>();
 
-  IntersectionMatcher(List<ClauseMatcher> parts, Clause.And clause, QueryWork work) {
+  IntersectionMatcher(List<ClauseMatcher> parts, Clause.And clause, Budget budget) {
     super(leastCost(parts));
     this.parts = parts;
     this.clause = clause;
-    this.work = work;
+    this.budget = budget;
     byCost = parts.toArray(ClauseMatcher[]::new);
     Arrays.sort(byCost, Comparator.comparingInt(part -> part.cost));
   }
@@ -38,7 +39,7 @@ final class IntersectionMatcher extends ClauseMatcher {
   int advance(int target) {
     int candidate = target;
     for (int agreeing = 0; candidate != END; ) {
-      work.spend(1);
+      budget.spend(1);
       int found = byCost[agreeing].seek(candidate);
       agreeing = found == candidate || agreeing == 0 ? agreeing + 1 : 0;
       candidate = found;
@@ -63,7 +64,7 @@ final class IntersectionMatcher extends ClauseMatcher {
       IntArrayList list = positions.get(count);
       list.clear();
       part.addPositions(list);
-      work.spend(1 + list.size());
+      budget.spend(1 + list.size());
       Arrays.sort(list.elements(), 0, list.size());
       count += list.isEmpty() ? 0 : 1;
     }
@@ -78,7 +79,7 @@ final class IntersectionMatcher extends ClauseMatcher {
     int count = readPositions();
     int[] next = new int[count];
     while (count > 1) {
-      work.spend(count);
+      budget.spend(count);
       int first = 0;
       int least = END;
       int greatest = -1;

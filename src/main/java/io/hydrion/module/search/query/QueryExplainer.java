@@ -1,5 +1,6 @@
 package io.hydrion.module.search.query;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.search.schema.IndexDefinition;
 import io.hydrion.module.search.schema.IndexTerms;
 import java.util.BitSet;
@@ -11,18 +12,18 @@ import org.jspecify.annotations.Nullable;
 /** Writes a query as the tree that FT.EXPLAIN shows. */
 public final class QueryExplainer {
   private final IndexDefinition definition;
-  private final QueryWork work;
+  private final Budget budget;
   private final StringBuilder out = new StringBuilder();
   private int depth;
 
-  private QueryExplainer(IndexDefinition definition, QueryWork work) {
+  private QueryExplainer(IndexDefinition definition, Budget budget) {
     this.definition = definition;
-    this.work = work;
+    this.budget = budget;
   }
 
   /** A line for each clause, each with its line break. */
-  public static String explain(SearchQuery query, IndexDefinition definition, QueryWork work) {
-    QueryExplainer explainer = new QueryExplainer(definition, work);
+  public static String explain(SearchQuery query, IndexDefinition definition, Budget budget) {
+    QueryExplainer explainer = new QueryExplainer(definition, budget);
     if (query.nearest() instanceof VectorQuery nearest) {
       explainer.group(
           "VECTOR",
@@ -109,7 +110,7 @@ public final class QueryExplainer {
   }
 
   private void line(String text) {
-    work.reserve(4L * (2 * depth + text.length()));
+    budget.reserve(4L * (2 * depth + text.length()));
     out.append("  ".repeat(depth)).append(text).append('\n');
   }
 }

@@ -1,5 +1,6 @@
 package io.hydrion.module.search.query;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.search.aggregate.Datum;
 import io.hydrion.module.search.aggregate.StepArguments;
 import io.hydrion.module.search.query.Clause.Constant;
@@ -10,13 +11,13 @@ import io.hydrion.module.search.schema.IndexField.Type;
 import io.hydrion.module.search.schema.IndexTerms;
 import io.hydrion.module.search.text.TextTokenizer;
 import io.hydrion.protocol.CommandError;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -49,7 +50,7 @@ public final class QueryParser {
   private final QueryText in;
   private final IndexDefinition definition;
   private final QueryOptions options;
-  private final QueryWork work;
+  private final Budget budget;
   private final FieldFilters filters;
   private final List<VectorQuery> vectorQueries = new ArrayList<>();
   private final boolean isLegacy;
@@ -65,11 +66,11 @@ public final class QueryParser {
   private int clauses;
 
   private QueryParser(
-      String text, IndexDefinition definition, QueryOptions options, QueryWork work) {
+      String text, IndexDefinition definition, QueryOptions options, Budget budget) {
     this.definition = definition;
     this.options = options;
-    this.work = work;
-    in = new QueryText(text, options, work);
+    this.budget = budget;
+    in = new QueryText(text, options, budget);
     filters = new FieldFilters(in, options, this::count, vectorQueries);
     isLegacy = options.dialect == 1;
     for (IndexField field : definition.fields()) {
@@ -88,12 +89,12 @@ public final class QueryParser {
    * @throws CommandError when it is malformed, too large, or does not fit the schema
    */
   public static SearchQuery parse(
-      String text, IndexDefinition definition, QueryOptions options, QueryWork work) {
-    work.reserve(8L * text.length());
-    work.spend(text.length());
+      String text, IndexDefinition definition, QueryOptions options, Budget budget) {
+    budget.reserve(8L * text.length());
+    budget.spend(text.length());
     return text.trim().equals("*")
         ? new SearchQuery(Constant.ALL, null, List.of())
-        : new QueryParser(text, definition, options, work).whole();
+        : new QueryParser(text, definition, options, budget).whole();
   }
 
   private SearchQuery whole() {
@@ -116,7 +117,7 @@ public final class QueryParser {
   }
 
   private void count() {
-    work.reserve(CLAUSE_BYTES);
+    budget.reserve(CLAUSE_BYTES);
     if (++clauses > CLAUSES_MAX) {
       throw new CommandError("The query has more than " + CLAUSES_MAX + " clauses");
     }
@@ -212,7 +213,7 @@ public final class QueryParser {
     while (!in.accept("}")) {
       count();
       in.expect("$");
-      String name = in.name().toLowerCase(Locale.ROOT);
+      String name = Bytes.lower(in.name());
       in.expect(":");
       attributes.put(name, in.argument());
       boolean unused = in.accept(";");
@@ -267,7 +268,7 @@ public final class QueryParser {
   }
 
   private static boolean truth(String name, String value) {
-    return switch (value.toLowerCase(Locale.ROOT)) {
+    return switch (Bytes.lower(value)) {
       case "true", "1" -> true;
       case "false", "0" -> false;
       default -> throw invalid(name, value);

@@ -1,5 +1,6 @@
 package io.hydrion.module.search.query;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.search.text.TextTokenizer;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.util.text.Printable;
@@ -14,14 +15,14 @@ final class QueryText {
 
   private final String text;
   private final QueryOptions options;
-  private final QueryWork work;
+  private final Budget budget;
   private int at;
   private String lastWord = "";
 
-  QueryText(String text, QueryOptions options, QueryWork work) {
+  QueryText(String text, QueryOptions options, Budget budget) {
     this.text = text;
     this.options = options;
-    this.work = work;
+    this.budget = budget;
   }
 
   int offset() {
@@ -142,7 +143,7 @@ final class QueryText {
       throw syntaxError();
     }
     String value = options.parameter(name());
-    work.reserve(value.length()); // each use may copy it
+    budget.reserve(value.length()); // each use may copy it
     return value;
   }
 

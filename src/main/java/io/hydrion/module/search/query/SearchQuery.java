@@ -1,5 +1,6 @@
 package io.hydrion.module.search.query;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.search.schema.IndexDefinition;
 import io.hydrion.module.search.schema.IndexTerms;
 import io.hydrion.module.search.text.StemLanguage;
@@ -34,19 +35,19 @@ public record SearchQuery(Clause filter, @Nullable VectorQuery nearest, List<Vec
   }
 
   /** Tells whether the query looks for a word, which is in lower case. */
-  public Predicate<String> words(IndexDefinition definition, QueryOptions options, QueryWork work) {
+  public Predicate<String> words(IndexDefinition definition, QueryOptions options, Budget budget) {
     Set<String> terms = new HashSet<>();
     List<TermPattern> patterns = new ArrayList<>();
     collect(filter, terms, patterns);
     StemLanguage language = options.language(definition);
     return word -> {
-      work.spend(20);
+      budget.spend(20);
       byte[] term = Bytes.of(IndexTerms.word(word));
       return terms.contains(IndexTerms.word(word))
           || terms.contains(IndexTerms.stem(language.stem(word)))
           || definition.synonyms().getOrDefault(word, List.of()).stream()
               .anyMatch(group -> terms.contains(IndexTerms.synonym(group)))
-          || patterns.stream().anyMatch(pattern -> pattern.matches(term, 0, term.length, work));
+          || patterns.stream().anyMatch(pattern -> pattern.matches(term, 0, term.length, budget));
     };
   }
 

@@ -2,6 +2,7 @@ package io.hydrion.module.search.query;
 
 import static java.util.Objects.requireNonNull;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.search.aggregate.Datum;
 import io.hydrion.module.search.index.DocumentTable;
 import io.hydrion.module.search.index.IndexSegment;
@@ -41,7 +42,7 @@ public final class Searcher {
   private final IndexDefinition definition;
   private final SearchQuery query;
   private final QueryOptions options;
-  private final QueryWork work;
+  private final Budget budget;
   private final ClauseCompiler compiler;
   private final ClauseCompiler.Source filter;
 
@@ -54,13 +55,13 @@ public final class Searcher {
       IndexDefinition definition,
       SearchQuery query,
       QueryOptions options,
-      QueryWork work) {
+      Budget budget) {
     this.snapshot = snapshot;
     this.definition = definition;
     this.query = query;
     this.options = options;
-    this.work = work;
-    compiler = new ClauseCompiler(snapshot, definition, options, work, this::within);
+    this.budget = budget;
+    compiler = new ClauseCompiler(snapshot, definition, options, budget, this::within);
     filter = compiler.compile(query.filter(), false);
   }
 
@@ -121,18 +122,19 @@ public final class Searcher {
       VectorQuery of,
       @Nullable LabelFilter among,
       BiFunction<@Nullable LabelFilter, Runnable, List<VectorIndex.Match>> search) {
-    long held = work.held();
+    long held = budget.bytes();
     long units = VECTORS_PER_CHECK * (4L + of.vector.length / 256);
     long keptMax = CANDIDATE_BYTES * (of.k == 0 ? Integer.MAX_VALUE : 32L * Math.max(of.k, of.ef));
     List<VectorIndex.Match> matches =
         search.apply(
             among,
             () -> {
-              work.spend(units);
-              work.reserve(work.held() - held < keptMax ? VECTORS_PER_CHECK * CANDIDATE_BYTES : 0);
+              budget.spend(units);
+              budget.reserve(
+                  budget.bytes() - held < keptMax ? VECTORS_PER_CHECK * CANDIDATE_BYTES : 0);
             });
-    work.release(work.held() - held);
-    work.reserve((long) CANDIDATE_BYTES * matches.size());
+    budget.release(budget.bytes() - held);
+    budget.reserve((long) CANDIDATE_BYTES * matches.size());
     Long2LongOpenHashMap found = new Long2LongOpenHashMap(matches.size());
     matches.forEach(match -> found.put(match.label(), Double.doubleToLongBits(match.distance())));
     distances.put(of.name, found);
@@ -165,7 +167,7 @@ public final class Searcher {
 
     Allowed(Matches matches) {
       for (SegmentView view : snapshot.segments()) {
-        work.reserve(view.size() / Byte.SIZE);
+        budget.reserve(view.size() / Byte.SIZE);
         bySegment.add(new BitSet(view.size()));
       }
       for (; matches.next(); count++) {
@@ -210,22 +212,22 @@ public final class Searcher {
     public boolean next() {
       while (true) {
         while (matcher != null && matcher.seek(matcher.document + 1) != ClauseMatcher.END) {
-          work.spend(1);
+          budget.spend(1);
           if (requireNonNull(view).isLive(matcher.document)
               && scope.includes(segment().documents(), matcher.document)) {
             return true;
           }
         }
         matcher = null;
-        work.release(matcherBytes);
+        budget.release(matcherBytes);
         matcherBytes = 0;
         if (segment + 1 == snapshot.segments().size()) {
           return false;
         }
-        long held = work.held();
+        long held = budget.bytes();
         view = snapshot.segments().get(++segment);
         matcher = source.open(segment);
-        matcherBytes = work.held() - held;
+        matcherBytes = budget.bytes() - held;
       }
     }
 
@@ -242,7 +244,7 @@ public final class Searcher {
       ClauseMatcher at = requireNonNull(matcher);
       double own = segment().number(DocumentAnalysis.SCORE_COLUMN, at.document);
       own = Double.isNaN(own) ? definition.options().score() : own;
-      work.spend(1);
+      budget.spend(1);
       return switch (options.scorer) {
         case DOCSCORE -> own;
         case HAMMING ->

@@ -1,5 +1,6 @@
 package io.hydrion.module.search.query;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.search.index.Postings;
 import io.hydrion.module.search.schema.IndexDefinition;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
@@ -17,25 +18,25 @@ final class TermMatcher extends ClauseMatcher {
   private final @Nullable BitSet fields;
   private final IndexDefinition definition;
   private final Weigher weigher;
-  private final QueryWork work;
+  private final Budget budget;
 
   TermMatcher(
       Postings postings,
       @Nullable BitSet fields,
       IndexDefinition definition,
       Weigher weigher,
-      QueryWork work) {
+      Budget budget) {
     super(postings.count());
     this.postings = postings;
     this.fields = fields;
     this.definition = definition;
     this.weigher = weigher;
-    this.work = work;
+    this.budget = budget;
   }
 
   @Override
   int advance(int target) {
-    work.spend(2);
+    budget.spend(2);
     int next = postings.advance(target);
     while (fields != null && next != END && !isInFields()) {
       next = postings.advance(next + 1);
@@ -49,7 +50,7 @@ final class TermMatcher extends ClauseMatcher {
   }
 
   private void rewind() {
-    work.spend(1 + postings.rewind() / 4);
+    budget.spend(1 + postings.rewind() / 4);
   }
 
   private boolean nextOccurrence() {
@@ -74,7 +75,7 @@ final class TermMatcher extends ClauseMatcher {
   void addPositions(IntArrayList to) {
     for (rewind(); nextOccurrence(); ) {
       if (to.size() == to.elements().length) {
-        work.reserve(2L * to.size()); // it grows by half
+        budget.reserve(2L * to.size()); // it grows by half
       }
       to.add(postings.position());
     }

@@ -1,5 +1,6 @@
 package io.hydrion.module.search.query;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.search.schema.IndexDefinition;
 import io.hydrion.module.search.schema.IndexTerms;
 import io.hydrion.util.Bytes;
@@ -80,8 +81,8 @@ public final class TermPattern {
     return IndexTerms.isText(space);
   }
 
-  boolean matches(byte[] term, int offset, int length, QueryWork work) {
-    work.spend(2 + length / 4);
+  boolean matches(byte[] term, int offset, int length, Budget budget) {
+    budget.spend(2 + length / 4);
     if (length < start.length || !Bytes.equal(term, offset, start, 0, start.length)) {
       return false;
     } else if (kind == Kind.PREFIX) {
@@ -91,7 +92,7 @@ public final class TermPattern {
       return false;
     }
     decode(term, offset + space.length(), offset + length);
-    return kind == Kind.FUZZY ? isNear(work) : fitsWildcards(work);
+    return kind == Kind.FUZZY ? isNear(budget) : fitsWildcards(budget);
   }
 
   /** Makes a number of each character, from the bytes that it has in UTF-8. */
@@ -107,7 +108,7 @@ public final class TermPattern {
   }
 
   /** After a mismatch, the last asterisk takes one more character. */
-  private boolean fitsWildcards(QueryWork work) {
+  private boolean fitsWildcards(Budget budget) {
     int[] word = characters.elements();
     int next = 0;
     int afterRun = -1;
@@ -122,7 +123,7 @@ public final class TermPattern {
       } else if (afterRun < 0) {
         return false;
       } else {
-        work.spend((next - afterRun) / 4);
+        budget.spend((next - afterRun) / 4);
         next = afterRun;
         at = ++runEnd;
       }
@@ -130,18 +131,18 @@ public final class TermPattern {
     while (next < pattern.length && pattern[next] == ANY_RUN) {
       next++;
     }
-    work.spend(next / 8);
+    budget.spend(next / 8);
     return next == pattern.length;
   }
 
-  private boolean isNear(QueryWork work) {
+  private boolean isNear(Budget budget) {
     if (Math.abs(characters.size() - pattern.length) > distanceMax) {
       return false;
     }
     int[] row = new int[pattern.length + 1];
     Arrays.setAll(row, i -> i);
     for (int at = 0; at < characters.size(); at++) {
-      work.spend(1 + row.length / 4);
+      budget.spend(1 + row.length / 4);
       int diagonal = row[0]++;
       int least = row[0];
       for (int i = 1; i < row.length; i++) {

@@ -8,7 +8,6 @@ import io.hydrion.module.search.schema.IndexField;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
-import java.util.Locale;
 
 /** A search near a vector: for the k nearest, or for all within a radius. */
 public final class VectorQuery {
@@ -51,7 +50,7 @@ public final class VectorQuery {
    * @throws CommandError when there is no such option, or the value is invalid
    */
   public void set(String option, String value) {
-    switch (option.toUpperCase(Locale.ROOT)) {
+    switch (Bytes.upper(option)) {
       case "K" -> k = (int) number(option, value);
       case "RADIUS" -> radius = number(option, value);
       case "EF_RUNTIME" -> ef = (int) number(option, value);

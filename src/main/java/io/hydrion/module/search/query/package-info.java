@@ -4,7 +4,7 @@
  * finds and scores their documents in a snapshot, one segment after the other.
  *
  * <p>A query belongs to one thread at a time, and takes no lock. It reports its time and memory to
- * a {@link io.hydrion.module.search.query.QueryWork}, which may end it.
+ * a {@link io.hydrion.memory.Budget}, which may end it.
  */
 @NullMarked
 package io.hydrion.module.search.query;

@@ -11,14 +11,15 @@ import io.hydrion.module.vectorset.VectorMetric;
 import io.hydrion.module.vectorset.VectorSpace;
 import io.hydrion.module.vectorset.VectorType;
 import io.hydrion.protocol.CommandError;
+import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -29,7 +30,7 @@ final class DefinitionParser {
   private static final int FIELDS_MAX = 1024;
 
   private final List<IndexField> fields = new ArrayList<>();
-  private final Map<String, List<String>> synonyms = new LinkedHashMap<>();
+  private final Map<String, Set<String>> synonyms = new LinkedHashMap<>();
   private final boolean isJson;
 
   private DefinitionParser(boolean isJson) {
@@ -49,8 +50,10 @@ final class DefinitionParser {
         parser.addSynonyms(in);
       }
     }
+    Map<String, List<String>> synonyms = new LinkedHashMap<>();
+    parser.synonyms.forEach((word, groups) -> synonyms.put(word, List.copyOf(groups)));
     return new IndexDefinition(
-        options, List.copyOf(parser.fields), Collections.unmodifiableMap(parser.synonyms));
+        options, List.copyOf(parser.fields), Collections.unmodifiableMap(synonyms));
   }
 
   private static IndexOptions options(StepArguments in) {
@@ -65,7 +68,7 @@ final class DefinitionParser {
         throw new CommandError("No schema found");
       }
       String word = in.next("FT.CREATE");
-      String option = word.toUpperCase(Locale.ROOT);
+      String option = Bytes.upper(word);
       switch (option) {
         case "ON" -> {
           isJson = in.accept("JSON");
@@ -120,11 +123,8 @@ final class DefinitionParser {
     String group = in.next("FT.SYNUPDATE");
     boolean unused = in.accept("SKIPINITIALSCAN");
     while (in.hasNext()) {
-      List<String> groups =
-          synonyms.computeIfAbsent(TextTokenizer.fold(in.next("term")), word -> new ArrayList<>());
-      if (!groups.contains(group)) {
-        groups.add(group);
-      }
+      String term = TextTokenizer.fold(in.next("term"));
+      synonyms.computeIfAbsent(term, word -> new LinkedHashSet<>(2)).add(group);
     }
   }
 
@@ -225,7 +225,7 @@ final class DefinitionParser {
     VectorMetric metric = null;
     double epsilon = 0.01;
     while (in.hasNext()) {
-      String option = in.next(what).toUpperCase(Locale.ROOT);
+      String option = Bytes.upper(in.next(what));
       String keyword = what + " " + StepArguments.quote(option);
       switch (option) {
         case "TYPE" -> type = choice(in, keyword, EnumSet.complementOf(EnumSet.of(VectorType.BIT)));

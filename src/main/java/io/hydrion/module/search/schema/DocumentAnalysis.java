@@ -2,8 +2,10 @@ package io.hydrion.module.search.schema;
 
 import static java.util.Objects.requireNonNull;
 
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.BudgetException;
 import io.hydrion.memory.Heap;
-import io.hydrion.module.search.aggregate.AggregateBudget;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.search.aggregate.Datum;
 import io.hydrion.module.search.aggregate.Formula;
 import io.hydrion.module.search.schema.IndexField.Flag;
@@ -44,7 +46,13 @@ public final class DocumentAnalysis {
    */
   private static final int TERMS_MAX = 300_000;
 
-  private static final int TERMS_PER_CHECK = 8192;
+  /** The steps that a FILTER may take, besides one for each byte that it reads. */
+  private static final int FILTER_STEPS = 1 << 19;
+
+  private static final int BYTES_PER_CHECK = 256 * 1024;
+
+  /** Building a segment takes up to this many times the size of its documents. */
+  private static final int SEALING_FACTOR = 4;
 
   /** The field of a term that has no position. */
   public static final int NO_FIELD = -1;
@@ -64,6 +72,7 @@ public final class DocumentAnalysis {
   private long fingerprint;
   private long readBytes;
   private long bytes;
+  private long checkedBytes;
   private StemLanguage language;
 
   /** By field, until they have been analyzed. */
@@ -122,6 +131,17 @@ public final class DocumentAnalysis {
     if (readBytes > BYTES_MAX) {
       throw new CommandError("The indexed values of a document may have at most 8 MB");
     }
+    checkHeap(readBytes);
+  }
+
+  /** A large document is left out if the heap could not hold it while its segment is built. */
+  private void checkHeap(long documentBytes) {
+    if (documentBytes >= checkedBytes + BYTES_PER_CHECK) {
+      checkedBytes = documentBytes;
+      if (!Heap.fits(SEALING_FACTOR * documentBytes, SEALING_FACTOR * documentBytes)) {
+        throw new CommandError("OOM there is no memory to index so large a document");
+      }
+    }
   }
 
   private boolean passes(Formula filter, DocumentContent content) {
@@ -133,22 +153,13 @@ public final class DocumentAnalysis {
                         ? new Datum.Text(key)
                         : content.load(definition.pathOf(name), false, this::take))
             .toArray(Datum[]::new);
-    return filter.test(
-        operands,
-        new AggregateBudget() {
-          @Override
-          public void reserve(long more) {
-            take(more);
-          }
-
-          @Override
-          public void release(long fewer) {
-            readBytes -= fewer;
-          }
-
-          @Override
-          public void check() {} // a formula has no loops
-        });
+    Budget budget = new Budget(BYTES_MAX - readBytes);
+    budget.limitSteps(FILTER_STEPS + readBytes);
+    try {
+      return filter.test(operands, budget);
+    } catch (NoMemoryException | BudgetException e) {
+      throw new CommandError("The FILTER is too costly for this document");
+    }
   }
 
   private void read(IndexField field, DocumentContent content) {
@@ -271,13 +282,12 @@ public final class DocumentAnalysis {
   private void addTerm(String term, int field) {
     if (terms.size() == TERMS_MAX) {
       throw new CommandError("A document may have at most " + TERMS_MAX + " words, stems and tags");
-    } else if ((terms.size() + 1) % TERMS_PER_CHECK == 0 && !Heap.fits(4 * bytes)) { // to seal it
-      throw new CommandError("There is no memory for the terms of so large a document");
     }
     terms.add(term);
     places.add(field);
     places.add(position);
     bytes += TERM_BYTES + term.length();
+    checkHeap(bytes);
   }
 
   private void addWords(IndexField field, String text) {

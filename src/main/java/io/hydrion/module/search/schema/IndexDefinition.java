@@ -2,6 +2,7 @@ package io.hydrion.module.search.schema;
 
 import io.hydrion.module.json.JsonException;
 import io.hydrion.module.json.path.JsonPath;
+import io.hydrion.module.search.aggregate.Formula;
 import io.hydrion.protocol.CommandError;
 import java.util.HashMap;
 import java.util.List;
@@ -10,6 +11,11 @@ import org.jspecify.annotations.Nullable;
 
 /** The options, the schema and the synonyms of an index. Immutable and thread-safe. */
 public final class IndexDefinition {
+  /** A parsed JSON path takes up to this many times the length of its text. */
+  private static final int PATH_FACTOR = 64;
+
+  private static final int PATHS_LENGTH_MAX = 128 * 1024;
+
   private final IndexOptions options;
   private final List<IndexField> fields;
   private final Map<String, IndexField> byName = new HashMap<>();
@@ -23,6 +29,10 @@ public final class IndexDefinition {
     this.fields = fields;
     this.synonyms = synonyms;
     weights = new float[fields.size()];
+    if (options.isJson()
+        && fields.stream().mapToLong(field -> field.path().length()).sum() > PATHS_LENGTH_MAX) {
+      throw new CommandError("The paths of an index may have at most 128 KB in all");
+    }
     for (IndexField field : fields) {
       if (byName.put(field.name(), field) != null) {
         throw new CommandError("Duplicate field in schema - " + field.name());
@@ -77,6 +87,12 @@ public final class IndexDefinition {
   /** The weight of the field with a number. */
   public float weight(int field) {
     return field < weights.length ? weights[field] : 1; // a newer definition may have more
+  }
+
+  /** About the heap that its parsed expressions and paths take, in bytes. */
+  public long parsedBytes() {
+    long pathLength = paths.keySet().stream().mapToLong(String::length).sum();
+    return Formula.heapBytes(options.filterText().length()) + PATH_FACTOR * pathLength;
   }
 
   /** A path of the schema, parsed; null for any other. */

@@ -1,7 +1,8 @@
 package io.hydrion.module.search.schema;
 
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.BudgetException;
 import io.hydrion.module.json.Json;
-import io.hydrion.module.json.JsonBudget;
 import io.hydrion.module.json.JsonCursor;
 import io.hydrion.module.json.JsonException;
 import io.hydrion.module.json.JsonKind;
@@ -16,14 +17,26 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongConsumer;
 
-/** A JSON document as the content of a key. */
-public record JsonContent(Json document, long expiresAt, IndexDefinition definition)
+/**
+ * A JSON document as the content of a key.
+ *
+ * @param budget limits the steps of all paths together, since they run under the key's lock
+ */
+public record JsonContent(Json document, long expiresAt, IndexDefinition definition, Budget budget)
     implements DocumentContent {
+  private static final long STEPS_FREE = 1 << 22;
+  private static final long STEPS_PER_BYTE = 256;
+
   /** What a value takes besides its text, in bytes. */
   private static final int VALUE_BYTES = 16;
 
   /** Larger integers lose digits as doubles. */
   private static final double EXACT_MAX = 0x1p53;
+
+  public JsonContent(Json document, long expiresAt, IndexDefinition definition) {
+    this(document, expiresAt, definition, new Budget());
+    budget.limitSteps(STEPS_FREE + STEPS_PER_BYTE * document.length());
+  }
 
   static JsonPath parse(String path) {
     return JsonPath.parse(TextTokenizer.decode(path));
@@ -43,7 +56,7 @@ public record JsonContent(Json document, long expiresAt, IndexDefinition definit
       case OBJECT -> Datum.None.MISSING;
       case ARRAY -> {
         List<Datum> items = new ArrayList<>();
-        for (JsonCursor item = new JsonCursor(value, JsonBudget.unlimited()); item.next(); ) {
+        for (JsonCursor item = new JsonCursor(value, Budget.NONE); item.next(); ) {
           memory.accept(VALUE_BYTES);
           items.add(indexed(item.value(), memory));
         }
@@ -79,7 +92,7 @@ public record JsonContent(Json document, long expiresAt, IndexDefinition definit
     memory.accept(value.length());
     return switch (value.kind()) {
       case OBJECT, ARRAY -> new Datum.Text(value.toBytes());
-      case STRING -> new Datum.Text(JsonStrings.content(value, JsonBudget.unlimited()));
+      case STRING -> new Datum.Text(JsonStrings.content(value, Budget.NONE));
       case BOOLEAN -> Datum.of(value.length() == "true".length());
       case NULL -> Datum.None.NULL;
       case INTEGER, NUMBER -> {
@@ -103,8 +116,6 @@ public record JsonContent(Json document, long expiresAt, IndexDefinition definit
       return List.of();
     }
     List<Json> matches = new ArrayList<>(1);
-    JsonBudget budget = new JsonBudget(true, (held, more) -> {});
-    budget.allowFor(document.length());
     try {
       (path == null ? parse(text) : path)
           .forEach(
@@ -116,6 +127,8 @@ public record JsonContent(Json document, long expiresAt, IndexDefinition definit
               });
     } catch (JsonException e) {
       throw new CommandError("Invalid JSONPath: " + e.getMessage());
+    } catch (BudgetException e) {
+      throw budget.hasStepsLeft() ? e : new CommandError("Invalid JSONPath: " + Json.TOO_COSTLY);
     }
     return matches;
   }

@@ -1,10 +1,12 @@
 package io.hydrion.module.search.service;
 
+import io.hydrion.execution.query.Cursors;
 import io.hydrion.module.search.aggregate.AggregatePlan;
 import io.hydrion.module.search.aggregate.AggregatePlan.Load;
 import io.hydrion.module.search.aggregate.AggregateRun;
 import io.hydrion.module.search.aggregate.AggregateSteps;
 import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.Formula;
 import io.hydrion.module.search.aggregate.RowSource;
 import io.hydrion.module.search.aggregate.StepArguments;
 import io.hydrion.module.search.query.QueryOptions;
@@ -26,6 +28,7 @@ final class AggregateJob implements QueryJob {
   private static final long CURSOR_COUNT = 1000;
 
   private final QueryCall call;
+  private final Cursors cursors;
   private final QueryOptions options;
   private final AggregatePlan plan;
   private final List<Load> loads;
@@ -39,8 +42,9 @@ final class AggregateJob implements QueryJob {
    *
    * @param at the position of the query among the call's words
    */
-  AggregateJob(QueryCall call, int at) {
+  AggregateJob(QueryCall call, int at, Cursors cursors) {
     this.call = call;
+    this.cursors = cursors;
     options = call.newOptions(1);
     idleMillisMax = call.settings().get(SearchModule.SEARCH_CURSOR_MAX_IDLE);
     AggregateSteps steps = new AggregateSteps();
@@ -54,7 +58,8 @@ final class AggregateJob implements QueryJob {
         in = step(steps, call, in);
       }
     }
-    SearchQuery query = QueryParser.parse(call.words.get(at), call.definition, options, call.work);
+    SearchQuery query =
+        QueryParser.parse(call.words.get(at), call.definition, options, call.budget);
     List<String> yields = new ArrayList<>(addsScores ? List.of(AggregateSteps.SCORE) : List.of());
     yields.addAll(query.yieldNames());
     plan = steps.plan(name -> attribute(call.definition, name), yields);
@@ -66,12 +71,20 @@ final class AggregateJob implements QueryJob {
 
   /** Reads a step, which must follow, and returns the words after it. */
   static StepArguments step(AggregateSteps steps, QueryCall call, StepArguments in) {
-    int end = steps.parse(call.words, in.position());
-    if (end == in.position()) {
+    int start = in.position();
+    if ((in.accept("APPLY") || in.accept("FILTER")) && in.hasNext()) {
+      call.budget.reserve(Formula.heapBytes(call.words.get(start + 1).length()));
+    }
+    int end = steps.parse(call.words, start);
+    if (end == start) {
       throw SearchJob.unknownArgument(call.words.get(end), end);
     }
-    call.words.subList(in.position(), end).forEach(word -> call.work.spend(10L + word.length()));
+    call.words.subList(start, end).forEach(word -> call.budget.spend(10L + word.length()));
     return new StepArguments(call.words, end);
+  }
+
+  boolean hasCursor() {
+    return hasCursor;
   }
 
   private void parseCursor(StepArguments in) {
@@ -122,9 +135,9 @@ final class AggregateJob implements QueryJob {
 
   private Reply run(RowSource matches) {
     RowSource values = () -> matches.next() instanceof Datum[] row ? values(row) : null;
-    AggregateRun run = plan.start(values, call.work, call.random());
+    AggregateRun run = plan.start(values, call.budget, call.random());
     if (hasCursor) {
-      return new SearchCursors.Cursor(call, run, idleMillisMax).read(cursorCount);
+      return new SearchCursor(cursors, call, run, idleMillisMax).read(cursorCount);
     }
     return run.read(Long.MAX_VALUE)::writeTo;
   }

@@ -5,23 +5,19 @@ import io.hydrion.cluster.FanOut;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
-import io.hydrion.execution.session.Session;
-import io.hydrion.memory.MemoryBudget;
+import io.hydrion.execution.query.QueryRunner;
+import io.hydrion.memory.Budget;
 import io.hydrion.memory.NoMemoryException;
-import io.hydrion.memory.Reservation;
 import io.hydrion.module.json.service.JsonValue;
 import io.hydrion.module.search.index.IndexSnapshot;
 import io.hydrion.module.search.index.SegmentView;
 import io.hydrion.protocol.CommandError;
-import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.util.Bytes;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
-import java.util.concurrent.Future;
-import java.util.concurrent.FutureTask;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 
@@ -83,7 +79,8 @@ final class DocumentRemoval {
    * The same for all shards: it searches for a page of keys and deletes them, as the client could,
    * until none is left.
    */
-  static void startInCluster(Request request, Cluster cluster, String index, CommandHandler drop) {
+  static void startInCluster(
+      Request request, QueryRunner queries, Cluster cluster, String index, CommandHandler drop) {
     FanOut fanOut = new FanOut(cluster, request);
     List<byte[]> search =
         Stream.of(
@@ -98,41 +95,27 @@ final class DocumentRemoval {
                 "0")
             .map(Bytes::of)
             .toList();
-    Reservation memory =
-        request.worker().context().budget().work().reservation(MemoryBudget.Part.QUERIES);
-    Session session = request.session();
-    Runnable check =
-        () -> {
-          if (session.isClosing() || Thread.currentThread().isInterrupted()) {
-            throw new CommandError(Errors.INTERRUPTED);
+    Budget budget = queries.newBudget();
+    queries.await(
+        request,
+        budget,
+        QueryRunner.Mode.SERIAL,
+        query -> {
+          for (boolean hasMore = true; hasMore; budget.releaseAll()) {
+            budget.check();
+            ResultPage page =
+                ResultPage.concat(
+                    fanOut.run(search, budget).stream()
+                        .map(reply -> ResultPage.of(IndexQueries.rows(reply, budget::reserve), 0))
+                        .toList());
+            fanOut.delete(
+                page.rows().stream().map(row -> row[ResultPage.KEY].toBytes()).toList(), budget);
+            hasMore = page.total() > page.rows().size();
           }
-        };
-    FutureTask<Void> deletion =
-        new FutureTask<>(
-            () -> {
-              for (boolean hasMore = true; hasMore; memory.close()) {
-                check.run();
-                ResultPage page =
-                    ResultPage.concat(
-                        fanOut.run(search, memory, check).stream()
-                            .map(reply -> ResultPage.of(QueryRunner.rows(reply, memory::grow), 0))
-                            .toList());
-                fanOut.delete(
-                    page.rows().stream().map(row -> row[ResultPage.KEY].toBytes()).toList(), check);
-                hasMore = page.total() > page.rows().size();
-              }
-              return null;
-            });
-    CommandHandler finish =
-        (later, out) -> {
-          if (deletion.state() != Future.State.SUCCESS) {
-            throw deletion.exceptionNow() instanceof RuntimeException e
-                ? e
-                : new IllegalStateException(deletion.exceptionNow());
-          }
-          drop.handle(later, out);
-        };
-    request.suspension().await(deletion, finish, memory::close);
+          return drop;
+        },
+        (later, out, then) -> then.handle(later, out),
+        () -> {});
   }
 
   private void round(Request request, RespWriter out) {

@@ -131,7 +131,7 @@ final class HybridJob implements QueryJob {
   }
 
   private SearchQuery parse(String text) {
-    SearchQuery query = QueryParser.parse(text, call.definition, options, call.work);
+    SearchQuery query = QueryParser.parse(text, call.definition, options, call.budget);
     if (query.nearest() != null || !query.yields().isEmpty()) {
       throw new CommandError("Vector expressions are not allowed in FT.HYBRID SEARCH or FILTER");
     }
@@ -182,13 +182,13 @@ final class HybridJob implements QueryJob {
                     rows))
             .iterator();
     RowSource values = () -> fused.hasNext() ? values(fused.next(), rows) : null;
-    AggregatePage page = plan.start(values, call.work, call.random()).read(Long.MAX_VALUE);
+    AggregatePage page = plan.start(values, call.budget, call.random()).read(Long.MAX_VALUE);
     return out -> page.writeHybridTo(out, call.elapsedMillis());
   }
 
   private List<RankFusion.Hit<Datum>> hits(
       ResultPage page, ToDoubleFunction<Datum[]> score, Map<Datum, Datum[]> byKey) {
-    call.work.reserve((long) FUSED_BYTES * page.rows().size());
+    call.budget.reserve((long) FUSED_BYTES * page.rows().size());
     page.rows().forEach(row -> byKey.put(row[ResultPage.KEY], row));
     return page.rows().stream()
         .map(row -> new RankFusion.Hit<>(row[ResultPage.KEY], score.applyAsDouble(row)))

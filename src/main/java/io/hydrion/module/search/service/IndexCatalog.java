@@ -66,7 +66,7 @@ record IndexCatalog(List<CatalogEntry> entries, int database, boolean isCopy) {
   }
 
   List<CatalogEntry> create(List<String> command) {
-    if (named(command.get(1)).isPresent()) {
+    if (named(command.get(1)).isPresent() || (!isCopy && aliased(command.get(1)).isPresent())) {
       throw new CommandError("Index already exists");
     } else if (entries.size() >= INDEXES_MAX && !isCopy) {
       throw new CommandError("Maximum number of indexes (" + INDEXES_MAX + ") reached");
@@ -127,6 +127,8 @@ record IndexCatalog(List<CatalogEntry> entries, int database, boolean isCopy) {
             .orElseThrow(() -> new CommandError("Unknown index name (or name is an alias itself)"));
     if (aliased(alias).isPresent()) {
       throw new CommandError("Alias already exists");
+    } else if (!isCopy && named(alias).isPresent()) {
+      throw new CommandError("Alias conflicts with an existing index name");
     }
     return replace(entry, checked(with(entry, List.of(ALIAS_ADD, alias, index))));
   }

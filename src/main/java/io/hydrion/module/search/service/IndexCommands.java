@@ -20,9 +20,9 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.Shard;
 import io.hydrion.store.catalog.CatalogEntry;
+import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
@@ -34,6 +34,9 @@ import org.jspecify.annotations.Nullable;
 public final class IndexCommands {
   /** How much of the scan for a new index is done at once: a few hundred documents. */
   private static final int QUICK_SCAN_WORK = 32_768;
+
+  /** Each write compares its key with the prefixes of all indexes. */
+  private static final int PREFIXES_MAX = 256;
 
   private static final long WAIT_NANOS = 2_000_000;
 
@@ -69,7 +72,7 @@ public final class IndexCommands {
    * @return null if it changes no index
    */
   public static @Nullable String idempotentName(String name) {
-    String bare = name.toUpperCase(Locale.ROOT).replaceFirst("^_?FT\\.", ".");
+    String bare = Bytes.upper(name).replaceFirst("^_?FT\\.", ".");
     return REPLICATED.entrySet().stream()
         .filter(each -> bare.equals("." + each.getKey()) || bare.equals("." + each.getValue()))
         .map(each -> "FT." + each.getKey())
@@ -124,7 +127,7 @@ public final class IndexCommands {
                     .summary("Deletes an alias.")
                     .run(this::deleteAlias)));
     for (CommandDefinition row : List.copyOf(rows)) {
-      String name = row.command().name().toUpperCase(Locale.ROOT);
+      String name = Bytes.upper(row.command().name());
       String replicated = requireNonNull(idempotentName(name));
       for (String other :
           replicated.equals(name) ? List.of("_" + name) : List.of(replicated, "_" + replicated)) {
@@ -143,10 +146,10 @@ public final class IndexCommands {
   }
 
   private static List<String> words(Request request, String name) {
-    if (request.byteCount() > 8 * IndexCatalog.BYTES_MAX && !request.isCopying()) {
+    if (request.byteCount() > IndexCatalog.BYTES_MAX && !request.isCopying()) {
       throw IndexCatalog.tooLarge();
     }
-    List<String> words = QueryRunner.words(request, request.argc());
+    List<String> words = IndexQueries.words(request, request.argc());
     words.set(0, name);
     return words;
   }
@@ -179,9 +182,14 @@ public final class IndexCommands {
       if (request.keyspace().stores().options(request.db().index()).engine()
           != StoreOptions.Engine.MEMORY) {
         throw new CommandError("ERR A store with a disk cannot have indexes");
-      } else if (request.session().isLimited()) {
-        Indexes.requireAccess(
-            request, IndexDefinition.of(List.of(words)).options().prefixes(), false);
+      } else if (indexes.isUnknown(request, words.get(1)) || request.session().isLimited()) {
+
+        List<String> prefixes = IndexDefinition.of(List.of(words)).options().prefixes();
+        if (prefixes.size() > PREFIXES_MAX) {
+          throw new CommandError("An index may have at most " + PREFIXES_MAX + " prefixes");
+        }
+        Indexes.requireAccess(request, prefixes, false);
+        indexes.checkOverlap(request.db().index(), words.get(1), prefixes);
       }
     }
     change(
@@ -226,7 +234,7 @@ public final class IndexCommands {
   }
 
   private void drop(Request request, RespWriter out, boolean isLegacy) {
-    String option = request.argc() > 2 ? request.text(2).toUpperCase(Locale.ROOT) : "";
+    String option = request.argc() > 2 ? Bytes.upper(request.text(2)) : "";
     if (request.argc() > 3
         || !List.of("", "_FORCEKEEPDOCS", isLegacy ? "KEEPDOCS" : "DD").contains(option)) {
       throw new CommandError("Unknown argument");
@@ -242,7 +250,8 @@ public final class IndexCommands {
       drop.handle(request, out);
       return;
     } else if (!request.isReplaying() && context.cluster() instanceof Cluster cluster) {
-      DocumentRemoval.startInCluster(request, cluster, found.require().name(), drop);
+      DocumentRemoval.startInCluster(
+          request, context.queries(), cluster, found.require().name(), drop);
       return;
     }
     LiveIndex live = found.require();

@@ -1,5 +1,6 @@
 package io.hydrion.module.search.service;
 
+import io.hydrion.execution.query.Cursors;
 import io.hydrion.module.search.aggregate.Datum;
 import io.hydrion.module.search.index.IndexSegment;
 import io.hydrion.module.search.index.IndexSize;
@@ -45,9 +46,9 @@ final class IndexInfoJob implements QueryJob {
   }
 
   private final QueryCall call;
-  private final SearchCursors cursors;
+  private final Cursors cursors;
 
-  IndexInfoJob(QueryCall call, SearchCursors cursors) {
+  IndexInfoJob(QueryCall call, Cursors cursors) {
     call.requireWords(2);
     this.call = call;
     this.cursors = cursors;
@@ -97,7 +98,7 @@ final class IndexInfoJob implements QueryJob {
     }
     long count = 0;
     for (SegmentView view : snapshot.segments()) {
-      call.work.spend(view.size() / 4);
+      call.budget.spend(view.size() / 4);
       for (int document = 0; document < view.size(); document++) {
         count +=
             view.isLive(document) && call.includes(view.segment().documents(), document) ? 1 : 0;
@@ -142,7 +143,7 @@ final class IndexInfoJob implements QueryJob {
     double progress = sum.applyAsDouble(Figure.PROGRESS) / parts;
     double bytes =
         EnumSet.range(Figure.TERM_BYTES, Figure.VECTOR_BYTES).stream().mapToDouble(sum).sum();
-    long open = cursors.count(live -> true);
+    long open = cursors.count(LiveIndex.class::isInstance);
     return map(
         "num_docs",
         count.applyAsLong(Figure.DOCUMENTS),

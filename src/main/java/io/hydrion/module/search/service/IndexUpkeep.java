@@ -89,7 +89,7 @@ final class IndexUpkeep {
       if (System.nanoTime() - choresNanos >= SECOND_NANOS) {
         choresNanos = System.nanoTime();
         indexes.retry();
-        indexes.cursors().sweep();
+
         graphs.saveIfDue();
       }
       if (!hasWorked) {

@@ -8,6 +8,7 @@ import io.hydrion.execution.change.ChangeOrigin;
 import io.hydrion.execution.change.KeyChange;
 import io.hydrion.execution.change.KeyListener;
 import io.hydrion.execution.metrics.HealthWarning;
+import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.ModuleContext;
 import io.hydrion.module.search.schema.IndexDefinition;
@@ -17,8 +18,10 @@ import io.hydrion.store.Partition;
 import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.util.text.Printable;
 import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -36,15 +39,23 @@ final class Indexes implements KeyListener {
   /** A value of {@link Registration#retryAtBytes}. */
   private static final long NEVER = Long.MAX_VALUE;
 
+  /** A write analyzes its key once for each of its indexes, under the key's lock. */
+  static final int PER_KEY_MAX = 32;
+
   private record Name(int database, String name) {}
 
   /**
    * An entry of the catalog, with its index or the reason why it has none.
    *
+   * @param prefixes those of its keys, none of which begins with another
    * @param retryAtBytes the index is built again once so much memory is free
    */
   record Registration(
-      CatalogEntry entry, @Nullable LiveIndex live, String error, long retryAtBytes) {
+      CatalogEntry entry,
+      List<String> prefixes,
+      @Nullable LiveIndex live,
+      String error,
+      long retryAtBytes) {
     /** The index; else it fails with the error. */
     LiveIndex require() {
       if (live == null) {
@@ -56,7 +67,7 @@ final class Indexes implements KeyListener {
 
   private final ModuleContext context;
   private final ServerContext server;
-  private final SearchCursors cursors;
+
   private final IndexUpkeep upkeep;
 
   @GuardedBy("this")
@@ -72,24 +83,19 @@ final class Indexes implements KeyListener {
   Indexes(ModuleContext context) {
     this.context = context;
     server = context.server();
-    cursors = new SearchCursors(server);
+
     upkeep = new IndexUpkeep(context, this);
     server.keyspace().catalog().addListener(this::follow);
     context.onClose(
         () -> {
           upkeep.close();
           follow(List.of());
-          cursors.sweep();
         });
   }
 
   /** Those that have been built, or are being built. */
   List<LiveIndex> all() {
     return all;
-  }
-
-  SearchCursors cursors() {
-    return cursors;
   }
 
   /**
@@ -101,16 +107,53 @@ final class Indexes implements KeyListener {
   @Nullable Registration find(Request request, String name, boolean writes) {
     Registration found = byNameOrAlias.get(new Name(request.db().index(), name));
     if (found != null) {
-      requireAccess(
-          request,
-          found.live == null ? List.of("") : found.live.definition().options().prefixes(),
-          writes);
+      requireAccess(request, found.prefixes, writes);
     }
     return found;
   }
 
+  /** Whether no index or alias has a name in a client's database. */
+  boolean isUnknown(Request request, String name) {
+    return !byNameOrAlias.containsKey(new Name(request.db().index(), name));
+  }
+
+  /**
+   * Checks the prefixes of a new index.
+   *
+   * @throws CommandError if some key would then be in more than {@link #PER_KEY_MAX} indexes
+   */
+  synchronized void checkOverlap(int database, String name, List<String> prefixes) {
+    List<String> all = new ArrayList<>(withoutNested(prefixes));
+    registrations.values().stream()
+        .filter(each -> each.entry.database() == database && !each.entry.name().equals(name))
+        .forEach(each -> all.addAll(each.prefixes));
+    all.sort(null);
+    Deque<String> enclosing = new ArrayDeque<>();
+    for (String prefix : all) {
+      while (!enclosing.isEmpty() && !prefix.startsWith(enclosing.getLast())) {
+        enclosing.removeLast();
+      }
+      enclosing.add(prefix);
+      if (enclosing.size() > PER_KEY_MAX && prefixes.stream().anyMatch(prefix::startsWith)) {
+        throw new CommandError(
+            "A key may be in at most " + PER_KEY_MAX + " indexes; give them different prefixes");
+      }
+    }
+  }
+
+  /** The same keys, with each covered by only one prefix. */
+  private static List<String> withoutNested(List<String> prefixes) {
+    List<String> outer = new ArrayList<>();
+    for (String prefix : prefixes.stream().sorted().toList()) {
+      if (outer.isEmpty() || !prefix.startsWith(outer.getLast())) {
+        outer.add(prefix);
+      }
+    }
+    return outer;
+  }
+
   static void requireAccess(Request request, List<String> prefixes, boolean writes) {
-    if (!Authorization.mayAccessPrefixes(request, prefixes, writes)) {
+    if (!prefixes.stream().allMatch(Authorization.keys(request, writes)::allowsPrefix)) {
       throw new CommandError(
           "NOPERM User does not have the required permissions to query the index");
     }
@@ -162,11 +205,12 @@ final class Indexes implements KeyListener {
       if (!isNew || !definition.options().flags().contains(IndexOptions.Flag.SKIPINITIALSCAN)) {
         live.rescan();
       }
-      return new Registration(entry, live, "", NEVER);
+      return new Registration(
+          entry, withoutNested(definition.options().prefixes()), live, "", NEVER);
     } catch (CommandError e) {
       LOG.warn("The index {} cannot be built: {}", entry.id(), Printable.line(e.getMessage()));
       return new Registration(
-          entry, null, "ERR The index cannot be built: " + e.getMessage(), NEVER);
+          entry, List.of(""), null, "ERR The index cannot be built: " + e.getMessage(), NEVER);
     }
   }
 
@@ -186,7 +230,7 @@ final class Indexes implements KeyListener {
         return open(entry, false);
       }
     }
-    return new Registration(entry, before.live, "", NEVER);
+    return new Registration(entry, before.prefixes, before.live, "", NEVER);
   }
 
   private static boolean skipsScan(List<String> words) {
@@ -247,7 +291,7 @@ final class Indexes implements KeyListener {
     if (before == null || before.live != live) {
       return null;
     }
-    Registration next = new Registration(before.entry, null, error, retryAtBytes);
+    Registration next = new Registration(before.entry, before.prefixes, null, error, retryAtBytes);
     registrations.put(nameOf(before.entry), next);
     publish(List.of(before));
     return next;
@@ -291,6 +335,11 @@ final class Indexes implements KeyListener {
         }
         live.update(key, change.shard(), origin.nowMillis());
         upkeep.noteWrite(live);
+        // Eviction follows only after the command, which may write thousands of documents.
+        if (server.budget().machineExcess() > server.budget().work().limit() / 2
+            && Heap.isExhausted()) {
+          fail(live, NoMemoryException.forData(0));
+        }
       }
     }
   }

@@ -1,5 +1,6 @@
 package io.hydrion.module.search.service;
 
+import io.hydrion.execution.query.Cursors;
 import io.hydrion.module.search.aggregate.Datum;
 import io.hydrion.module.search.aggregate.StepArguments;
 import io.hydrion.protocol.CommandError;
@@ -8,7 +9,7 @@ import java.util.List;
 
 /** FT.PROFILE: the reply of a search or an aggregation, with the time that each shard has taken. */
 record ProfileJob(QueryCall call, QueryJob inner, long beganNanos) implements QueryJob {
-  static ProfileJob parse(QueryCall call) {
+  static ProfileJob parse(QueryCall call, Cursors cursors) {
     long began = call.nanos();
     StepArguments in = new StepArguments(call.words, 2);
     boolean isSearch = in.accept("SEARCH");
@@ -20,7 +21,12 @@ record ProfileJob(QueryCall call, QueryJob inner, long beganNanos) implements Qu
       throw new CommandError("The QUERY keyword is expected");
     }
     QueryJob inner =
-        isSearch ? new SearchJob(call, in.position()) : new AggregateJob(call, in.position());
+        isSearch
+            ? new SearchJob(call, in.position())
+            : new AggregateJob(call, in.position(), cursors);
+    if (inner instanceof AggregateJob aggregation && aggregation.hasCursor()) {
+      throw new CommandError("FT.PROFILE does not support cursor");
+    }
     return new ProfileJob(call, inner, began);
   }
 
@@ -55,9 +61,6 @@ record ProfileJob(QueryCall call, QueryJob inner, long beganNanos) implements Qu
   }
 
   private Reply reply(Reply results, List<Datum[]> shards) {
-    if (results.cursor() != null) {
-      throw new CommandError("FT.PROFILE does not support cursor");
-    }
     Object profile =
         IndexInfoJob.map(
             "Shards",

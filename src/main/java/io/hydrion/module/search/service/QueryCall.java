@@ -1,27 +1,30 @@
 package io.hydrion.module.search.service;
 
 import static java.util.Objects.requireNonNull;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import io.hydrion.cluster.FanOut;
 import io.hydrion.config.Settings;
+import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.session.Session;
-import io.hydrion.memory.MemoryBudget;
+import io.hydrion.execution.query.QueryRunner;
+import io.hydrion.execution.query.RunningQuery;
+import io.hydrion.execution.query.RunningQuery.Place;
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.BudgetException;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.search.aggregate.StepArguments;
 import io.hydrion.module.search.index.DocumentTable;
 import io.hydrion.module.search.index.IndexSnapshot;
 import io.hydrion.module.search.query.QueryOptions;
-import io.hydrion.module.search.query.QueryWork;
 import io.hydrion.module.search.schema.IndexDefinition;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.store.Shard;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import java.util.List;
-import java.util.Locale;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
@@ -31,43 +34,7 @@ import org.jspecify.annotations.Nullable;
  * One run of a command that reads an index: its time, its memory, and its way to the keys. Used by
  * one thread at a time; a cursor takes it from one command to the next.
  */
-final class QueryCall implements AutoCloseable {
-  /** Ends a run that has to begin anew. It has no stack trace. */
-  static final class Restart extends RuntimeException {
-    private static final long serialVersionUID = 1;
-
-    /**
-     * True if the index has been dropped or replaced; false if it is too long for an event loop.
-     */
-    final boolean needsNewIndex;
-
-    private Restart(boolean needsNewIndex) {
-      super(null, null, false, false);
-      this.needsNewIndex = needsNewIndex;
-    }
-
-    static Restart inBackground() {
-      return new Restart(false);
-    }
-
-    static Restart withNewIndex() {
-      return new Restart(true);
-    }
-  }
-
-  /** Where a query runs. */
-  enum Place {
-    /** On its client's event loop, where it gives up rather than wait or work for long. */
-    EVENT_LOOP,
-    /** On a thread of its own, while only its client waits. */
-    BACKGROUND,
-    /** In a transaction or script, which holds locks and cannot wait. */
-    NESTED
-  }
-
-  /** How much an event loop works on a query: about half a millisecond. */
-  private static final long EVENT_LOOP_UNITS = 50_000;
-
+final class QueryCall {
   private static final long EVENT_LOOP_LOCK_NANOS = 50_000;
   private static final long WAIT_NANOS = 2_000_000;
   private static final int EXPIRED_PER_ROUND = 256;
@@ -75,66 +42,74 @@ final class QueryCall implements AutoCloseable {
   final LiveIndex live;
   final IndexDefinition definition;
   final List<String> words;
-  final QueryWork work;
+  final Budget budget;
 
   private final ServerContext server;
-  private final Semaphore turns;
   private final FanOut.@Nullable Part part;
-  private Place place = Place.BACKGROUND;
+  private CommandHandler again;
+  private RunningQuery query;
   private @Nullable Request nested;
-  private @Nullable Session session;
   private @Nullable IndexSnapshot snapshot;
   private long now;
-  private long beganNanos;
 
   /** The command's own TIMEOUT, in ms; -1 if it has none. */
   private long timeoutMillis = -1;
 
-  private boolean isPreparing;
-  private boolean hasTurn;
-  private boolean isLocking;
-
   /**
-   * Prepares a run, which must {@link #begin}, and be closed.
+   * Prepares a run, which must {@link #begin}.
    *
-   * @param turns limits how many queries work in the background at once
    * @param part what a coordinator asks of this node; null if a client asks
+   * @param again runs the command anew, if the index is dropped or replaced meanwhile
    */
   QueryCall(
       ServerContext server,
       LiveIndex live,
       List<String> words,
-      Semaphore turns,
-      FanOut.@Nullable Part part) {
+      RunningQuery query,
+      FanOut.@Nullable Part part,
+      CommandHandler again) {
     this.server = server;
     this.live = live;
     this.words = words;
-    this.turns = turns;
+    this.query = query;
     this.part = part;
+    this.again = again;
     definition = live.definition();
-    work =
-        new QueryWork(server.budget().work().reservation(MemoryBudget.Part.QUERIES), this::check);
+    budget = query.budget();
   }
 
-  /** Starts the clock for a command. */
-  void begin(Request request, Place where) {
-    place = where;
-    nested = where == Place.NESTED ? request : null;
-    session = request.session();
-    now = request.now();
-    beganNanos = server.clock().nanos();
+  /**
+   * Begins the work for a command.
+   *
+   * @param request is used only if the query is nested
+   */
+  void begin(RunningQuery next, Request request, long nowMillis, CommandHandler restart) {
+    again = restart;
+    query = next;
+    nested = next.place() == Place.NESTED ? request : null;
+    now = nowMillis;
+    applyTimeout();
   }
 
-  /** Stops the clock until the next command begins, and keeps the memory. */
-  void pause() {
-    nested = null;
-    session = null;
+  /** An event loop limits the steps instead. */
+  private void applyTimeout() {
+    long millis = timeoutMillis >= 0 ? timeoutMillis : settings().get(SearchModule.SEARCH_TIMEOUT);
+    boolean isOff = millis == 0 || place() == Place.EVENT_LOOP;
+    budget.setTimeoutNanos(isOff ? Long.MAX_VALUE : MILLISECONDS.toNanos(millis));
+  }
+
+  RunningQuery query() {
+    return query;
+  }
+
+  private Place place() {
+    return query.place();
   }
 
   /** Fails unless the command has exactly so many words. */
   void requireWords(int count) {
     if (words.size() != count) {
-      throw new CommandError(Errors.wrongArity(words.getFirst().toLowerCase(Locale.ROOT)));
+      throw new CommandError(Errors.wrongArity(Bytes.lower(words.getFirst())));
     }
   }
 
@@ -143,6 +118,7 @@ final class QueryCall implements AutoCloseable {
     boolean follows = in.accept("TIMEOUT");
     if (follows) {
       timeoutMillis = in.count("TIMEOUT");
+      applyTimeout();
     }
     return follows;
   }
@@ -172,7 +148,7 @@ final class QueryCall implements AutoCloseable {
   }
 
   double elapsedMillis() {
-    return (double) (server.clock().nanos() - beganNanos) / 1e6;
+    return (double) budget.elapsedNanos() / 1e6;
   }
 
   /** Whether this node answers for a document's slot. */
@@ -192,59 +168,22 @@ final class QueryCall implements AutoCloseable {
 
   // ---- time
 
-  private void check(long units) {
-    if (session == null) {
-      return;
-    } else if (place == Place.EVENT_LOOP) {
-      if (units > EVENT_LOOP_UNITS) {
-        throw Restart.inBackground();
-      }
-      return;
-    }
-    checkTime();
-    if (place == Place.BACKGROUND && !isLocking) {
-      Thread.yield(); // a virtual thread keeps its carrier otherwise
-    }
-  }
-
-  /** The default timeout is for the query itself, not for what it waits for. */
-  void checkTime() {
-    long limit =
-        timeoutMillis >= 0
-            ? timeoutMillis
-            : isPreparing ? 0 : settings().get(SearchModule.SEARCH_TIMEOUT);
-    if (limit > 0 && elapsedMillis() > (double) limit) {
-      throw new CommandError("Timeout limit was reached");
-    } else if (place == Place.BACKGROUND
-        && (Thread.currentThread().isInterrupted() || requireNonNull(session).isClosing())) {
-      throw new CommandError(Errors.INTERRUPTED);
-    }
-  }
-
-  /** Runs something that the query has to wait for. */
+  /** Waits for the index or for other nodes. The default timeout does not count that time. */
   void prepare(Runnable step) {
-    isPreparing = true;
-    step.run();
-    isPreparing = false;
-    if (timeoutMillis < 0) {
-      beganNanos = server.clock().nanos();
+    if (timeoutMillis >= 0) {
+      step.run();
+      return;
     }
+    long elapsedNanos = budget.elapsedNanos();
+    budget.setTimeoutNanos(Long.MAX_VALUE);
+    step.run();
+    budget.setElapsedNanos(elapsedNanos);
+    applyTimeout();
   }
 
-  /** In the background, waits until few enough other queries are working. */
-  void takeTurn() {
-    if (place == Place.BACKGROUND && !hasTurn) {
-      prepare(
-          () -> {
-            try {
-              turns.acquire();
-              hasTurn = true;
-            } catch (InterruptedException e) {
-              Thread.currentThread().interrupt();
-            }
-            checkTime();
-          });
-    }
+  /** Gives up on an event loop, so that the query begins again in the background. */
+  private static BudgetException wouldWait() {
+    return BudgetException.tooManySteps();
   }
 
   // ---- the index and its keys
@@ -253,16 +192,16 @@ final class QueryCall implements AutoCloseable {
   void awaitBuild() {
     while (live.scan() instanceof IndexScan scan) {
       requireOpen();
-      if (place == Place.EVENT_LOOP) {
-        throw Restart.inBackground();
-      } else if (place == Place.BACKGROUND) {
+      if (place() == Place.EVENT_LOOP) {
+        throw wouldWait();
+      } else if (place() == Place.BACKGROUND) {
         LockSupport.parkNanos(WAIT_NANOS);
       } else if (!IndexUpkeep.mayGrow(server)) {
         throw NoMemoryException.forData(0);
       } else if (scan.nextShard() instanceof Shard shard) {
         underLock(shard.firstSlot(), locked -> scan.step(locked, now));
       }
-      checkTime();
+      budget.check();
     }
   }
 
@@ -270,7 +209,6 @@ final class QueryCall implements AutoCloseable {
   IndexSnapshot snapshot() {
     if (snapshot == null) {
       prepare(this::awaitBuild);
-      takeTurn();
     }
     return snapshotSoFar();
   }
@@ -284,7 +222,7 @@ final class QueryCall implements AutoCloseable {
   }
 
   private void takeSnapshot() {
-    now = place == Place.BACKGROUND ? server.clock().millis() : now;
+    now = place() == Place.BACKGROUND ? server.clock().millis() : now;
     while (true) {
       IndexSnapshot taken = isolatedSnapshot();
       requireOpen();
@@ -294,7 +232,7 @@ final class QueryCall implements AutoCloseable {
         return;
       }
       for (byte[] key : expired) {
-        work.spend(1000);
+        budget.spend(1000);
         underLock(Slots.of(key, 0, key.length), shard -> live.update(key, shard, now));
       }
       live.upkeep.isWritten = true;
@@ -315,15 +253,15 @@ final class QueryCall implements AutoCloseable {
       if (nested != null && nested.isNested()) {
         nested.worker().locks().holdMore(shards);
       }
-      long waitNanos = place == Place.EVENT_LOOP ? EVENT_LOOP_LOCK_NANOS : WAIT_NANOS;
+      long waitNanos = place() == Place.EVENT_LOOP ? EVENT_LOOP_LOCK_NANOS : WAIT_NANOS;
       if (server.keyspace().tryUnderLocks(shards, waitNanos, take)) {
         if (locksAll || live.compoundWrites() == writes) {
           return requireNonNull(taken[0]);
         }
-      } else if (place == Place.EVENT_LOOP) {
-        throw Restart.inBackground();
+      } else if (place() == Place.EVENT_LOOP) {
+        throw wouldWait();
       } else {
-        checkTime();
+        budget.check();
         LockSupport.parkNanos(WAIT_NANOS); // others need the locks that it has held meanwhile
       }
     }
@@ -336,7 +274,7 @@ final class QueryCall implements AutoCloseable {
 
   void requireOpen() {
     if (live.index().isClosed()) {
-      throw Restart.withNewIndex();
+      throw new QueryRunner.Restart(again);
     }
   }
 
@@ -346,33 +284,12 @@ final class QueryCall implements AutoCloseable {
     if (nested != null && nested.isNested()) {
       nested.beginStep(shard.index()); // the lock stays until the transaction ends
     }
-    isLocking = true;
-    try {
-      if (place != Place.EVENT_LOOP) {
-        server.keyspace().underLock(slot, () -> task.accept(shard));
-      } else if (!server
-          .keyspace()
-          .tryUnderLocks(1L << shard.index(), EVENT_LOOP_LOCK_NANOS, () -> task.accept(shard))) {
-        throw Restart.inBackground();
-      }
-    } finally {
-      isLocking = false;
+    if (place() != Place.EVENT_LOOP) {
+      server.keyspace().underLock(slot, () -> task.accept(shard));
+    } else if (!server
+        .keyspace()
+        .tryUnderLocks(1L << shard.index(), EVENT_LOOP_LOCK_NANOS, () -> task.accept(shard))) {
+      throw wouldWait();
     }
-  }
-
-  // ---- the end
-
-  /** Lets the next query work. */
-  void endTurn() {
-    if (hasTurn) {
-      hasTurn = false;
-      turns.release();
-    }
-  }
-
-  @Override
-  public void close() {
-    endTurn();
-    work.close();
   }
 }

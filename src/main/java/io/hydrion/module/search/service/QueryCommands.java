@@ -5,11 +5,11 @@ import static io.hydrion.protocol.spec.CommandFlags.MODULE;
 import static io.hydrion.protocol.spec.CommandFlags.NOSCRIPT;
 import static io.hydrion.protocol.spec.CommandFlags.READONLY;
 import static io.hydrion.protocol.spec.CommandFlags.WRITE;
-import static java.util.Objects.requireNonNull;
 
 import io.hydrion.config.Directive;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.query.Cursors;
 import io.hydrion.module.ModuleContext;
 import io.hydrion.module.search.aggregate.Datum;
 import io.hydrion.module.search.aggregate.StepArguments;
@@ -17,17 +17,15 @@ import io.hydrion.module.search.query.QueryExplainer;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.Entry;
 import io.hydrion.store.catalog.CatalogEntry;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Glob;
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Function;
-import java.util.function.Supplier;
 
 /** The commands that read an index, and FT.CONFIG. */
 final class QueryCommands {
@@ -50,52 +48,58 @@ final class QueryCommands {
       "O(N), N = the postings of the query's terms and its matches";
 
   private final Indexes indexes;
-  private final QueryRunner runner;
+  private final IndexQueries runner;
+  private final Cursors cursors;
 
   QueryCommands(ModuleContext context, Indexes indexes) {
     this.indexes = indexes;
-    runner = new QueryRunner(context, indexes);
+    runner = new IndexQueries(context, indexes);
+    cursors = context.queries().cursors();
   }
 
   private static CommandDefinition.Builder row(String name, int arity, String syntax) {
     return CommandDefinition.row(name, arity, "search", "8.0.0", READONLY | MODULE, syntax);
   }
 
+  private static CommandDefinition.Builder query(String name, int arity, String syntax) {
+    return row(name, arity, syntax).trait(CommandTrait.QUERY);
+  }
+
   /** Those that cover all shards have no fixed arity, since other nodes get more words. */
   List<CommandDefinition> table() {
     return List.of(
-        row("FT.SEARCH", -3, WITH_OPTIONS)
+        query("FT.SEARCH", -3, WITH_OPTIONS)
             .complexity(PER_MATCH)
             .summary("Finds the documents that match a query, and returns a page of them.")
             .run(runner.onAllShards(call -> new SearchJob(call, 2))),
-        row("FT.AGGREGATE", -3, "index query [step [step ...]]")
+        query("FT.AGGREGATE", -3, "index query [step [step ...]]")
             .complexity(PER_MATCH)
             .summary("Groups, sorts, filters and transforms the documents that match a query.")
-            .run(runner.onAllShards(call -> new AggregateJob(call, 2))),
-        row("FT.HYBRID", -7, "index SEARCH query VSIM field vector [option [option ...]]")
+            .run(runner.onAllShards(call -> new AggregateJob(call, 2, cursors))),
+        query("FT.HYBRID", -7, "index SEARCH query VSIM field vector [option [option ...]]")
             .complexity(PER_MATCH)
             .summary("Fuses the best matches of a text query and a vector query.")
             .run(runner.onAllShards(HybridJob::new)),
-        row(
+        query(
                 "FT.PROFILE",
                 -5,
                 "index kind=<SEARCH | AGGREGATE> [LIMITED] QUERY query [option [option ...]]")
             .complexity(PER_MATCH)
             .summary("Runs a query, and tells how long each shard has taken.")
-            .run(runner.onAllShards(ProfileJob::parse)),
-        row("FT.INFO", -2, "index")
+            .run(runner.onAllShards(call -> ProfileJob.parse(call, cursors))),
+        query("FT.INFO", -2, "index")
             .complexity("O(1)")
             .summary("Returns the definition of an index, its size, and how far it has been built.")
-            .run(runner.onAllShards(call -> new IndexInfoJob(call, indexes.cursors()))),
-        row("FT.TAGVALS", -3, "index field")
+            .run(runner.onAllShards(call -> new IndexInfoJob(call, cursors))),
+        query("FT.TAGVALS", -3, "index field")
             .complexity("O(N), N = tags")
             .summary("Lists the distinct tags of a field.")
             .run(runner.onAllShards(TagValuesJob::parse)),
-        row("FT.EXPLAIN", -3, WITH_OPTIONS)
+        query("FT.EXPLAIN", -3, WITH_OPTIONS)
             .complexity("O(N), N = the length of the query")
             .summary("Shows how a query is understood.")
             .run(runner.onThisNode(call -> Datum.of(explain(call))::writeTo)),
-        row("FT.EXPLAINCLI", -3, WITH_OPTIONS)
+        query("FT.EXPLAINCLI", -3, WITH_OPTIONS)
             .complexity("O(N), N = the length of the query")
             .summary("Shows how a query is understood, as an array of lines.")
             .run(runner.onThisNode(QueryCommands::explainInLines)),
@@ -119,7 +123,7 @@ final class QueryCommands {
             .complexity("O(N), N = the size of the document")
             .summary("Deletes a key, as DEL does.")
             .run(this::delete),
-        row("FT.CURSOR", -4, "action=<READ | DEL> index cursor:integer [COUNT count:integer]")
+        query("FT.CURSOR", -4, "action=<READ | DEL> index cursor:integer [COUNT count:integer]")
             .complexity("O(N), N = the rows that it reads")
             .summary("Reads the next page of an aggregation, or deletes its cursor.")
             .run(this::cursor),
@@ -139,7 +143,7 @@ final class QueryCommands {
   }
 
   private static String explain(QueryCall call) {
-    return QueryExplainer.explain(new SearchJob(call, 2).query(), call.definition, call.work);
+    return QueryExplainer.explain(new SearchJob(call, 2).query(), call.definition, call.budget);
   }
 
   private static QueryJob.Reply explainInLines(QueryCall call) {
@@ -169,7 +173,7 @@ final class QueryCommands {
           request.now(),
           content ->
               (isCovered && content != null
-                      ? new Datum.Items(content.loadAll(false, request.memory()::reserve))
+                      ? new Datum.Items(content.loadAll(false, request.budget()::reserve))
                       : Datum.None.NULL)
                   .writeTo(out));
     }
@@ -194,36 +198,25 @@ final class QueryCommands {
       throw new CommandError("Unknown subcommand");
     }
     long id = request.integer(3, "Bad cursor ID");
-    StepArguments in = new StepArguments(QueryRunner.words(request, request.argc()), 4);
+    StepArguments in = new StepArguments(IndexQueries.words(request, request.argc()), 4);
     long count = in.accept("COUNT") ? in.count("COUNT") : 0;
     Indexes.Registration found = indexes.find(request, request.text(2), false);
-    String user = request.session().user();
-    AtomicReference<SearchCursors.Cursor> taken = new AtomicReference<>();
-    Supplier<QueryCall> take =
-        () -> {
-          SearchCursors.Cursor cursor =
-              found == null ? null : indexes.cursors().take(id, found.require(), user);
-          if (cursor == null) {
-            throw new CommandError(reads ? "Cursor not found, id: " + id : "Cursor does not exist");
-          }
-          taken.set(cursor);
-          return cursor.call;
-        };
-    if (!reads) {
-      take.get().close();
+    Cursors.Taken<SearchCursor> taken =
+        found == null
+            ? null
+            : cursors.take(found.require(), id, request.session().user(), SearchCursor.class);
+    if (taken == null) {
+      throw new CommandError(reads ? "Cursor not found, id: " + id : "Cursor does not exist");
+    } else if (reads) {
+      runner.read(request, out, taken, count, this::cursor);
+    } else {
+      taken.budget().releaseAll();
       out.ok();
-      return;
     }
-    Function<QueryCall, QueryJob.Reply> read =
-        call -> {
-          call.takeTurn();
-          return requireNonNull(taken.get()).read(count);
-        };
-    runner.start(request, out, take, read, false, this::cursor); // a read cannot begin again
   }
 
   private static void config(Request request, RespWriter out) {
-    String name = request.text(2).toUpperCase(Locale.ROOT);
+    String name = Bytes.upper(request.text(2));
     if (request.is(1, "get") && request.argc() == 3) {
       Map<String, String> values = new TreeMap<>(Map.of(ON_TIMEOUT, "fail"));
       OPTIONS.forEach(

@@ -3,7 +3,6 @@ package io.hydrion.module.search.service;
 import io.hydrion.module.search.aggregate.Datum;
 import io.hydrion.protocol.RespWriter;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A command that reads an index, after its words have been parsed. In a cluster, each shard
@@ -14,11 +13,6 @@ interface QueryJob {
   /** What is left to do once a query has run. */
   interface Reply {
     void writeTo(RespWriter out);
-
-    /** The cursor that goes on after this reply, and has taken over the call; null if none does. */
-    default SearchCursors.@Nullable Cursor cursor() {
-      return null;
-    }
   }
 
   /** What this node has to say, as rows of any widths. */

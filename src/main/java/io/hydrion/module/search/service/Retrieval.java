@@ -7,6 +7,7 @@ import static io.hydrion.module.search.service.ResultPage.SORT_KEY;
 import static io.hydrion.module.search.service.ResultPage.VALUES;
 import static java.util.Objects.requireNonNull;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.search.aggregate.AggregatePlan.Load;
 import io.hydrion.module.search.aggregate.Datum;
 import io.hydrion.module.search.aggregate.RowSource;
@@ -15,7 +16,6 @@ import io.hydrion.module.search.index.IndexSegment;
 import io.hydrion.module.search.index.IndexSnapshot;
 import io.hydrion.module.search.index.SearchIndex;
 import io.hydrion.module.search.query.QueryOptions;
-import io.hydrion.module.search.query.QueryWork;
 import io.hydrion.module.search.query.Scorer;
 import io.hydrion.module.search.query.SearchQuery;
 import io.hydrion.module.search.query.Searcher;
@@ -51,7 +51,7 @@ final class Retrieval {
   private static final int KEY_UNITS = 50;
 
   private final QueryCall call;
-  private final QueryWork work;
+  private final Budget budget;
   private final SearchQuery query;
   private final QueryOptions options;
   private final ResultOrder order;
@@ -82,11 +82,11 @@ final class Retrieval {
     this.order = order;
     this.loads = loads;
     this.needsScores = needsScores || order.kind() == ResultOrder.Kind.SCORE;
-    work = call.work;
+    budget = call.budget;
   }
 
   private Searcher searcher(IndexSnapshot snapshot) {
-    return new Searcher(snapshot, call.definition, query, options, work);
+    return new Searcher(snapshot, call.definition, query, options, budget);
   }
 
   private boolean includes(DocumentTable documents, int document) {
@@ -123,7 +123,7 @@ final class Retrieval {
       rows.sort(Comparator.comparingDouble(row -> row[DISTANCE].toNumber()));
       rows = rows.subList(0, Math.min(rows.size(), nearest.k()));
     }
-    work.spend(4L * rows.size());
+    budget.spend(4L * rows.size());
     rows.sort(
         (a, b) ->
             order.compare(a[SCORE].toNumber(), a[SORT_KEY], b[SCORE].toNumber(), b[SORT_KEY]));
@@ -138,7 +138,7 @@ final class Retrieval {
 
   private ResultPage page(long offset, long count) {
     Searcher searcher = searcher(call.snapshot());
-    long held = work.held();
+    long held = budget.bytes();
     for (long spare = 0; ; spare = 16 + 4L * dropped.size()) {
       Ranking ranking = new Ranking(searcher, count == 0 ? 0 : offset + count + spare);
       List<Hit> hits = ranking.sorted();
@@ -157,7 +157,7 @@ final class Retrieval {
           || (query.nearest() == null && (rows.size() == count || hits.size() == ranking.total))) {
         return new ResultPage(ranking.total - lost, ranking.bestScore, ranking.sharedKeys, rows);
       }
-      work.release(work.held() - held);
+      budget.release(budget.bytes() - held);
     }
   }
 
@@ -182,17 +182,17 @@ final class Retrieval {
           continue;
         } else if (call.isShared(segment.documents(), document)) {
           sharedKeys.add(new Datum.Text(segment.documents().keys().copy(document)));
-          work.reserve(sharedKeys.getLast().heapBytes());
+          budget.reserve(sharedKeys.getLast().heapBytes());
         }
         total++;
         bestScore = Math.max(bestScore, score);
         if (best.size() < count
             || (count > 0 && compare(score, sortKey, total, best.element()) < 0)) {
-          work.spend(10);
-          work.reserve(HIT_BYTES + sortKey.heapBytes());
+          budget.spend(10);
+          budget.reserve(HIT_BYTES + sortKey.heapBytes());
           best.add(new Hit(segment, document, total, score, sortKey));
           if (best.size() > count) {
-            work.release(HIT_BYTES + best.remove().sortKey.heapBytes());
+            budget.release(HIT_BYTES + best.remove().sortKey.heapBytes());
           }
         }
       }
@@ -208,7 +208,7 @@ final class Retrieval {
     List<Hit> sorted() {
       Hit[] hits = new Hit[best.size()];
       for (int i = hits.length - 1; i >= 0; i--) {
-        work.spend(10);
+        budget.spend(10);
         hits[i] = best.remove();
       }
       return Arrays.asList(hits);
@@ -220,10 +220,10 @@ final class Retrieval {
     if (indexedSortKey(searcher, segment, document) instanceof Datum key) {
       return key;
     }
-    long held = work.held();
+    long held = budget.bytes();
     Datum[] row =
         row(searcher, new Hit(segment, document, 0, 0, Datum.None.MISSING), List.of(), false);
-    work.release(work.held() - held);
+    budget.release(budget.bytes() - held);
     return row == null ? null : row[SORT_KEY];
   }
 
@@ -232,7 +232,7 @@ final class Retrieval {
     if (order.kind() != ResultOrder.Kind.PROPERTY) {
       return Datum.None.MISSING;
     }
-    work.spend(2);
+    budget.spend(2);
     IndexField field = call.definition.field(order.property());
     if (field == null) {
       return searcher.distance(order.property(), segment.documents().label(document));
@@ -264,7 +264,7 @@ final class Retrieval {
     return () -> {
       Datum[] row = null;
       while (row == null && matches.next()) {
-        long held = work.held();
+        long held = budget.bytes();
         double score = needsScores ? matches.score() : 0;
         row =
             row(
@@ -272,7 +272,7 @@ final class Retrieval {
                 new Hit(matches.segment(), matches.document(), 0, score, Datum.None.MISSING),
                 loads,
                 isSlow);
-        work.release(work.held() - held);
+        budget.release(budget.bytes() - held);
       }
       return row;
     };
@@ -285,7 +285,7 @@ final class Retrieval {
     @Nullable Datum[] row = fromIndex(searcher, hit.segment, hit.document, hit.score, wanted);
     boolean[] matches = {true};
     if (checksKey || Arrays.asList(row).contains(null)) {
-      work.spend(KEY_UNITS);
+      budget.spend(KEY_UNITS);
       byte[] key = requireNonNull(row[KEY]).toBytes();
       call.underLock(
           hit.segment.documents().slot(hit.document),
@@ -314,7 +314,7 @@ final class Retrieval {
   private @Nullable Datum[] fromIndex(
       Searcher searcher, IndexSegment segment, int document, double score, List<Load> wanted) {
     DocumentTable documents = segment.documents();
-    work.reserve(4L * HIT_BYTES + documents.keys().length(document) + 32L * wanted.size());
+    budget.reserve(4L * HIT_BYTES + documents.keys().length(document) + 32L * wanted.size());
     @Nullable Datum[] row = new Datum[VALUES + wanted.size()];
     row[KEY] = new Datum.Text(documents.keys().copy(document));
     row[SCORE] = Datum.of(score);
@@ -336,7 +336,7 @@ final class Retrieval {
             case ALL, TERMS -> null;
           };
       row[VALUES + i] = value;
-      work.reserve(value == null ? 0 : value.heapBytes());
+      budget.reserve(value == null ? 0 : value.heapBytes());
     }
     return row;
   }
@@ -371,7 +371,7 @@ final class Retrieval {
       @Nullable Datum[] row, Hit hit, List<Load> wanted, DocumentContent content) {
     SearchIndex index = call.live.index();
     if (!index.isCurrent(hit.segment, hit.document)) {
-      work.spend(40L * KEY_UNITS);
+      budget.spend(40L * KEY_UNITS);
       IndexSnapshot alone = index.snapshotOf(requireNonNull(row[KEY]).toBytes(), content);
       if (alone.count() == 0 || index.isClosed()) {
         return false;
@@ -389,7 +389,8 @@ final class Retrieval {
           row.length);
     }
     if (row[SORT_KEY] == null) {
-      row[SORT_KEY] = content.load(call.definition.pathOf(order.property()), false, work::reserve);
+      row[SORT_KEY] =
+          content.load(call.definition.pathOf(order.property()), false, budget::reserve);
     }
     for (int i = 0; i < wanted.size(); i++) {
       if (row[VALUES + i] == null) {
@@ -400,11 +401,11 @@ final class Retrieval {
   }
 
   private Datum load(Load load, DocumentContent content) {
-    work.spend(KEY_UNITS / 5);
+    budget.spend(KEY_UNITS / 5);
     return switch (load.kind()) {
       case FIELD ->
-          content.load(call.definition.pathOf(load.name()), showsAllMatches(), work::reserve);
-      case ALL -> new Datum.Items(content.loadAll(showsAllMatches(), work::reserve));
+          content.load(call.definition.pathOf(load.name()), showsAllMatches(), budget::reserve);
+      case ALL -> new Datum.Items(content.loadAll(showsAllMatches(), budget::reserve));
       case TERMS -> matchedTerms(content);
       case KEY, YIELD -> throw new IllegalStateException("the index has " + load);
     };
@@ -413,7 +414,7 @@ final class Retrieval {
   /** Tells whether the query looks for a word. */
   Predicate<String> queryWords() {
     if (queryWords == null) {
-      queryWords = query.words(call.definition, options, work);
+      queryWords = query.words(call.definition, options, budget);
     }
     return queryWords;
   }
@@ -422,7 +423,7 @@ final class Retrieval {
     Set<Datum> found = new LinkedHashSet<>();
     for (IndexField field : call.definition.fields()) {
       if (field.type() == IndexField.Type.TEXT) {
-        String text = Bytes.string(content.load(field.path(), true, work::reserve).toBytes());
+        String text = Bytes.string(content.load(field.path(), true, budget::reserve).toBytes());
         for (TextTokenizer words = new TextTokenizer(text); words.next(); ) {
           if (queryWords().test(words.word())) {
             found.add(Datum.of(words.word()));

@@ -18,9 +18,10 @@ import it.unimi.dsi.fastutil.longs.LongOpenHashSet;
 import it.unimi.dsi.fastutil.longs.LongSet;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
+import java.util.SequencedSet;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -39,7 +40,7 @@ final class SearchJob implements QueryJob {
   private @Nullable Map<String, String> returned;
 
   /** The names of the loads. That of all fields has none, and the payload comes last. */
-  private final List<String> names = new ArrayList<>();
+  private final SequencedSet<String> names = new LinkedHashSet<>();
 
   private @Nullable ResultOrder sortBy;
   private long offset;
@@ -66,7 +67,7 @@ final class SearchJob implements QueryJob {
         parseOption(in);
       }
     }
-    query = QueryParser.parse(call.words.get(at), definition, options, call.work).and(filters);
+    query = QueryParser.parse(call.words.get(at), definition, options, call.budget).and(filters);
     if (sortBy != null
         && definition.field(sortBy.property()) == null
         && !query.yieldNames().contains(sortBy.property())) {
@@ -84,7 +85,7 @@ final class SearchJob implements QueryJob {
   private void parseOption(StepArguments in) {
     int position = in.position();
     String word = in.next("FT.SEARCH");
-    switch (word.toUpperCase(Locale.ROOT)) {
+    switch (Bytes.upper(word)) {
       case "NOCONTENT" -> hasContent = false;
       case "WITHSCORES" -> hasScores = true;
       case "WITHPAYLOADS" -> hasPayloads = true;
@@ -141,14 +142,14 @@ final class SearchJob implements QueryJob {
     } else if (in.accept("INKEYS")) {
       LongSet labels = new LongOpenHashSet();
       for (long left = in.count("INKEYS"); left > 0; left--) {
-        call.work.reserve(4L * Long.BYTES);
+        call.budget.reserve(4L * Long.BYTES);
         labels.add(DocumentAnalysis.labelOf(Bytes.of(in.next("INKEYS"))));
       }
       filters.add(new Clause.Labels(labels));
     } else {
       return false;
     }
-    call.work.reserve(256);
+    call.budget.reserve(256);
     return true;
   }
 
@@ -222,10 +223,10 @@ final class SearchJob implements QueryJob {
   // ---- the reply
 
   private Reply reply(ResultPage page) {
-    List<List<Datum>> contents = page.rows().stream().map(this::content).toList();
+
     return out -> {
       if (out.isResp3()) {
-        writeMap(page, contents, out);
+        writeMap(page, out);
         return;
       }
       long items =
@@ -234,27 +235,25 @@ final class SearchJob implements QueryJob {
               .count();
       out.array(1 + items * page.rows().size());
       out.integer(page.total());
-      for (int i = 0; i < contents.size(); i++) {
-        write(page.rows().get(i), contents.get(i), out, name -> {});
-      }
+      page.rows().forEach(row -> write(row, out, name -> {}));
     };
   }
 
-  private void writeMap(ResultPage page, List<List<Datum>> contents, RespWriter out) {
+  private void writeMap(ResultPage page, RespWriter out) {
     out.map(5);
     out.simple("attributes");
     out.array(0);
     out.simple("format");
     out.simple("STRING");
     out.simple("results");
-    out.array(contents.size());
-    for (int i = 0; i < contents.size(); i++) {
+    out.array(page.rows().size());
+    for (Datum[] row : page.rows()) {
       out.map(
           2
               + Stream.of(hasScores, hasPayloads, hasSortKeys, hasContent)
                   .filter(has -> has)
                   .count());
-      write(page.rows().get(i), contents.get(i), out, out::simple);
+      write(row, out, out::simple);
       out.simple("values");
       out.array(0);
     }
@@ -264,7 +263,8 @@ final class SearchJob implements QueryJob {
     out.array(0);
   }
 
-  private void write(Datum[] row, List<Datum> content, RespWriter out, Consumer<String> label) {
+  private void write(Datum[] row, RespWriter out, Consumer<String> label) {
+    call.budget.spend(row.length);
     label.accept("id");
     row[ResultPage.KEY].writeTo(out);
     if (hasScores) {
@@ -285,6 +285,7 @@ final class SearchJob implements QueryJob {
     }
     if (hasContent) {
       label.accept("extra_attributes");
+      List<Datum> content = content(row);
       out.map(content.size() / 2);
       content.forEach(value -> value.writeTo(out));
     }
@@ -293,8 +294,11 @@ final class SearchJob implements QueryJob {
   /** The names and values that the reply shows of a row. */
   private List<Datum> content(Datum[] row) {
     List<Datum> content = new ArrayList<>();
-    for (int i = 0; i < names.size(); i++) {
-      add(Datum.of(names.get(i)), row[ResultPage.VALUES + i], content);
+    int column = ResultPage.VALUES;
+    for (String name : names) {
+      if (row[column++] instanceof Datum value && value != Datum.None.MISSING) {
+        add(Datum.of(name), value, content);
+      }
     }
     if (hasContent
         && returned == null

@@ -79,7 +79,7 @@ final class SearchMarkup {
             value.toString(),
             matches,
             highlights ? tags : Highlighter.Tags.NONE,
-            call.work::reserve);
+            call.budget::reserve);
     return Datum.of(
         summarizes
             ? text.summarize(new Highlighter.Summary(passages, words, separator))

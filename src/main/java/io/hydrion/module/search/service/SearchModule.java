@@ -97,7 +97,7 @@ public final class SearchModule implements ServerModule {
               out.put(INDEXES, context.server().keyspace().catalog().entries().size());
               out.put(BUILDING, all.stream().filter(live -> live.progress() < 1).count());
               out.put(MEMORY, all.stream().mapToLong(live -> live.index().size().total()).sum());
-              out.put(CURSORS, indexes.cursors().count(live -> true));
+              out.put(CURSORS, context.queries().cursors().count(LiveIndex.class::isInstance));
             }));
   }
 }

@@ -95,7 +95,7 @@ public final class SuggestionCommands {
       MemoryCheck.forGrowth(request, dictionary.bytes() + more, more);
       byte[] payload = Bytes.EMPTY;
       if (payloadLength > 0) {
-        payload = request.memory().allocate(payloadLength);
+        payload = request.budget().allocate(payloadLength);
         request.buffer(payloadAt).get(request.offset(payloadAt), payload);
       }
       require(dictionary.add(request.copy(2), (float) score, isIncrement, payload), BAD_SCORE);
@@ -132,7 +132,7 @@ public final class SuggestionCommands {
     SuggestionDictionary dictionary = dictionary(request, request.readKey(1));
     byte[] prefix = request.copy(2);
     require(new String(prefix, UTF_8).length() < PREFIX_CHARS_LIMIT, "Invalid query");
-    request.memory().reserve(MATCH_BYTES * Math.min(max, dictionary.size()));
+    request.budget().reserve(MATCH_BYTES * Math.min(max, dictionary.size()));
     List<Match> matches = dictionary.complete(prefix, isFuzzy, max);
     out.array((long) matches.size() * (1 + (withScores ? 1 : 0) + (withPayloads ? 1 : 0)));
     for (Match match : matches) {

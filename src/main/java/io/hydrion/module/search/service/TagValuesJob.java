@@ -37,7 +37,7 @@ record TagValuesJob(QueryCall call, IndexField field) implements QueryJob {
             Datum tag =
                 new Datum.Text(Arrays.copyOfRange(terms.copy(i), prefix.length, terms.length(i)));
             if (isUsed(view, i) && tags.add(tag)) {
-              call.work.reserve(3 * tag.heapBytes());
+              call.budget.reserve(3 * tag.heapBytes());
             }
             return true;
           };
@@ -49,7 +49,7 @@ record TagValuesJob(QueryCall call, IndexField field) implements QueryJob {
   private boolean isUsed(SegmentView view, int term) {
     Postings postings = view.segment().postings(term);
     for (int document = -1; (document = postings.advance(document + 1)) != Postings.END; ) {
-      call.work.spend(10);
+      call.budget.spend(10);
       if (view.isLive(document) && call.includes(view.segment().documents(), document)) {
         return true;
       }
@@ -62,7 +62,7 @@ record TagValuesJob(QueryCall call, IndexField field) implements QueryJob {
     Set<Datum> tags = new TreeSet<>(Datum::compare);
     for (List<Datum[]> part : parts) {
       for (Datum[] row : part) {
-        call.work.spend(30);
+        call.budget.spend(30);
         tags.add(row[0]);
       }
     }

@@ -1,9 +1,9 @@
 package io.hydrion.module.search.text;
 
 import io.hydrion.protocol.CommandError;
+import io.hydrion.util.Bytes;
 import it.unimi.dsi.fastutil.HashCommon;
 import java.util.Arrays;
-import java.util.Locale;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.tartarus.snowball.SnowballStemmer;
@@ -75,7 +75,7 @@ public enum StemLanguage {
   }
 
   public String label() {
-    return name().toLowerCase(Locale.ROOT);
+    return Bytes.lower(name());
   }
 
   /** The stem of a word in lower case. */

@@ -3,7 +3,6 @@ package io.hydrion.module.search.text;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.util.Bytes;
-import java.util.Locale;
 
 /**
  * The words of a text, one after the other. Blanks and all punctuation but the underscore separate
@@ -35,13 +34,35 @@ public final class TextTokenizer {
       bits |= text.charAt(i);
     }
     if (bits < 0x80) {
-      return text.toLowerCase(Locale.ROOT);
+      return Bytes.lower(text);
     }
     String decoded = decode(text);
     if (encode(decoded).equals(text)) {
-      return encode(decoded.toLowerCase(Locale.ROOT));
+      return encode(lower(decoded));
     }
     return Bytes.lower(text);
+  }
+
+  /** Follows Unicode, as String does, but in linear time. */
+  private static String lower(String characters) {
+    StringBuilder lower = new StringBuilder(characters.length());
+    boolean isInWord = false;
+    for (int i = 0; i < characters.length(); ) {
+      int c = characters.codePointAt(i);
+      i += Character.charCount(c);
+      if (c == 'İ') {
+        lower.append("i\u0307");
+      } else if (c == 'Σ'
+          && isInWord
+          && (i == characters.length() || !Character.isLetter(characters.codePointAt(i)))) {
+        lower.append('ς');
+      } else {
+        lower.appendCodePoint(Character.toLowerCase(c));
+      }
+      isInWord =
+          Character.isLetter(c) || (isInWord && Character.getType(c) == Character.NON_SPACING_MARK);
+    }
+    return lower.toString();
   }
 
   /** The characters that the bytes of a text stand for. */

@@ -38,14 +38,16 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
+import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.Locale;
 import java.util.function.IntFunction;
 
 /** Cuckoo filters: like Bloom filters, but items can be counted and removed. */
 public final class CuckooCommands {
+  private static final int EXPANSIONS_PER_COMMAND = 128;
+
   public static final List<CommandDefinition> TABLE =
       List.of(
           row("CF.RESERVE", -3, "cuckoo", SINCE, GROWS)
@@ -149,7 +151,7 @@ public final class CuckooCommands {
 
   private static int option(
       Request request, String name, int min, int max, Directive<Integer> byDefault) {
-    int at = indexOf(request, 3, name.toLowerCase(Locale.ROOT));
+    int at = indexOf(request, 3, Bytes.lower(name));
     if (at < 0) {
       return request.settings().get(byDefault);
     }
@@ -225,14 +227,22 @@ public final class CuckooCommands {
     require(
         filter.subFilterCount() < settings.get(CF_MAX_EXPANSIONS) || request.isReplaying(),
         "Maximum expansions reached");
+    // Redis checks only before the first item. Each item looks at every table, so we stop later
+    // too.
+    int tablesMax =
+        request.isReplaying()
+            ? Integer.MAX_VALUE
+            : filter.subFilterCount() + EXPANSIONS_PER_COMMAND;
     Quota quota = quota(request);
     IntFunction<Addition> add =
-        i ->
-            onlyNew
-                    && filter.mayContain(
-                        request.bytes(i), request.offset(i), request.length(i), quota)
-                ? Addition.PRESENT
-                : filter.add(request.bytes(i), request.offset(i), request.length(i), quota);
+        i -> {
+          require(filter.subFilterCount() < tablesMax, "Maximum expansions reached");
+          return onlyNew
+                  && filter.mayContain(
+                      request.bytes(i), request.offset(i), request.length(i), quota)
+              ? Addition.PRESENT
+              : filter.add(request.bytes(i), request.offset(i), request.length(i), quota);
+        };
     return batch
         .add(entry, add, Addition.ADDED::equals)
         .logAs(onlyNew ? "CF.INSERTNX" : "CF.INSERT", "ITEMS");

@@ -38,7 +38,7 @@ final class ItemBatch<T> {
     this.first = first;
     this.step = step;
     int count = (request.argc() - first) / step;
-    request.memory().reserve((long) Long.BYTES * count);
+    request.budget().reserve((long) Long.BYTES * count);
     outcomes = new ArrayList<>(count);
   }
 

@@ -129,7 +129,7 @@ final class SketchAccess {
   static void replyEach(
       Request request, RespWriter out, IntToLongFunction answer, LongConsumer element) {
     int count = request.argc() - 2;
-    request.memory().reserve((long) Long.BYTES * count);
+    request.budget().reserve((long) Long.BYTES * count);
     long[] answers = new long[count];
     Arrays.setAll(answers, i -> answer.applyAsLong(i + 2));
     replyEach(request, out, i -> element.accept(answers[i - 2]));

@@ -130,7 +130,7 @@ public final class TDigestCommands {
   /** The arguments after the key. */
   private static double[] reals(Request request, String name) {
     int count = request.argc() - 2;
-    request.memory().reserve((long) Double.BYTES * count);
+    request.budget().reserve((long) Double.BYTES * count);
     double[] values = new double[count];
     String error = ERR + "error parsing " + name;
     Arrays.setAll(values, i -> real(request, i + 2, error));

@@ -103,7 +103,7 @@ public final class TopKCommands {
     Entry entry = request.writeKey(1);
     TopKValue sketch = sketch(request, entry);
     request
-        .memory()
+        .budget()
         .reserve(request.byteCount() + 48L * request.argc()); // all may be kept or expelled
     Quota quota = quota(request);
     IntFunction<Optional<byte[]>> add =

@@ -1,7 +1,7 @@
 package io.hydrion.module.table.aggregate;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.plan.AggregateCall;
@@ -32,7 +32,7 @@ public abstract class Accumulator {
 
   public abstract void release();
 
-  public static Accumulator of(AggregateCall call, MemoryTracker memory) {
+  public static Accumulator of(AggregateCall call, Budget memory) {
     if (call.distinct()
         && call.kind() != AggregateCall.Kind.MIN
         && call.kind() != AggregateCall.Kind.MAX

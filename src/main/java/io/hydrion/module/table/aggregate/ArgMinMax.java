@@ -1,7 +1,7 @@
 package io.hydrion.module.table.aggregate;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.plan.AggregateCall;
 import java.util.Arrays;
@@ -11,14 +11,14 @@ import org.jspecify.annotations.Nullable;
 /** ARG_MIN and ARG_MAX. It keeps each pair that was the best of its group when it came. */
 final class ArgMinMax extends Accumulator {
   private final int sign;
-  private final MemoryTracker memory;
+  private final Budget memory;
   private final ColumnBuilder values;
   private final ColumnBuilder keys;
 
   /** For each group, the position of its best pair plus one, or 0. */
   private int[] best = {};
 
-  ArgMinMax(AggregateCall call, MemoryTracker memory) {
+  ArgMinMax(AggregateCall call, Budget memory) {
     this.memory = memory;
     sign = call.kind() == AggregateCall.Kind.ARG_MAX ? 1 : -1;
     values = new ColumnBuilder(call.type(), memory);
@@ -28,7 +28,7 @@ final class ArgMinMax extends Accumulator {
   private void reserve(int known) {
     if (known > best.length) {
       int length = Math.toIntExact(known + known / 2L);
-      memory.take(4L * (length - best.length));
+      memory.reserve(4L * (length - best.length));
       best = Arrays.copyOf(best, length);
     }
   }
@@ -90,7 +90,7 @@ final class ArgMinMax extends Accumulator {
   public void release() {
     values.release();
     keys.release();
-    memory.free(4L * best.length);
+    memory.release(4L * best.length);
     best = new int[0];
   }
 }

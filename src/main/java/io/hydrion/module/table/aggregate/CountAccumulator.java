@@ -1,7 +1,7 @@
 package io.hydrion.module.table.aggregate;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Vector;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 final class CountAccumulator extends Accumulator {
   private final GroupCounters counts;
 
-  CountAccumulator(MemoryTracker memory) {
+  CountAccumulator(Budget memory) {
     counts = new GroupCounters(0, memory);
   }
 

@@ -1,7 +1,7 @@
 package io.hydrion.module.table.aggregate;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.plan.AggregateCall;
 import java.util.Arrays;
@@ -20,10 +20,10 @@ final class Covariance extends Accumulator {
   private static final int WIDTH = 6;
 
   private final AggregateCall.Kind kind;
-  private final MemoryTracker memory;
+  private final Budget memory;
   private double[] moments = {};
 
-  Covariance(AggregateCall.Kind kind, MemoryTracker memory) {
+  Covariance(AggregateCall.Kind kind, Budget memory) {
     this.kind = kind;
     this.memory = memory;
   }
@@ -31,7 +31,7 @@ final class Covariance extends Accumulator {
   private void reserve(int known) {
     if ((long) WIDTH * known > moments.length) {
       long length = WIDTH * (known + known / 2L);
-      memory.take(8 * (length - moments.length));
+      memory.reserve(8 * (length - moments.length));
       moments = Arrays.copyOf(moments, Math.toIntExact(length));
     }
   }
@@ -105,7 +105,7 @@ final class Covariance extends Accumulator {
 
   @Override
   public void release() {
-    memory.free(8L * moments.length);
+    memory.release(8L * moments.length);
     moments = new double[0];
   }
 }

@@ -1,7 +1,7 @@
 package io.hydrion.module.table.aggregate;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
@@ -22,7 +22,7 @@ final class DistinctAccumulator extends Accumulator {
   private final ColumnBuilder values;
   private final Scratch scratch = new Scratch();
 
-  DistinctAccumulator(AggregateCall call, MemoryTracker memory) {
+  DistinctAccumulator(AggregateCall call, Budget memory) {
     Expression argument = Objects.requireNonNull(call.argument());
     inner = of(AggregateCall.of(call.kind(), argument), memory);
     seen = new KeyTable(List.of(Type.I64, argument.type()), memory);

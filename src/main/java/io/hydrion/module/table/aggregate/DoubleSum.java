@@ -1,7 +1,7 @@
 package io.hydrion.module.table.aggregate;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Vector;
 import java.util.Arrays;
 import java.util.List;
@@ -10,11 +10,11 @@ import org.jspecify.annotations.Nullable;
 /** SUM and AVG of floating-point numbers. */
 final class DoubleSum extends Accumulator {
   private final boolean isAverage;
-  private final MemoryTracker memory;
+  private final Budget memory;
   private final NonNullCounts present;
   private double[] sums = {};
 
-  DoubleSum(boolean isAverage, MemoryTracker memory) {
+  DoubleSum(boolean isAverage, Budget memory) {
     this.isAverage = isAverage;
     this.memory = memory;
     present = new NonNullCounts(isAverage, memory);
@@ -23,7 +23,7 @@ final class DoubleSum extends Accumulator {
   private double[] reserve(int known) {
     if (known > sums.length) {
       int length = (int) Math.min(Integer.MAX_VALUE - 8L, Math.max(64, known + known / 2L));
-      memory.take(8L * (length - sums.length));
+      memory.reserve(8L * (length - sums.length));
       sums = Arrays.copyOf(sums, length);
     }
     return sums;
@@ -94,7 +94,7 @@ final class DoubleSum extends Accumulator {
   @Override
   public void release() {
     present.release();
-    memory.free(8L * sums.length);
+    memory.release(8L * sums.length);
     sums = new double[0];
   }
 }

@@ -1,17 +1,17 @@
 package io.hydrion.module.table.aggregate;
 
-import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.memory.Budget;
 import java.util.Arrays;
 
 /** One long per group, all with the same initial value. */
 final class GroupCounters {
   private static final int FIRST = 64;
 
-  private final MemoryTracker memory;
+  private final Budget memory;
   private final long initial;
   long[] values = {};
 
-  GroupCounters(long initial, MemoryTracker memory) {
+  GroupCounters(long initial, Budget memory) {
     this.initial = initial;
     this.memory = memory;
   }
@@ -21,7 +21,7 @@ final class GroupCounters {
     if (groups > values.length) {
       int old = values.length;
       int length = (int) Math.min(Integer.MAX_VALUE - 8L, Math.max(FIRST, groups + groups / 2L));
-      memory.take(8L * (length - old));
+      memory.reserve(8L * (length - old));
       values = Arrays.copyOf(values, length);
       if (initial != 0) {
         Arrays.fill(values, old, length, initial);
@@ -31,7 +31,7 @@ final class GroupCounters {
   }
 
   void release() {
-    memory.free(8L * values.length);
+    memory.release(8L * values.length);
     values = new long[0];
   }
 }

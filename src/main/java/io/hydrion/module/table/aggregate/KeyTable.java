@@ -1,7 +1,7 @@
 package io.hydrion.module.table.aggregate;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.Doubles;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.StringPool;
 import io.hydrion.module.table.data.StringTable;
@@ -22,7 +22,7 @@ public final class KeyTable {
   /** Element {@code i} numbers the pairs (number for columns 0 to i, number for column i + 1). */
   private final LongTable[] pairs;
 
-  public KeyTable(List<Type> types, MemoryTracker memory) {
+  public KeyTable(List<Type> types, Budget memory) {
     parts = types.stream().map(type -> new Part(type, memory)).toArray(Part[]::new);
     pairs = new LongTable[Math.max(0, parts.length - 1)];
     Arrays.setAll(pairs, i -> new LongTable(memory));
@@ -112,7 +112,7 @@ public final class KeyTable {
 
     private @Nullable StringPool pool;
 
-    Part(Type type, MemoryTracker memory) {
+    Part(Type type, Budget memory) {
       this(type, new LongTable(memory), new StringTable(memory), -1);
     }
 

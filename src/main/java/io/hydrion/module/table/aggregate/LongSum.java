@@ -1,8 +1,8 @@
 package io.hydrion.module.table.aggregate;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Decimals;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
@@ -22,7 +22,7 @@ final class LongSum extends Accumulator {
   private final GroupCounters high;
   private boolean overflowed;
 
-  LongSum(Type type, boolean isAverage, MemoryTracker memory) {
+  LongSum(Type type, boolean isAverage, Budget memory) {
     this.type = type;
     this.isAverage = isAverage;
     present = new NonNullCounts(isAverage, memory);

@@ -1,7 +1,7 @@
 package io.hydrion.module.table.aggregate;
 
-import io.hydrion.module.table.data.MemoryTracker;
-import io.hydrion.module.table.data.TableException;
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.util.SeededHash;
 import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
@@ -31,7 +31,7 @@ public final class LongTable {
   /** An array has two longs for each slot. */
   private static final int SLOTS_MAX = 1 << 29;
 
-  private final MemoryTracker memory;
+  private final Budget memory;
   private final long factor = SeededHash.of(ThreadLocalRandom.current().nextLong()) | 1;
   private int size;
   private long low = Long.MAX_VALUE;
@@ -50,7 +50,7 @@ public final class LongTable {
   /** A bit for each possible key, which saves looking for absent ones in the slots; or empty. */
   private long[] present = {};
 
-  LongTable(MemoryTracker memory) {
+  LongTable(Budget memory) {
     this.memory = memory;
   }
 
@@ -108,12 +108,12 @@ public final class LongTable {
     if (!isDirect || high - low + 1 != size) {
       return null;
     }
-    memory.take(4L * size);
+    memory.reserve(4L * size);
     int[] old = new int[size];
     for (int i = 0; i < size; i++) {
       old[i] = direct[(int) (low + i - base)] - 1;
     }
-    memory.free(4L * direct.length);
+    memory.release(4L * direct.length);
     direct = new int[0];
     isArranged = true;
     return old;
@@ -125,7 +125,7 @@ public final class LongTable {
       return;
     }
     int words = (int) (high - low) / Long.SIZE + 1;
-    memory.take(8L * words);
+    memory.reserve(8L * words);
     present = new long[words];
     for (int i = 0; i < slots.length; i += 2) {
       if (slots[i + 1] != 0) {
@@ -239,14 +239,14 @@ public final class LongTable {
     long length = Math.min(2 * range, DIRECT_MAX);
     long first = low - (length - range) / 2;
     first = first > low ? Long.MIN_VALUE : first;
-    memory.take(4 * length);
+    memory.reserve(4 * length);
     int[] wider = new int[(int) length];
     for (int i = 0; i < direct.length; i++) {
       if (direct[i] != 0) {
         wider[(int) (base + i - first)] = direct[i];
       }
     }
-    memory.free(4L * direct.length);
+    memory.release(4L * direct.length);
     direct = wider;
     base = first;
   }
@@ -261,11 +261,11 @@ public final class LongTable {
         put(base + i, numbers[i]);
       }
     }
-    memory.free(4L * numbers.length);
+    memory.release(4L * numbers.length);
   }
 
   private void allocate(int count) {
-    memory.take(16L * count);
+    memory.reserve(16L * count);
     slots = new long[2 * count];
     shift = 64 - Integer.numberOfTrailingZeros(count);
   }
@@ -302,8 +302,7 @@ public final class LongTable {
         count *= 2;
       }
       if (old.length / 2 >= SLOTS_MAX) {
-        throw new TableException(
-            TableException.Reason.MEMORY, "a query can't have more than 2^28 groups or join keys");
+        throw NoMemoryException.forWork("a query can't have more than 2^28 groups or join keys");
       }
       allocate(count);
       for (int i = 0; i < old.length; i += 2) {
@@ -312,11 +311,11 @@ public final class LongTable {
         }
       }
     }
-    memory.free(8L * old.length);
+    memory.release(8L * old.length);
   }
 
   void release() {
-    memory.free(8L * slots.length + 4L * direct.length + 8L * present.length);
+    memory.release(8L * slots.length + 4L * direct.length + 8L * present.length);
     present = new long[0];
     slots = new long[0];
     direct = new int[0];

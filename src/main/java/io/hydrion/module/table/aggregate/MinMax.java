@@ -1,8 +1,8 @@
 package io.hydrion.module.table.aggregate;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Doubles;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
@@ -17,7 +17,7 @@ final class MinMax extends Accumulator {
   private final GroupCounters best;
   private final Scratch scratch = new Scratch();
 
-  MinMax(Type type, boolean isMax, MemoryTracker memory) {
+  MinMax(Type type, boolean isMax, Budget memory) {
     this.type = type;
     this.isMax = isMax;
     present = new NonNullCounts(false, memory);

@@ -1,6 +1,6 @@
 package io.hydrion.module.table.aggregate;
 
-import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.Vector;
 import java.util.Arrays;
 import java.util.List;
@@ -17,7 +17,7 @@ final class NonNullCounts {
   /** The number of groups after the previous batch. */
   private int seen;
 
-  NonNullCounts(boolean always, MemoryTracker memory) {
+  NonNullCounts(boolean always, Budget memory) {
     this.counting = always;
     counts = new CountAccumulator(memory);
   }

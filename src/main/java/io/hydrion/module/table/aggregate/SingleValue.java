@@ -1,7 +1,7 @@
 package io.hydrion.module.table.aggregate;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Vector;
 import java.util.List;
@@ -15,7 +15,7 @@ final class SingleValue extends Accumulator {
   /**
    * @param values finds the value when there is only one
    */
-  SingleValue(Accumulator values, MemoryTracker memory) {
+  SingleValue(Accumulator values, Budget memory) {
     this.rows = new CountAccumulator(memory);
     this.values = values;
   }

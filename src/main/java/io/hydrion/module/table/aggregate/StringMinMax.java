@@ -1,7 +1,8 @@
 package io.hydrion.module.table.aggregate;
 
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.Heap;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.StringPool;
 import io.hydrion.module.table.data.Vector;
 import java.util.Arrays;
@@ -14,11 +15,11 @@ final class StringMinMax extends Accumulator {
   private static final int ARRAY_BYTES = 24;
 
   private final boolean isMax;
-  private final MemoryTracker memory;
+  private final Budget memory;
   private byte[] @Nullable [] best = new byte[0][];
   private long taken;
 
-  StringMinMax(boolean isMax, MemoryTracker memory) {
+  StringMinMax(boolean isMax, Budget memory) {
     this.isMax = isMax;
     this.memory = memory;
   }
@@ -52,9 +53,9 @@ final class StringMinMax extends Accumulator {
       }
     }
     long more = end - start + (long) (old == null ? ARRAY_BYTES : -old.length);
-    memory.take(more);
+    memory.reserve(more);
     taken += more;
-    best[group] = MemoryTracker.copy(from, start, end - start);
+    best[group] = Heap.copy(from, start, end - start);
   }
 
   @Override
@@ -79,7 +80,7 @@ final class StringMinMax extends Accumulator {
 
   @Override
   public void release() {
-    memory.free(taken);
+    memory.release(taken);
     taken = 0;
   }
 }

@@ -1,7 +1,7 @@
 package io.hydrion.module.table.aggregate;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Vector;
 import java.util.Arrays;
 import java.util.List;
@@ -13,10 +13,10 @@ public final class Variance extends Accumulator {
   private static final int WIDTH = 3;
 
   private final boolean isSample;
-  private final MemoryTracker memory;
+  private final Budget memory;
   private double[] moments = {};
 
-  public Variance(boolean isSample, MemoryTracker memory) {
+  public Variance(boolean isSample, Budget memory) {
     this.isSample = isSample;
     this.memory = memory;
   }
@@ -25,7 +25,7 @@ public final class Variance extends Accumulator {
   public void reserve(int known) {
     if ((long) WIDTH * known > moments.length) {
       long length = WIDTH * (known + known / 2L);
-      memory.take(8 * (length - moments.length));
+      memory.reserve(8 * (length - moments.length));
       moments = Arrays.copyOf(moments, Math.toIntExact(length));
     }
   }
@@ -95,7 +95,7 @@ public final class Variance extends Accumulator {
 
   @Override
   public void release() {
-    memory.free(8L * moments.length);
+    memory.release(8L * moments.length);
     moments = new double[0];
   }
 }

@@ -1,7 +1,7 @@
 package io.hydrion.module.table.cpu;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.aggregate.KeyTable;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
@@ -14,7 +14,7 @@ final class BuildSide {
   /** Fewer rows than this fit in the cache regardless of their order. */
   private static final int LARGE = 1 << 16;
 
-  private final MemoryTracker memory;
+  private final Budget memory;
   private final DataChunk rows;
 
   /** Its columns, followed by the keys. */
@@ -37,7 +37,7 @@ final class BuildSide {
 
   /** Takes rows whose last columns are the keys; none of these may be NULL. */
   BuildSide(DataChunk rows, List<Type> keyTypes, Query query) {
-    memory = query.memory();
+    memory = query.budget();
     this.rows = rows;
     columns = rows.vectors();
     size = rows.size();
@@ -48,7 +48,7 @@ final class BuildSide {
       taken = 0;
       return;
     }
-    memory.take(4L * size);
+    memory.reserve(4L * size);
     int[] numbers = new int[size];
     Scratch scratch = new Scratch();
     for (int from = 0; from < size; from += Scratch.ROWS) {
@@ -67,7 +67,7 @@ final class BuildSide {
     }
     keys.seal();
     if (keys.size() == size) {
-      memory.free(4L * size);
+      memory.release(4L * size);
       taken = 0;
       last = new int[0];
       before = last;
@@ -76,7 +76,7 @@ final class BuildSide {
       }
       return;
     }
-    memory.take(4L * keys.size());
+    memory.reserve(4L * keys.size());
     taken = 4L * size + 4L * keys.size();
     last = new int[keys.size()];
     Arrays.fill(last, -1);
@@ -100,7 +100,7 @@ final class BuildSide {
     if (order != null) {
       rows.arrange(order, width, memory);
       System.arraycopy(rows.vectors(), 0, columns, 0, width);
-      memory.free(4L * order.length);
+      memory.release(4L * order.length);
     }
   }
 
@@ -109,7 +109,7 @@ final class BuildSide {
   }
 
   void release() {
-    memory.free(taken);
+    memory.release(taken);
     keys.release();
     rows.release();
   }

@@ -1,7 +1,7 @@
 package io.hydrion.module.table.cpu;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.plan.Field;
 import java.util.ArrayList;
 import java.util.List;
@@ -14,7 +14,7 @@ import java.util.concurrent.atomic.AtomicLong;
  */
 final class Collector implements Stage.Factory {
   private final List<Field> fields;
-  private final MemoryTracker memory;
+  private final Budget memory;
   private final long wanted;
   private final AtomicLong collected = new AtomicLong();
 
@@ -24,7 +24,7 @@ final class Collector implements Stage.Factory {
   /**
    * @param wanted how many rows are enough; more may come
    */
-  Collector(List<Field> fields, MemoryTracker memory, long wanted) {
+  Collector(List<Field> fields, Budget memory, long wanted) {
     this.fields = fields;
     this.memory = memory;
     this.wanted = wanted;

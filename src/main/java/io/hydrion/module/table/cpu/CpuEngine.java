@@ -84,8 +84,8 @@ public final class CpuEngine {
    */
   public static Result executeInOrder(Plan plan, int[] order, Query query) {
     Collector all = new CpuEngine(query).collect(Optimizer.optimize(plan));
-    DataChunk rows = DataChunk.concat(all.chunks(), plan.fields(), query.memory());
-    Collector ordered = new Collector(plan.fields(), query.memory(), Long.MAX_VALUE);
+    DataChunk rows = DataChunk.concat(all.chunks(), plan.fields(), query.budget());
+    Collector ordered = new Collector(plan.fields(), query.budget(), Long.MAX_VALUE);
     MorselScheduler.run(
         query, new OrderedSource(rows.vectors(), order, 0, order.length), ordered, () -> true);
     rows.release();
@@ -98,7 +98,7 @@ public final class CpuEngine {
   }
 
   private Collector collect(Plan plan) {
-    Collector collector = new Collector(plan.fields(), query.memory(), Long.MAX_VALUE);
+    Collector collector = new Collector(plan.fields(), query.budget(), Long.MAX_VALUE);
     run(plan, collector, () -> true);
     return collector;
   }
@@ -206,12 +206,12 @@ public final class CpuEngine {
     run(
         plan,
         worker -> {
-          DataChunk chunk = new DataChunk(plan.fields(), query.memory());
+          DataChunk chunk = new DataChunk(plan.fields(), query.budget());
           chunks.add(chunk);
           return chunk::append;
         },
         MorselScheduler.Demand.UNORDERED);
-    return DataChunk.concat(new ArrayList<>(chunks), plan.fields(), query.memory());
+    return DataChunk.concat(new ArrayList<>(chunks), plan.fields(), query.budget());
   }
 
   private void aggregate(Aggregate aggregate, Stage.Factory to, MorselScheduler.Demand demand) {
@@ -229,7 +229,7 @@ public final class CpuEngine {
     }
     for (Groups groups : all.size() == 1 ? List.of(all.remove()) : merge(aggregate, all)) {
       int size = groups.size();
-      Vector[] columns = groups.finish(aggregate.fields(), query.memory());
+      Vector[] columns = groups.finish(aggregate.fields(), query.budget());
       MorselScheduler.run(query, new ChunkSource(columns, size), to, demand);
     }
   }
@@ -279,7 +279,7 @@ public final class CpuEngine {
     }
     List<Field> fields = all.element().fields();
     DataChunk rows =
-        DataChunk.concat(all.stream().map(SortBuffer::rows).toList(), fields, query.memory());
+        DataChunk.concat(all.stream().map(SortBuffer::rows).toList(), fields, query.budget());
     return new Sorted(rows, SortBuffer.order(rows.vectors(), rows.size(), by, query));
   }
 
@@ -298,7 +298,7 @@ public final class CpuEngine {
             (int) Math.min(offset, rows.size()),
             (int) Math.min(wanted, rows.size()));
     MorselScheduler.run(query, source, to, demand);
-    query.memory().free(4L * sorted.order.length);
+    query.budget().release(4L * sorted.order.length);
     rows.release();
   }
 
@@ -315,8 +315,8 @@ public final class CpuEngine {
       return;
     }
     DataChunk rows = sorted.rows;
-    rows.arrange(sorted.order, columns.size() + by.size(), query.memory());
-    query.memory().free(4L * sorted.order.length);
+    rows.arrange(sorted.order, columns.size() + by.size(), query.budget());
+    query.budget().release(4L * sorted.order.length);
     Vector[] all = new WindowFunctions(window, rows, query).compute();
     MorselScheduler.run(query, new ChunkSource(all, rows.size()), to, demand);
     rows.release();
@@ -325,9 +325,9 @@ public final class CpuEngine {
   private void limit(Limit limit, Stage.Factory to, MorselScheduler.Demand demand) {
     long offset = limit.offset();
     long wanted = limit.count() > Long.MAX_VALUE - offset ? Long.MAX_VALUE : offset + limit.count();
-    Collector collector = new Collector(limit.fields(), query.memory(), wanted);
+    Collector collector = new Collector(limit.fields(), query.budget(), wanted);
     run(limit.input(), collector, collector::needsMore);
-    DataChunk rows = DataChunk.concat(collector.chunks(), limit.fields(), query.memory());
+    DataChunk rows = DataChunk.concat(collector.chunks(), limit.fields(), query.budget());
     int from = (int) Math.min(offset, rows.size());
     int end = (int) Math.min(wanted, rows.size());
     int[] order = new int[end];

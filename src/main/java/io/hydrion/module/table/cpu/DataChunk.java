@@ -1,7 +1,7 @@
 package io.hydrion.module.table.cpu;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.expression.Batch;
@@ -14,7 +14,7 @@ final class DataChunk {
   private final List<ColumnBuilder> columns = new ArrayList<>();
   private int size;
 
-  DataChunk(List<Field> fields, MemoryTracker memory) {
+  DataChunk(List<Field> fields, Budget memory) {
     for (Field field : fields) {
       columns.add(new ColumnBuilder(field.type(), memory));
     }
@@ -51,7 +51,7 @@ final class DataChunk {
   }
 
   /** Reorders the values of the first columns by a permutation of the rows. */
-  void arrange(int[] order, int n, MemoryTracker memory) {
+  void arrange(int[] order, int n, Budget memory) {
     Scratch scratch = new Scratch();
     int[] places = scratch.ints();
     for (int column = 0; column < n; column++) {
@@ -77,7 +77,7 @@ final class DataChunk {
   }
 
   /** Concatenates all rows into one chunk and releases the other chunks. */
-  static DataChunk concat(List<DataChunk> chunks, List<Field> fields, MemoryTracker memory) {
+  static DataChunk concat(List<DataChunk> chunks, List<Field> fields, Budget memory) {
     if (chunks.size() == 1) {
       return chunks.getFirst();
     }

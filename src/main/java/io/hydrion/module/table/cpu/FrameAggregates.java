@@ -55,7 +55,7 @@ final class FrameAggregates {
    * @param isMoving false if all frames begin with their partition
    */
   Vector compute(boolean isMoving) {
-    ColumnBuilder to = new ColumnBuilder(call.type(), query.memory());
+    ColumnBuilder to = new ColumnBuilder(call.type(), query.budget());
     int nodes = isMoving ? size : 1;
     States states = call.distinct() ? null : states(nodes);
     if (states == null) {
@@ -99,7 +99,7 @@ final class FrameAggregates {
   /** Computes the results of some rows, and returns the next row. */
   private int accumulate(int first, ColumnBuilder to) {
     Accumulator accumulator = SortingAccumulator.of(call, query);
-    Scratch scratch = new Scratch(query.memory());
+    Scratch scratch = new Scratch(query.budget());
     int[] rows = scratch.ints();
     int[] groups = scratch.ints();
     int n = 0;
@@ -122,7 +122,7 @@ final class FrameAggregates {
     if (n > 0) {
       add(accumulator, rows, groups, n, scratch);
     }
-    ColumnBuilder results = new ColumnBuilder(call.type(), query.memory());
+    ColumnBuilder results = new ColumnBuilder(call.type(), query.budget());
     accumulator.finish(known, results);
     accumulator.release();
     Vector ofGroups = results.view();
@@ -178,7 +178,7 @@ final class FrameAggregates {
       include(states, node, 2L * node);
       include(states, node, 2L * node + 1);
     }
-    Scratch work = new Scratch(query.memory(), 1, query::check);
+    Scratch work = new Scratch(query.budget(), 1, query::check);
     for (int row = 0; row < size; row++) {
       // A frame that has only grown keeps what it has.
       boolean hasGrown = row > 0 && starts[row] == starts[row - 1] && ends[row] >= ends[row - 1];
@@ -225,7 +225,7 @@ final class FrameAggregates {
     private final int[] carries;
 
     Totals(int nodes) {
-      query.memory().take((long) NODE_BYTES * nodes);
+      query.budget().reserve((long) NODE_BYTES * nodes);
       counts = new int[nodes];
       totals = new long[nodes];
       carries = new int[nodes];
@@ -297,12 +297,12 @@ final class FrameAggregates {
 
     @Override
     public void release() {
-      query.memory().free((long) NODE_BYTES * counts.length);
+      query.budget().release((long) NODE_BYTES * counts.length);
     }
   }
 
   private final class Moments implements States {
-    private final Variance nodes = new Variance(call.kind() == Kind.VAR_SAMP, query.memory());
+    private final Variance nodes = new Variance(call.kind() == Kind.VAR_SAMP, query.budget());
 
     Moments(int count) {
       nodes.reserve(count);

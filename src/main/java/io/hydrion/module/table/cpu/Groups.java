@@ -1,10 +1,10 @@
 package io.hydrion.module.table.cpu;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.aggregate.Accumulator;
 import io.hydrion.module.table.aggregate.KeyHash;
 import io.hydrion.module.table.aggregate.KeyTable;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
@@ -29,7 +29,7 @@ final class Groups implements Stage {
 
   Groups(Aggregate plan, QueryWorker worker) {
     this.worker = worker;
-    MemoryTracker memory = worker.query.memory();
+    Budget memory = worker.query.budget();
     keys = plan.keys().stream().map(Evaluator::of).toArray(Evaluator[]::new);
     arguments = new Evaluator[plan.calls().size()][];
     accumulators = new Accumulator[arguments.length];
@@ -93,9 +93,9 @@ final class Groups implements Stage {
    */
   void merge(Groups other, int part, int parts) {
     Scratch scratch = worker.scratch;
-    MemoryTracker memory = worker.query.memory();
+    Budget memory = worker.query.budget();
     int size = other.size();
-    memory.take(4L * size);
+    memory.reserve(4L * size);
     // Maps the other's groups to groups here; without keys there is only one.
     int[] groups = new int[size];
     List<OpenSegment> theirs =
@@ -125,11 +125,11 @@ final class Groups implements Stage {
     for (int i = 0; i < accumulators.length; i++) {
       accumulators[i].merge(other.accumulators[i], groups, size());
     }
-    memory.free(4L * size);
+    memory.release(4L * size);
   }
 
   /** The rows of the aggregation; the groups must not be used any more. */
-  Vector[] finish(List<Field> fields, MemoryTracker memory) {
+  Vector[] finish(List<Field> fields, Budget memory) {
     Vector[] columns = new Vector[fields.size()];
     for (int i = 0; i < keys.length; i++) {
       columns[i] = keyValues.get(i).view();

@@ -118,7 +118,7 @@ final class MorselScheduler {
       try {
         wait();
       } catch (InterruptedException e) {
-        query.cancel();
+        query.budget().cancel();
         interrupted = true;
       }
     }

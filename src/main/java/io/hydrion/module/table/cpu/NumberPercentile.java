@@ -1,11 +1,12 @@
 package io.hydrion.module.table.cpu;
 
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.aggregate.Accumulator;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Doubles;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
-import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.plan.AggregateCall;
@@ -57,7 +58,7 @@ final class NumberPercentile extends Accumulator {
 
   private final AggregateCall call;
   private final Query query;
-  private final MemoryTracker memory;
+  private final Budget memory;
   private final List<Chunk> chunks = new ArrayList<>();
 
   /** All bits of a key are inverted for a descending order. */
@@ -66,7 +67,7 @@ final class NumberPercentile extends Accumulator {
   NumberPercentile(AggregateCall call, Query query) {
     this.call = call;
     this.query = query;
-    memory = MemoryTracker.of(query.memory());
+    memory = query.budget().child();
     inversion = call.order().stream().anyMatch(SortKey::descending) ? -1 : 0;
   }
 
@@ -98,7 +99,7 @@ final class NumberPercentile extends Accumulator {
 
   private void keep(long[] keys, int @Nullable [] groups, int size) {
     if (size > 0) {
-      memory.take(CHUNK_OVERHEAD + (groups == null ? 8L : 12L) * size);
+      memory.reserve(CHUNK_OVERHEAD + (groups == null ? 8L : 12L) * size);
       chunks.add(
           size == keys.length
               ? new Chunk(keys, groups)
@@ -129,7 +130,7 @@ final class NumberPercentile extends Accumulator {
 
   @Override
   public void finish(int known, ColumnBuilder to) {
-    memory.take(4L * known);
+    memory.reserve(4L * known);
     int[] ends = new int[known];
     long[] keys = byGroup(ends);
     for (int group = 0; group < known; group++) {
@@ -149,10 +150,10 @@ final class NumberPercentile extends Accumulator {
   private long[] byGroup(int[] ends) {
     long total = chunks.stream().mapToLong(chunk -> chunk.keys.length).sum();
     if (total > Integer.MAX_VALUE - Scratch.ROWS) {
-      throw new TableException(TableException.Reason.MEMORY, "a percentile has too many values");
+      throw NoMemoryException.forWork("a percentile has too many values");
     }
-    memory.take(8 * total);
-    long[] all = MemoryTracker.allocate(8 * total, () -> new long[(int) total]);
+    memory.reserve(8 * total);
+    long[] all = Heap.allocate(8 * total, () -> new long[(int) total]);
     for (Chunk chunk : chunks) {
       if (chunk.groups == null) {
         ends[0] += chunk.keys.length;

@@ -43,7 +43,7 @@ final class PartitionedJoin implements Stage.Factory {
     this.query = query;
     this.to = to;
     bufferBytesMax = BUFFER_BYTES_PER_RIGHT_ROW * rows.size() / Partitions.COUNT / query.threads();
-    right = new Partitions(plan.fields(), plan.columns().getLast(), query.memory());
+    right = new Partitions(plan.fields(), plan.columns().getLast(), query.budget());
     drain(rows, new QueryWorker(query), right);
   }
 
@@ -72,7 +72,7 @@ final class PartitionedJoin implements Stage.Factory {
   /** The left rows of one worker. */
   private final class Buffer implements Stage {
     private final Partitions rows =
-        new Partitions(join.left().fields(), join.leftKeys().getFirst(), query.memory());
+        new Partitions(join.left().fields(), join.leftKeys().getFirst(), query.budget());
     private final QueryWorker worker;
 
     /** Created on demand, because even an unused stage may have to be merged with the others. */

@@ -1,7 +1,7 @@
 package io.hydrion.module.table.cpu;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.Doubles;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.expression.Batch;
@@ -21,10 +21,10 @@ final class Partitions implements Stage {
 
   private final List<Field> fields;
   private final Evaluator key;
-  private final MemoryTracker memory;
+  private final Budget memory;
   private final DataChunk[] parts = new DataChunk[COUNT];
 
-  Partitions(List<Field> fields, Expression key, MemoryTracker memory) {
+  Partitions(List<Field> fields, Expression key, Budget memory) {
     this.fields = fields;
     this.key = Evaluator.of(key);
     this.memory = memory;

@@ -15,7 +15,7 @@ final class QueryWorker {
     // A query with short batches runs on an event loop, and gives up when it takes long.
     this.scratch =
         query.batchRows() < Scratch.ROWS
-            ? new Scratch(query.memory(), query.batchRows())
-            : new Scratch(query.memory(), Scratch.ROWS, query::check);
+            ? new Scratch(query.budget(), query.batchRows())
+            : new Scratch(query.budget(), Scratch.ROWS, query::check);
   }
 }

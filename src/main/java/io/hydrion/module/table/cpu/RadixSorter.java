@@ -1,7 +1,7 @@
 package io.hydrion.module.table.cpu;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.Doubles;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.StringPool;
 import io.hydrion.module.table.data.StringTable;
 import io.hydrion.module.table.data.Type;
@@ -31,7 +31,7 @@ final class RadixSorter {
   private RadixSorter(int size, Query query) {
     this.size = size;
     this.query = query;
-    query.memory().take(24L * size);
+    query.budget().reserve(24L * size);
     rows = new int[size];
     otherRows = new int[size];
     keys = new long[size];
@@ -47,7 +47,7 @@ final class RadixSorter {
     for (int i = by.size() - 1; i >= 0; i--) {
       sorter.sort(values[i], by.get(i));
     }
-    query.memory().free(20L * size);
+    query.budget().release(20L * size);
     return sorter.rows;
   }
 
@@ -124,15 +124,15 @@ final class RadixSorter {
 
   /** The rank of each row's string among the distinct strings. */
   private long[] rank(Vector values) {
-    MemoryTracker memory = query.memory();
+    Budget memory = query.budget();
     StringTable distinct = new StringTable(memory);
-    memory.take(8L * size);
+    memory.reserve(8L * size);
     long[] ranks = new long[size];
     for (int i = 0; i < size; i++) {
       ranks[i] = values.isNull(i) ? -1 : distinct.add(values.pool(), values.entry(i));
     }
     StringPool pool = distinct.pool();
-    memory.take(8L * pool.size());
+    memory.reserve(8L * pool.size());
     int[] order = new int[pool.size()];
     for (int i = 0; i < order.length; i++) {
       order[i] = i;
@@ -153,7 +153,7 @@ final class RadixSorter {
     for (int i = 0; i < size; i++) {
       ranks[i] = ranks[i] < 0 ? 0 : rank[(int) ranks[i]];
     }
-    memory.free(8L * pool.size() + 8L * size);
+    memory.release(8L * pool.size() + 8L * size);
     distinct.release();
     return ranks;
   }

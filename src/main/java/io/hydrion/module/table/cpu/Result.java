@@ -1,7 +1,7 @@
 package io.hydrion.module.table.cpu;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.plan.Field;
 import java.util.ArrayList;
@@ -15,8 +15,7 @@ public record Result(List<Field> fields, List<Page> pages) {
   /** Copies a range of rows; returns fewer if the result ends first. */
   public Result slice(long from, long count) {
     List<ColumnBuilder> columns = new ArrayList<>();
-    fields.forEach(
-        field -> columns.add(new ColumnBuilder(field.type(), MemoryTracker.unlimited())));
+    fields.forEach(field -> columns.add(new ColumnBuilder(field.type(), Budget.NONE)));
     long first = 0;
     int size = 0;
     for (Page page : pages) {

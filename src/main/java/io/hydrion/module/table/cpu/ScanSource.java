@@ -1,11 +1,11 @@
 package io.hydrion.module.table.cpu;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.TableSnapshot;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Comparison;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.expression.Batch;
@@ -52,7 +52,7 @@ final class ScanSource implements PipelineSource {
         value = in.value();
       }
       if (value instanceof Input input && !wanted.isEmpty()) {
-        ColumnBuilder values = new ColumnBuilder(input.type(), MemoryTracker.unlimited());
+        ColumnBuilder values = new ColumnBuilder(input.type(), Budget.NONE);
         wanted.forEach(one -> values.appendValue(one.value()));
         Column column = scan.schema().columns().get(input.column());
         if (scan.table().find(column, values.view()) instanceof TableSnapshot found) {
@@ -143,13 +143,13 @@ final class ScanSource implements PipelineSource {
         rows[found++] = from + live[i];
       }
     }
-    Scratch whole = new Scratch(worker.query.memory());
+    Scratch whole = new Scratch(worker.query.budget());
     to.accept(
         new Batch(found, columns.size(), worker.scratch) {
           @Override
           protected Vector load(int column) {
             Column read = columns.get(column);
-            ColumnBuilder values = new ColumnBuilder(read.type(), worker.query.memory());
+            ColumnBuilder values = new ColumnBuilder(read.type(), worker.query.budget());
             for (int row : rows) {
               group.copy(read, row, whole, values);
             }

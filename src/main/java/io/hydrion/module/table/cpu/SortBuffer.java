@@ -1,6 +1,6 @@
 package io.hydrion.module.table.cpu;
 
-import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.expression.Batch;
@@ -33,7 +33,7 @@ final class SortBuffer implements Stage {
     fields = new ArrayList<>(columns);
     by.forEach(key -> fields.add(new Field("", key.value().type())));
     keys = by.stream().map(key -> Evaluator.of(key.value())).toArray(Evaluator[]::new);
-    rows = new DataChunk(fields, worker.query.memory());
+    rows = new DataChunk(fields, worker.query.budget());
   }
 
   DataChunk rows() {
@@ -60,12 +60,12 @@ final class SortBuffer implements Stage {
   }
 
   private void prune() {
-    MemoryTracker memory = worker.query.memory();
+    Budget memory = worker.query.budget();
     Vector[] columns = rows.vectors();
     int[] order = order(columns, rows.size(), by, worker.query);
     DataChunk kept = new DataChunk(fields, memory);
     new OrderedSource(columns, order, 0, (int) wanted).runAll(worker, kept::append);
-    memory.free(4L * order.length);
+    memory.release(4L * order.length);
     rows.release();
     rows = kept;
   }

@@ -26,14 +26,14 @@ final class SortingAccumulator extends Accumulator {
   private SortingAccumulator(AggregateCall call, Query query) {
     this.call = call;
     this.query = query;
-    groups = new ColumnBuilder(Type.I64, query.memory());
-    call.arguments().forEach(e -> columns.add(new ColumnBuilder(e.type(), query.memory())));
+    groups = new ColumnBuilder(Type.I64, query.budget());
+    call.arguments().forEach(e -> columns.add(new ColumnBuilder(e.type(), query.budget())));
   }
 
   /** The accumulator of any call. */
   static Accumulator of(AggregateCall call, Query query) {
     if (!call.kind().sorts()) {
-      return Accumulator.of(call, query.memory());
+      return Accumulator.of(call, query.budget());
     }
     return NumberPercentile.computes(call)
         ? new NumberPercentile(call, query)
@@ -106,7 +106,7 @@ final class SortingAccumulator extends Accumulator {
         }
       }
     }
-    query.memory().free(4L * rows.length);
+    query.budget().release(4L * rows.length);
   }
 
   /** Without an order, STRING_AGG keeps its values as they came. */

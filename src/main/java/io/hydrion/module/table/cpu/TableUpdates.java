@@ -1,10 +1,10 @@
 package io.hydrion.module.table.cpu;
 
+import io.hydrion.memory.Heap;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Batch;
 import io.hydrion.module.table.expression.Evaluator;
@@ -36,8 +36,8 @@ public final class TableUpdates {
   public static Change preview(
       Table table, Expression condition, @Nullable Map<String, Expression> values, Query query) {
     Schema schema = table.schema();
-    Rows rows = new Rows(schema, query.memory());
-    ColumnBuilder deleted = new ColumnBuilder(Type.I64, query.memory());
+    Rows rows = new Rows(schema, query.budget());
+    ColumnBuilder deleted = new ColumnBuilder(Type.I64, query.budget());
     Expressions.condition(condition);
     Scan scan = new Scan("", table, schema, Rewriter.fold(condition));
     Map<Integer, Evaluator> changed = new TreeMap<>();
@@ -61,7 +61,7 @@ public final class TableUpdates {
           };
       source.run(morsel, worker, CpuEngine.filter(scan.filter(), collect));
     }
-    MemoryTracker.requireHeap((long) Long.BYTES * deleted.size());
+    Heap.require((long) Long.BYTES * deleted.size());
     return new Change(Arrays.copyOf(deleted.view().longs(), deleted.size()), rows);
   }
 

@@ -34,7 +34,7 @@ final class WindowFunctions {
     this.query = query;
     size = rows.size();
     columns = rows.vectors();
-    query.memory().take(8L * size);
+    query.budget().reserve(8L * size);
     int keys = columns.length - window.order().size();
     partitions = number(keys - window.partition().size(), keys, new int[size]);
     peers = number(keys, columns.length, partitions);
@@ -78,12 +78,12 @@ final class WindowFunctions {
           };
       argument += call.arguments().size();
     }
-    query.memory().free(8L * size);
+    query.budget().release(8L * size);
     return all;
   }
 
   private ColumnBuilder column(Type type) {
-    return new ColumnBuilder(type, query.memory());
+    return new ColumnBuilder(type, query.budget());
   }
 
   /** The row after the run that begins at a row. */
@@ -146,7 +146,7 @@ final class WindowFunctions {
 
   private Vector nth(WindowCall.Nth nth, int argument) {
     Vector values = columns[argument + nth.frame().arguments().size()];
-    query.memory().take(12L * size);
+    query.budget().reserve(12L * size);
     int[] starts = bounds(nth.frame(), false, argument);
     int[] ends = bounds(nth.frame(), true, argument);
     int[] counted =
@@ -163,7 +163,7 @@ final class WindowFunctions {
         to.append(values, counted[(int) nth.place() + (nth.place() < 0 ? end : start - 1)], 1);
       }
     }
-    query.memory().free(12L * size);
+    query.budget().release(12L * size);
     return to.view();
   }
 
@@ -177,14 +177,14 @@ final class WindowFunctions {
     List<Vector> values =
         Arrays.asList(columns)
             .subList(argument + frame.arguments().size(), argument + running.arguments().size());
-    query.memory().take(8L * size);
+    query.budget().reserve(8L * size);
     int[] starts = bounds(frame, false, argument);
     int[] ends = bounds(frame, true, argument);
     Arrays.setAll(ends, row -> Math.max(starts[row], ends[row]));
     Vector results =
         new FrameAggregates(running.call(), values, starts, ends, query)
             .compute(!frame.start().equals(Frame.Edge.PARTITION));
-    query.memory().free(8L * size);
+    query.budget().release(8L * size);
     return results;
   }
 

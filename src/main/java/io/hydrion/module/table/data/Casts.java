@@ -1,5 +1,6 @@
 package io.hydrion.module.table.data;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.util.Bytes;
 import java.math.BigDecimal;
 import java.util.Arrays;
@@ -82,9 +83,7 @@ public final class Casts {
     long[] longs = to.storage() == Type.Storage.LONG ? scratch.longs() : null;
     double[] doubles = to.storage() == Type.Storage.DOUBLE ? scratch.doubles() : null;
     ColumnBuilder strings =
-        to.storage() == Type.Storage.BYTES
-            ? new ColumnBuilder(to, MemoryTracker.unlimited())
-            : null;
+        to.storage() == Type.Storage.BYTES ? new ColumnBuilder(to, Budget.NONE) : null;
     for (int i = 0; i < n; i++) {
       if (!nulls[i]) {
         try {

@@ -1,7 +1,10 @@
 package io.hydrion.module.table.data;
 
-import static io.hydrion.module.table.data.MemoryTracker.allocate;
+import static io.hydrion.memory.Heap.allocate;
 
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.NoMemoryException;
 import java.nio.ByteBuffer;
 import java.nio.DoubleBuffer;
 import java.nio.IntBuffer;
@@ -20,7 +23,7 @@ public final class ColumnBuilder {
   private static final int FIRST = 16;
 
   private final Type type;
-  private final MemoryTracker memory;
+  private final Budget memory;
   private int size;
   private long[] longs = {};
   private double[] doubles = {};
@@ -28,7 +31,7 @@ public final class ColumnBuilder {
   private int[] offsets = {};
   private boolean @Nullable [] nulls;
 
-  public ColumnBuilder(Type type, MemoryTracker memory) {
+  public ColumnBuilder(Type type, Budget memory) {
     this.type = type;
     this.memory = memory;
     if (type.storage() == Type.Storage.BYTES) {
@@ -193,7 +196,7 @@ public final class ColumnBuilder {
 
   /** Removes all rows and reuses the arrays, so earlier views become invalid. */
   public void clear() {
-    memory.free(nulls == null ? 0 : nulls.length);
+    memory.release(nulls == null ? 0 : nulls.length);
     nulls = null;
     size = 0;
   }
@@ -209,14 +212,14 @@ public final class ColumnBuilder {
 
   /** Releases the accounted memory; the column must not be used any more. */
   public void release() {
-    memory.free(memoryBytes());
+    memory.release(memoryBytes());
   }
 
   private void markNull(int row) {
     boolean[] marks = nulls;
     if (marks == null || marks.length <= row) {
       int capacity = capacity();
-      memory.take(capacity - (marks == null ? 0 : marks.length));
+      memory.reserve(capacity - (marks == null ? 0 : marks.length));
       marks = marks == null ? new boolean[capacity] : Arrays.copyOf(marks, capacity);
       nulls = marks;
     }
@@ -239,7 +242,7 @@ public final class ColumnBuilder {
     if (needed > old) {
       int grown = grow(old, needed);
       long width = strings ? Integer.BYTES : Long.BYTES;
-      memory.take((grown - old) * width);
+      memory.reserve((grown - old) * width);
       switch (type.storage()) {
         case LONG -> longs = allocate(grown * width, () -> Arrays.copyOf(longs, grown));
         case DOUBLE -> doubles = allocate(grown * width, () -> Arrays.copyOf(doubles, grown));
@@ -247,7 +250,7 @@ public final class ColumnBuilder {
       }
     }
     if (nulls != null && nulls.length < capacity()) {
-      memory.take(capacity() - nulls.length);
+      memory.reserve(capacity() - nulls.length);
       nulls = Arrays.copyOf(nulls, capacity());
     }
   }
@@ -256,15 +259,14 @@ public final class ColumnBuilder {
     long needed = offsets[size] + more;
     if (needed > bytes.length) {
       int grown = grow(bytes.length, needed);
-      memory.take(grown - bytes.length); // first: asking the heap may take a collection
-      bytes = MemoryTracker.copy(bytes, 0, grown);
+      memory.reserve(grown - bytes.length); // first: asking the heap may take a collection
+      bytes = Heap.copy(bytes, 0, grown);
     }
   }
 
   private static int grow(int old, long needed) {
     if (needed > MAX) {
-      throw new TableException(
-          TableException.Reason.MEMORY,
+      throw NoMemoryException.forWork(
           "a column of a query can't hold more than 2 GiB of text or 2^31 rows");
     }
     return (int) Math.min(MAX, Math.max(FIRST, Math.max(needed, old + (old >> 1) + 1L)));

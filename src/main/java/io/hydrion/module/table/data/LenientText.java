@@ -6,7 +6,6 @@ import java.math.RoundingMode;
 import java.time.DateTimeException;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
-import java.util.Locale;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -97,7 +96,7 @@ final class LenientText {
   }
 
   private static @Nullable Long truth(String text) {
-    return switch (text.toLowerCase(Locale.ROOT)) {
+    return switch (Bytes.lower(text)) {
       case "true", "t", "yes", "y", "1" -> 1L;
       case "false", "f", "no", "n", "0" -> 0L;
       default -> null;

@@ -1,5 +1,7 @@
 package io.hydrion.module.table.data;
 
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.BudgetException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
@@ -25,33 +27,33 @@ public final class Scratch {
   private final Stack<double[]> doubles;
   private final Stack<int[]> ints;
   private final Stack<boolean[]> flags;
-  private final MemoryTracker texts;
+  private final Budget texts;
 
   public Scratch() {
-    this(MemoryTracker.unlimited());
+    this(Budget.NONE);
   }
 
   /**
    * @param memory counts computed texts, and the arrays of very large expressions
    */
-  public Scratch(MemoryTracker memory) {
+  public Scratch(Budget memory) {
     this(memory, ROWS);
   }
 
   /** Uses shorter arrays, for batches of at most {@code rows} rows. */
-  public Scratch(MemoryTracker memory, int rows) {
+  public Scratch(Budget memory, int rows) {
     this(memory, rows, Scratch::giveUp);
   }
 
   /** For a query that can be stopped: see {@link #spend}. */
-  public Scratch(MemoryTracker memory, int rows, Runnable check) {
+  public Scratch(Budget memory, int rows, Runnable check) {
     this.rows = rows;
     this.check = check;
     longs = new Stack<>(() -> new long[rows], 8L * rows, memory);
     doubles = new Stack<>(() -> new double[rows], 8L * rows, memory);
     ints = new Stack<>(() -> new int[rows], 4L * rows, memory);
     flags = new Stack<>(() -> new boolean[rows], rows, memory);
-    texts = MemoryTracker.of(memory);
+    texts = memory.child();
   }
 
   /**
@@ -67,7 +69,7 @@ public final class Scratch {
   }
 
   private static void giveUp() {
-    throw new TableException(TableException.Reason.TIMEOUT, "the expression takes too long");
+    throw BudgetException.tooManySteps();
   }
 
   /** How long its arrays are. */
@@ -80,10 +82,10 @@ public final class Scratch {
     private final List<T> arrays = new ArrayList<>();
     private final Supplier<T> maker;
     private final long arrayBytes;
-    private final MemoryTracker memory;
+    private final Budget memory;
     private int used;
 
-    Stack(Supplier<T> maker, long arrayBytes, MemoryTracker memory) {
+    Stack(Supplier<T> maker, long arrayBytes, Budget memory) {
       this.arrayBytes = arrayBytes;
       this.memory = memory;
       this.maker = maker;
@@ -92,7 +94,7 @@ public final class Scratch {
     T take() {
       if (used == arrays.size()) {
         if (used >= UNCOUNTED) {
-          memory.take(arrayBytes);
+          memory.reserve(arrayBytes);
         }
         arrays.add(maker.get());
       }
@@ -121,12 +123,12 @@ public final class Scratch {
   }
 
   /** The memory account for strings computed for a batch, until they are released. */
-  public MemoryTracker texts() {
+  public Budget texts() {
     return texts;
   }
 
   public Mark mark() {
-    return new Mark(longs.used, doubles.used, ints.used, flags.used, texts.used());
+    return new Mark(longs.used, doubles.used, ints.used, flags.used, texts.bytes());
   }
 
   public void release(Mark mark) {
@@ -134,6 +136,6 @@ public final class Scratch {
     doubles.used = mark.doubles;
     ints.used = mark.ints;
     flags.used = mark.flags;
-    texts.free(texts.used() - mark.texts);
+    texts.release(texts.bytes() - mark.texts);
   }
 }

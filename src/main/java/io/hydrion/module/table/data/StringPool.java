@@ -1,5 +1,6 @@
 package io.hydrion.module.table.data;
 
+import io.hydrion.memory.Heap;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
 import java.util.Arrays;
@@ -26,7 +27,7 @@ public record StringPool(byte[] bytes, int[] offsets, int size) {
   }
 
   public byte[] get(int i) {
-    return MemoryTracker.copy(bytes, offsets[i], length(i));
+    return Heap.copy(bytes, offsets[i], length(i));
   }
 
   public boolean equal(int i, StringPool other, int j) {
@@ -47,8 +48,7 @@ public record StringPool(byte[] bytes, int[] offsets, int size) {
 
   /** The same strings in arrays without spare capacity. */
   public StringPool trimmed() {
-    byte[] exact =
-        bytes.length == offsets[size] ? bytes : MemoryTracker.copy(bytes, 0, offsets[size]);
+    byte[] exact = bytes.length == offsets[size] ? bytes : Heap.copy(bytes, 0, offsets[size]);
     return new StringPool(exact, Arrays.copyOf(offsets, Math.max(size + 1, 2)), size);
   }
 

@@ -1,5 +1,6 @@
 package io.hydrion.module.table.data;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.util.SeededHash;
 import java.util.Arrays;
 import java.util.concurrent.ThreadLocalRandom;
@@ -9,7 +10,7 @@ public final class StringTable {
   private static final int FIRST = 64;
 
   private final long seed = SeededHash.of(ThreadLocalRandom.current().nextLong());
-  private final MemoryTracker memory;
+  private final Budget memory;
   private final ColumnBuilder strings;
 
   /** For each string, the upper half of its hash. */
@@ -20,9 +21,9 @@ public final class StringTable {
 
   private StringPool pool = StringPool.EMPTY;
 
-  public StringTable(MemoryTracker memory) {
+  public StringTable(Budget memory) {
     this.memory = memory;
-    memory.take(12L * FIRST);
+    memory.reserve(12L * FIRST);
     strings = new ColumnBuilder(Type.BYTES, memory);
   }
 
@@ -46,7 +47,7 @@ public final class StringTable {
     pool = strings.view().pool();
     slots[slot] = number + 1;
     if (number == hashes.length) {
-      memory.take(4L * number);
+      memory.reserve(4L * number);
       hashes = Arrays.copyOf(hashes, 2 * number);
     }
     hashes[number] = (int) (hash >>> 32);
@@ -76,7 +77,7 @@ public final class StringTable {
   }
 
   private void grow() {
-    memory.take(4L * slots.length);
+    memory.reserve(4L * slots.length);
     int[] larger = new int[2 * slots.length];
     int mask = larger.length - 1;
     for (int i = 0; i < strings.size(); i++) {
@@ -92,6 +93,6 @@ public final class StringTable {
   /** Releases the accounted memory; the table must not be used any more. */
   public void release() {
     strings.release();
-    memory.free(4L * slots.length + 4L * hashes.length);
+    memory.release(4L * slots.length + 4L * hashes.length);
   }
 }

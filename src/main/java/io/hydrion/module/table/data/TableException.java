@@ -15,12 +15,6 @@ public final class TableException extends RuntimeException {
     VALUE,
     /** Bytes that are not a valid table, Arrow stream or CSV. */
     FORMAT,
-    /** More memory than a query or a table may use. */
-    MEMORY,
-    TIMEOUT,
-    CANCELLED,
-    /** Data that can't be had now. The message begins with an error code of its own. */
-    REFUSED
   }
 
   private final Reason reason;
@@ -48,11 +42,6 @@ public final class TableException extends RuntimeException {
   @FormatMethod
   public static TableException format(String format, Object... arguments) {
     return new TableException(Reason.FORMAT, format, arguments);
-  }
-
-  /** See {@link Reason#REFUSED}. */
-  public static TableException refused(String error) {
-    return new TableException(Reason.REFUSED, "%s", error);
   }
 
   /** Throws a {@link #format} error unless the condition holds. */

@@ -1,6 +1,6 @@
 package io.hydrion.module.table.data;
 
-import java.util.Locale;
+import io.hydrion.util.Bytes;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -79,7 +79,7 @@ public record Type(Kind kind, int precision, int scale) {
 
   /** Parses a case-insensitive type name: {@code i32}, {@code DECIMAL(12,2)}. */
   public static Type parse(String text) {
-    String name = text.strip().toUpperCase(Locale.ROOT);
+    String name = Bytes.upper(text.strip());
     Matcher decimal = DECIMAL.matcher(name);
     if (decimal.matches()) {
       String scale = decimal.group(2);

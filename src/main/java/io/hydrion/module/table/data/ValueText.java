@@ -2,7 +2,6 @@ package io.hydrion.module.table.data;
 
 import io.hydrion.util.Bytes;
 import java.nio.charset.StandardCharsets;
-import java.util.Locale;
 import java.util.regex.Pattern;
 
 /** Converts values to and from text, for client input, CSV and TEXT casts. */
@@ -50,7 +49,7 @@ public final class ValueText {
   }
 
   private static long parseBool(byte[] a, int off, int len) {
-    return switch (Bytes.string(a, off, Math.min(len, 6)).toLowerCase(Locale.ROOT)) {
+    return switch (Bytes.lower(Bytes.string(a, off, Math.min(len, 6)))) {
       case "true", "t", "1" -> 1;
       case "false", "f", "0" -> 0;
       default -> throw unreadable(a, off, len, Type.BOOL);
@@ -77,7 +76,7 @@ public final class ValueText {
   static double parseDouble(Type type, byte[] a, int off, int len) {
     checkLength(type, a, off, len);
     String text = Bytes.string(a, off, len);
-    switch (text.toLowerCase(Locale.ROOT)) {
+    switch (Bytes.lower(text)) {
       case "nan" -> {
         return Double.NaN;
       }

@@ -1,6 +1,6 @@
 package io.hydrion.module.table.encoding;
 
-import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.memory.Heap;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -34,7 +34,7 @@ public final class ByteReader {
       while (length > trusted) { // so that the last step is from a quarter
         length = (length + 3) / 4;
       }
-      bytes = MemoryTracker.copy(bytes, 0, (int) length);
+      bytes = Heap.copy(bytes, 0, (int) length);
       if (in.readNBytes(bytes, read, bytes.length - read) < bytes.length - read) {
         throw TableException.format("the data end too early");
       }
@@ -72,7 +72,7 @@ public final class ByteReader {
 
   public int[] ints(int n) throws IOException {
     ByteBuffer from = buffer(4L * n);
-    int[] values = MemoryTracker.allocate(4L * n, () -> new int[n]);
+    int[] values = Heap.allocate(4L * n, () -> new int[n]);
     from.asIntBuffer().get(values);
     return values;
   }

@@ -1,8 +1,8 @@
 package io.hydrion.module.table.encoding;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Comparison;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.StringPool;
 import io.hydrion.module.table.data.StringTable;
@@ -41,7 +41,7 @@ record StringSegment(
   /** The distinct strings, with each row's code; null if there are too many. */
   private static @Nullable StringPool dictionary(
       Vector from, long[] nulls, int stringsMax, long[] codes) {
-    StringTable distinct = new StringTable(MemoryTracker.unlimited());
+    StringTable distinct = new StringTable(Budget.NONE);
     long last = 0;
     for (int i = 0; i < codes.length; i++) {
       last = NullBits.get(nulls, i) ? last : distinct.add(from.pool(), from.entry(i));
@@ -71,7 +71,7 @@ record StringSegment(
 
   /** The strings of all rows, stored contiguously. */
   private static StringPool exact(Vector from) {
-    ColumnBuilder copy = new ColumnBuilder(from.type(), MemoryTracker.unlimited());
+    ColumnBuilder copy = new ColumnBuilder(from.type(), Budget.NONE);
     copy.append(from);
     return copy.view().pool();
   }

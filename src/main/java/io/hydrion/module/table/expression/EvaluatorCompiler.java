@@ -1,8 +1,8 @@
 package io.hydrion.module.table.expression;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.Casts;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
@@ -137,7 +137,7 @@ final class EvaluatorCompiler {
 
     Constant(Literal literal) {
       super(literal.type());
-      ColumnBuilder value = new ColumnBuilder(literal.type(), MemoryTracker.unlimited());
+      ColumnBuilder value = new ColumnBuilder(literal.type(), Budget.NONE);
       value.appendValue(literal.value());
       one = value.view();
       all = one;
@@ -148,8 +148,8 @@ final class EvaluatorCompiler {
       if (all.size() < batch.size()) {
         int rows = batch.scratch().rows();
         // Counted for this batch, which bounds an expression with very many constants.
-        batch.scratch().texts().take(8L * rows);
-        all = one.gather(new int[rows], rows, false, new Scratch(MemoryTracker.unlimited(), rows));
+        batch.scratch().texts().reserve(8L * rows);
+        all = one.gather(new int[rows], rows, false, new Scratch(Budget.NONE, rows));
       }
       return all.first(batch.size());
     }
@@ -175,7 +175,7 @@ final class EvaluatorCompiler {
         batch
             .scratch()
             .texts()
-            .take(IntStream.range(0, batch.size()).mapToLong(row -> length(from, row)).sum());
+            .reserve(IntStream.range(0, batch.size()).mapToLong(row -> length(from, row)).sum());
       }
       return isExplicit
           ? Casts.parse(from, type(), onError, batch.scratch())
@@ -290,7 +290,7 @@ final class EvaluatorCompiler {
     private final boolean[] nulls;
     private final @Nullable Vector[] sources;
     private final int[] places;
-    private final MemoryTracker texts;
+    private final Budget texts;
 
     Merge(Type type, int size, Scratch scratch) {
       texts = scratch.texts();

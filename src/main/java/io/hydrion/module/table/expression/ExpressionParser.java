@@ -5,10 +5,10 @@ import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression.Branch;
 import io.hydrion.module.table.expression.Expression.Literal;
+import io.hydrion.util.Bytes;
 import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -305,7 +305,7 @@ public final class ExpressionParser {
   }
 
   private Expression word(String token) {
-    String word = token.toUpperCase(Locale.ROOT);
+    String word = Bytes.upper(token);
     boolean beforeText = at < tokens.size() && tokens.get(at).startsWith("'");
     switch (word) {
       case "NULL" -> {
@@ -379,7 +379,7 @@ public final class ExpressionParser {
     expect(")");
     return Expressions.explicitCast(
         value,
-        switch (type.toString().toUpperCase(Locale.ROOT)) {
+        switch (Bytes.upper(type.toString())) {
           case "BOOLEAN" -> Type.BOOL;
           case "INT", "INTEGER" -> Type.I32;
           case "BIGINT" -> Type.I64;

@@ -1,10 +1,10 @@
 package io.hydrion.module.table.expression;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.Casts;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Comparison;
 import io.hydrion.module.table.data.Decimals;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -67,7 +67,7 @@ public final class Expressions {
 
   /** A constant of any type from its text, or NULL. */
   public static Literal literal(Type type, @Nullable String text) {
-    ColumnBuilder value = new ColumnBuilder(type, MemoryTracker.unlimited());
+    ColumnBuilder value = new ColumnBuilder(type, Budget.NONE);
     if (text == null) {
       value.appendNull();
     } else {
@@ -262,7 +262,7 @@ public final class Expressions {
   }
 
   private static Vector vector(Literal constant) {
-    ColumnBuilder one = new ColumnBuilder(constant.type(), MemoryTracker.unlimited());
+    ColumnBuilder one = new ColumnBuilder(constant.type(), Budget.NONE);
     one.appendValue(constant.value());
     return one.view();
   }

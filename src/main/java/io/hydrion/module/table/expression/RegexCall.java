@@ -61,7 +61,7 @@ final class RegexCall extends Evaluator {
       long pattern = Math.min(SIZE_MAX, length(values[1], row));
       long needed = Character.BYTES * characters + pattern * BYTES_PER_CHARACTER;
       if (needed > counted) {
-        scratch.texts().take(needed - counted);
+        scratch.texts().reserve(needed - counted);
         counted = needed;
       }
       compute(values, row, scratch, to);

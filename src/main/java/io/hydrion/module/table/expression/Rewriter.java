@@ -1,7 +1,9 @@
 package io.hydrion.module.table.expression;
 
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.BudgetException;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.data.Casts;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -128,9 +130,9 @@ public final class Rewriter {
             return part;
           }
           try {
-            Batch one = Batch.of(1, new Vector[0], new Scratch(new MemoryTracker(FOLDED_MAX)));
+            Batch one = Batch.of(1, new Vector[0], new Scratch(new Budget(FOLDED_MAX)));
             return new Literal(part.type(), Evaluator.of(part).evaluate(one).get(0));
-          } catch (TableException asked) {
+          } catch (TableException | NoMemoryException | BudgetException asked) {
             return part;
           }
         });

@@ -1,7 +1,7 @@
 package io.hydrion.module.table.expression;
 
+import io.hydrion.memory.Heap;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.StringPool;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -11,7 +11,6 @@ import io.hydrion.util.Bytes;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 
 /** Functions from strings to strings. */
 final class TextCall extends Evaluator {
@@ -123,10 +122,7 @@ final class TextCall extends Evaluator {
   private byte[] changeCase(byte[] a, int off, int len) {
     String text = new String(a, off, len, StandardCharsets.UTF_8);
     if (text.length() == len) { // ASCII, for which the JDK is faster
-      return Bytes.utf8(
-          function == Function.LOWER
-              ? text.toLowerCase(Locale.ROOT)
-              : text.toUpperCase(Locale.ROOT));
+      return Bytes.utf8(function == Function.LOWER ? Bytes.lower(text) : Bytes.upper(text));
     }
     StringBuilder changed = new StringBuilder(text.length());
     text.codePoints()
@@ -203,7 +199,7 @@ final class TextCall extends Evaluator {
       length += length(value, row);
     }
     check(length);
-    byte[] all = MemoryTracker.newBytes((int) length);
+    byte[] all = Heap.newBytes((int) length);
     int at = 0;
     for (Vector value : values) {
       if (!value.isNull(row)) {
@@ -229,7 +225,7 @@ final class TextCall extends Evaluator {
     }
     long length = len + (long) hits * (by.length - wanted.length);
     check(length);
-    byte[] all = MemoryTracker.newBytes((int) length);
+    byte[] all = Heap.newBytes((int) length);
     int from = off;
     int written = 0;
     for (int i = 0; i < hits; i++) {

@@ -1,7 +1,7 @@
 package io.hydrion.module.table.expression;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.Comparison;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.StringPool;
 import io.hydrion.module.table.data.StringTable;
 import io.hydrion.module.table.data.Type;
@@ -49,7 +49,7 @@ final class TextTest extends Evaluator {
   }
 
   static Evaluator membership(Evaluator text, List<byte[]> list) {
-    StringTable known = new StringTable(MemoryTracker.unlimited());
+    StringTable known = new StringTable(Budget.NONE);
     for (byte[] one : list) {
       known.add(StringPool.of(one), 0);
     }

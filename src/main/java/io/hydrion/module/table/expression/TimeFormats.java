@@ -1,11 +1,11 @@
 package io.hydrion.module.table.expression;
 
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.time.LocalDateTime;
 import java.time.temporal.ChronoField;
 import java.time.temporal.IsoFields;
-import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -94,7 +94,7 @@ final class TimeFormats {
   }
 
   private static String templateField(LocalDateTime time, String word, boolean isUnpadded) {
-    String name = word.toUpperCase(Locale.ROOT);
+    String name = Bytes.upper(word);
     String text =
         switch (name) {
           case "YYYY" -> field(time, 'Y');
@@ -126,8 +126,8 @@ final class TimeFormats {
     }
     // A name is written in the case of its pattern.
     return word.equals(name)
-        ? text.toUpperCase(Locale.ROOT)
-        : Character.isLowerCase(word.charAt(0)) ? text.toLowerCase(Locale.ROOT) : text;
+        ? Bytes.upper(text)
+        : Character.isLowerCase(word.charAt(0)) ? Bytes.lower(text) : text;
   }
 
   private static String digits(int value, int count) {
@@ -144,6 +144,6 @@ final class TimeFormats {
   }
 
   private static String capitalized(String name) {
-    return name.charAt(0) + name.substring(1).toLowerCase(Locale.ROOT);
+    return name.charAt(0) + Bytes.lower(name.substring(1));
   }
 }

@@ -1,7 +1,7 @@
 package io.hydrion.module.table.format;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.format.RowAssembler.Values;
@@ -31,7 +31,7 @@ final class ArrowBatch {
   private int views;
 
   /** Where the buffers of a batch lie, and what limits their decompression. */
-  record Body(ByteSource source, long offset, long length, MemoryTracker memory, Runnable check) {}
+  record Body(ByteSource source, long offset, long length, Budget memory, Runnable check) {}
 
   ArrowBatch(RecordBatch batch, Body body) {
     this.batch = batch;

@@ -1,9 +1,9 @@
 package io.hydrion.module.table.format;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -31,7 +31,7 @@ final class ArrowReader implements TableFile {
   private static final int METADATA_MAX = 64 << 20;
 
   private final ByteSource source;
-  private final MemoryTracker memory;
+  private final Budget memory;
   private final Runnable check;
   private final List<ArrowColumn> columns = new ArrayList<>();
   private final Map<Long, ColumnBuilder> dictionaries = new HashMap<>();
@@ -43,7 +43,7 @@ final class ArrowReader implements TableFile {
   private long position;
   private final long firstBatch;
 
-  ArrowReader(ByteSource source, MemoryTracker memory, Runnable check) {
+  ArrowReader(ByteSource source, Budget memory, Runnable check) {
     this.source = source;
     this.memory = memory;
     this.check = check;
@@ -163,7 +163,7 @@ final class ArrowReader implements TableFile {
     if (message == null) {
       return false;
     }
-    MemoryTracker buffers = MemoryTracker.of(memory);
+    Budget buffers = memory.child();
     long length = message.bodyLength();
     ArrowBatch.Body body = new ArrowBatch.Body(source, skip(length), length, buffers, check);
     if (message.headerType() == MessageHeader.DictionaryBatch) {

@@ -1,10 +1,10 @@
 package io.hydrion.module.table.format;
 
 import com.google.flatbuffers.FlatBufferBuilder;
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.cpu.Result;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.StringPool;
-import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.plan.Field;
@@ -170,10 +170,9 @@ public final class ArrowWriter {
 
   private static ByteBuffer allocate(long bytes) {
     if (bytes > Integer.MAX_VALUE - ALIGNMENT) {
-      throw new TableException(
-          TableException.Reason.MEMORY, "%d rows have more than 2 GiB of text", BATCH_ROWS);
+      throw NoMemoryException.forWork(BATCH_ROWS + " rows have more than 2 GiB of text");
     }
-    return ByteBuffer.wrap(MemoryTracker.newBytes((int) bytes)).order(ByteOrder.LITTLE_ENDIAN);
+    return ByteBuffer.wrap(Heap.newBytes((int) bytes)).order(ByteOrder.LITTLE_ENDIAN);
   }
 
   /** Adds the validity bitmap, which is empty if no value is NULL. */

@@ -6,9 +6,10 @@ import com.aayushatharva.brotli4j.encoder.BrotliOutputStream;
 import com.aayushatharva.brotli4j.encoder.Encoder;
 import com.github.luben.zstd.ZstdInputStream;
 import com.github.luben.zstd.ZstdOutputStream;
+import io.hydrion.memory.Budget;
 import io.hydrion.memory.Heap;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.SlabAllocator;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.encoding.ByteReader;
@@ -116,13 +117,13 @@ public enum Codec {
   /** Collects data up to a limit, whatever size a header announces, if the heap has space. */
   static final class Output extends OutputStream {
     private final long max;
-    private final MemoryTracker memory;
+    private final Budget memory;
     private final Runnable check;
     private byte[] bytes = Bytes.EMPTY;
     private int length;
     private boolean hasOverflowed;
 
-    Output(long max, MemoryTracker memory, Runnable check) {
+    Output(long max, Budget memory, Runnable check) {
       this.max = Math.min(max, LENGTH_MAX);
       this.memory = memory;
       this.check = check;
@@ -138,10 +139,10 @@ public enum Codec {
       check.run();
       if (length + (long) n > max) {
         hasOverflowed = true;
-        throw new TableException(
-            TableException.Reason.MEMORY, "the data are longer than the %d bytes of a string", max);
+        throw NoMemoryException.forWork(
+            "the data are longer than the " + max + " bytes of a string");
       }
-      memory.take(2L * n); // two copies exist while the array grows
+      memory.reserve(2L * n); // two copies exist while the array grows
       if (bytes.length - length < n) {
         bytes = resized((int) Math.clamp(2L * bytes.length, length + n, max));
       }
@@ -150,13 +151,7 @@ public enum Codec {
     }
 
     private byte[] resized(int to) {
-      byte[] array = Heap.tryBytes(to);
-      if (array == null) {
-        throw new TableException(
-            TableException.Reason.MEMORY, "'work-memory' has too little left for the data");
-      }
-      System.arraycopy(bytes, 0, array, 0, length);
-      return array;
+      return Heap.copy(bytes, 0, to);
     }
 
     /** Whether more than the limit was offered. */
@@ -190,7 +185,7 @@ public enum Codec {
 
   /** The same, with the packer to use for integers. */
   public byte[] encode(byte[] data, Packer packer) {
-    Output to = new Output(LENGTH_MAX, MemoryTracker.unlimited(), () -> {});
+    Output to = new Output(LENGTH_MAX, Budget.NONE, () -> {});
     try {
       encode(data, to, packer);
     } catch (IOException e) {
@@ -208,12 +203,12 @@ public enum Codec {
    * @param check called periodically; may throw to abort
    * @throws TableException for data that the codec did not produce
    */
-  public byte[] decode(byte[] data, long max, MemoryTracker memory, Runnable check) {
+  public byte[] decode(byte[] data, long max, Budget memory, Runnable check) {
     return decode(data, max, memory, check, Packer.CPU);
   }
 
   /** The same, with the packer to use for integers. */
-  public byte[] decode(byte[] data, long max, MemoryTracker memory, Runnable check, Packer packer) {
+  public byte[] decode(byte[] data, long max, Budget memory, Runnable check, Packer packer) {
     Output to = new Output(max, memory, check);
     try {
       decode(data, to, packer);
@@ -294,7 +289,7 @@ public enum Codec {
     }
     long start = in.readInt(0, 1) == 0 ? 0 : in.readLong();
     Longs packed = SegmentCodec.readLongs(size, in);
-    to.memory.take((long) Long.BYTES * size);
+    to.memory.reserve((long) Long.BYTES * size);
     long[] values = packer.unpack(packed, isDelta, start);
     byte[] bytes = new byte[Long.BYTES * Scratch.ROWS];
     for (int at = 0; at < size; at += Scratch.ROWS) {

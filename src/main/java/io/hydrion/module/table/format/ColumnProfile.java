@@ -10,7 +10,6 @@ import java.math.MathContext;
 import java.math.RoundingMode;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -154,7 +153,7 @@ final class ColumnProfile {
   }
 
   private static boolean isNotFinite(CsvScanner.Value value) {
-    return NOT_FINITE.contains(value.text().toLowerCase(Locale.ROOT));
+    return NOT_FINITE.contains(Bytes.lower(value.text()));
   }
 
   private static int skipDigits(byte[] text, int start, int end) {

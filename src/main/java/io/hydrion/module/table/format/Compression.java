@@ -1,6 +1,7 @@
 package io.hydrion.module.table.format;
 
-import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.encoding.Packer;
 import io.hydrion.util.OptionalDependency;
@@ -33,15 +34,15 @@ enum Compression {
   private static final long LZ4_RATIO_MAX = 255;
 
   /** Decompresses a block, which must have the announced size. The caller releases the memory. */
-  byte[] decompress(ByteBuffer block, long size, MemoryTracker memory, Runnable check) {
+  byte[] decompress(ByteBuffer block, long size, Budget memory, Runnable check) {
     if (size < 0 || size > DECOMPRESSED_MAX) {
       throw TableException.format(
           "a compressed block announces %d bytes; this heap allows %d", size, DECOMPRESSED_MAX);
     }
-    MemoryTracker passing = MemoryTracker.of(memory);
+    Budget passing = memory.child();
     byte[] bytes;
     try {
-      byte[] from = allocate(block.remaining(), passing);
+      byte[] from = passing.allocate(block.remaining());
       block.get(block.position(), from);
       bytes = decode(from, (int) size, passing, check);
     } catch (IOException e) {
@@ -53,12 +54,11 @@ enum Compression {
     } finally {
       passing.releaseAll();
     }
-    memory.take(size);
+    memory.reserve(size);
     return bytes;
   }
 
-  private byte[] decode(byte[] from, int size, MemoryTracker memory, Runnable check)
-      throws IOException {
+  private byte[] decode(byte[] from, int size, Budget memory, Runnable check) throws IOException {
     Codec.Output to = new Codec.Output(size, memory, check);
     try {
       switch (this) {
@@ -73,18 +73,13 @@ enum Compression {
         case BROTLI -> Codec.BROTLI.decode(from, to, Packer.CPU);
         case LZ4_FRAME -> Codec.LZ4.decode(from, to, Packer.CPU);
       }
-    } catch (TableException e) {
+    } catch (NoMemoryException e) {
       require(!to.hasOverflowed()); // more memory would not help
       throw e;
     }
     byte[] bytes = to.toBytes();
     require(bytes.length == size);
     return bytes;
-  }
-
-  private static byte[] allocate(int size, MemoryTracker memory) {
-    memory.take(size);
-    return MemoryTracker.newBytes(size);
   }
 
   private static void require(boolean isRight) throws IOException {
@@ -96,19 +91,19 @@ enum Compression {
   // In classes of their own, so that a library is loaded only for its codec.
 
   private static final class SnappyBlocks {
-    static byte[] decode(byte[] from, int size, MemoryTracker memory) throws IOException {
+    static byte[] decode(byte[] from, int size, Budget memory) throws IOException {
       // The native code writes as many bytes as the block says, whatever the array's length.
       require(size <= SNAPPY_RATIO_MAX * from.length && Snappy.uncompressedLength(from) == size);
-      byte[] to = allocate(size, memory);
+      byte[] to = memory.allocate(size);
       require(Snappy.uncompress(from, 0, from.length, to, 0) == size);
       return to;
     }
   }
 
   private static final class Lz4Blocks {
-    static byte[] decode(byte[] from, int size, MemoryTracker memory) throws IOException {
+    static byte[] decode(byte[] from, int size, Budget memory) throws IOException {
       require(size <= LZ4_RATIO_MAX * from.length);
-      byte[] to = allocate(size, memory);
+      byte[] to = memory.allocate(size);
       try {
         require(LZ4Factory.safeInstance().safeDecompressor().decompress(from, to) == size);
       } catch (LZ4Exception | IndexOutOfBoundsException e) {

@@ -1,12 +1,12 @@
 package io.hydrion.module.table.format;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.DatePattern;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
@@ -40,7 +40,7 @@ final class CsvReader implements TableFile {
 
   private final ByteSource source;
   private final LoadOptions options;
-  private final MemoryTracker memory;
+  private final Budget memory;
   private final Runnable check;
   private final List<byte[]> nulls;
   private final List<DatePattern> patterns;
@@ -58,7 +58,7 @@ final class CsvReader implements TableFile {
   /** What a pass over the whole file has shown. */
   private record Inferred(boolean hasHeader, List<ColumnProfile> columns) {}
 
-  CsvReader(ByteSource source, LoadOptions options, MemoryTracker memory, Runnable check) {
+  CsvReader(ByteSource source, LoadOptions options, Budget memory, Runnable check) {
     this.source = source;
     this.options = options;
     this.memory = memory;
@@ -327,7 +327,7 @@ final class CsvReader implements TableFile {
           "the file has no header and %d columns, but the table has %d",
           names.size(), schema.columns().size());
     }
-    MemoryTracker held = MemoryTracker.of(memory);
+    Budget held = memory.child();
     Rows rows = new Rows(schema, held);
     targets = new ArrayList<>();
     for (int i = 0; i < names.size(); i++) {

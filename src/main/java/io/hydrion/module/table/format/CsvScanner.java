@@ -1,8 +1,9 @@
 package io.hydrion.module.table.format;
 
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.Heap;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.DatePattern;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
@@ -20,7 +21,7 @@ final class CsvScanner implements AutoCloseable {
   private static final int RECORD_MAX = 64 << 20;
 
   private final ByteSource source;
-  private final MemoryTracker memory;
+  private final Budget memory;
   private final Runnable check;
   private int delimiter = NONE;
   private int quote = NONE;
@@ -88,7 +89,7 @@ final class CsvScanner implements AutoCloseable {
       int delimiter,
       int quote,
       long skippedLines,
-      MemoryTracker memory,
+      Budget memory,
       Runnable check) {
     this.source = source;
     this.memory = memory;
@@ -223,8 +224,8 @@ final class CsvScanner implements AutoCloseable {
     }
     int length = lengths[field] - doubledQuotes[field];
     if (unescaped.length < length) {
-      memory.take(length - unescaped.length);
-      unescaped = MemoryTracker.newBytes(length);
+      memory.reserve(length - unescaped.length);
+      unescaped = Heap.newBytes(length);
     }
     for (int from = start, to = 0; to < length; to++) {
       unescaped[to] = text[from];
@@ -235,6 +236,6 @@ final class CsvScanner implements AutoCloseable {
 
   @Override
   public void close() {
-    memory.free(unescaped.length);
+    memory.release(unescaped.length);
   }
 }

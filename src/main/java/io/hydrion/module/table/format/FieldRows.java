@@ -2,13 +2,13 @@ package io.hydrion.module.table.format;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.DatePattern;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
@@ -39,7 +39,7 @@ public final class FieldRows {
   private long bytes;
 
   /** A field goes to the column with exactly its name, if there is one. */
-  public FieldRows(Schema schema, String keyColumn, MemoryTracker memory, Consumer<Rows> to) {
+  public FieldRows(Schema schema, String keyColumn, Budget memory, Consumer<Rows> to) {
     this.to = to;
     rows = new Rows(schema, memory);
     for (Column column : schema.columns()) {

@@ -10,8 +10,9 @@ import dev.hardwood.metadata.ColumnChunk;
 import dev.hardwood.metadata.CompressionCodec;
 import dev.hardwood.metadata.Encoding;
 import dev.hardwood.metadata.PhysicalType;
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.Heap;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -45,8 +46,8 @@ final class ParquetChunk implements RowAssembler.Values {
   private final ByteSource source;
   private final ParquetColumn column;
   private final CompressionCodec codec;
-  private final MemoryTracker chunkMemory;
-  private final MemoryTracker pageMemory;
+  private final Budget chunkMemory;
+  private final Budget pageMemory;
   private final Runnable check;
   private final Scratch scratch;
   private long position;
@@ -70,7 +71,7 @@ final class ParquetChunk implements RowAssembler.Values {
       ParquetColumn column,
       ColumnChunk chunk,
       int rows,
-      MemoryTracker memory,
+      Budget memory,
       Scratch scratch,
       Runnable check) {
     TableException.checkFormat(
@@ -84,7 +85,7 @@ final class ParquetChunk implements RowAssembler.Values {
     position = chunk.chunkStartOffset();
     rowsLeft = rows;
     chunkMemory = memory;
-    pageMemory = MemoryTracker.of(memory);
+    pageMemory = memory.child();
     values = new ColumnBuilder(column.storedType(), memory).view();
   }
 
@@ -246,7 +247,7 @@ final class ParquetChunk implements RowAssembler.Values {
         };
   }
 
-  private Vector plain(ByteBuffer data, int count, MemoryTracker memory) throws IOException {
+  private Vector plain(ByteBuffer data, int count, Budget memory) throws IOException {
     require(
         count >= 0
             && count <= 8L * data.remaining()
@@ -278,8 +279,8 @@ final class ParquetChunk implements RowAssembler.Values {
       throws IOException {
     require(to.type().equals(Type.BYTES));
     long[] lengths = deltas(data, count);
-    pageMemory.take(data.remaining());
-    ByteBuffer value = ByteBuffer.wrap(MemoryTracker.newBytes(data.remaining())).limit(0);
+    pageMemory.reserve(data.remaining());
+    ByteBuffer value = ByteBuffer.wrap(Heap.newBytes(data.remaining())).limit(0);
     long total = 0;
     for (int i = 0; i < count; i++) {
       int prefix = prefixes == null ? 0 : (int) prefixes[i];
@@ -294,8 +295,8 @@ final class ParquetChunk implements RowAssembler.Values {
   private ByteBuffer interleave(ByteBuffer data, int count) throws IOException {
     int width = column.width();
     require(width > 0 && (long) width * count == data.remaining());
-    pageMemory.take(data.remaining());
-    byte[] plain = MemoryTracker.newBytes(data.remaining());
+    pageMemory.reserve(data.remaining());
+    byte[] plain = Heap.newBytes(data.remaining());
     for (int stream = 0; stream < width; stream++) {
       for (int i = 0; i < count; i++) {
         plain[i * width + stream] = data.get();
@@ -306,8 +307,8 @@ final class ParquetChunk implements RowAssembler.Values {
 
   private int[] runs(ByteBuffer data, int bits, int count) throws IOException {
     require(count == 0 || bits == 0 || data.hasRemaining());
-    pageMemory.take((long) Integer.BYTES * count);
-    int[] numbers = MemoryTracker.allocate((long) Integer.BYTES * count, () -> new int[count]);
+    pageMemory.reserve((long) Integer.BYTES * count);
+    int[] numbers = Heap.allocate((long) Integer.BYTES * count, () -> new int[count]);
     int start = data.arrayOffset() + data.position();
     new RleBitPackingHybridDecoder(data.array(), start, data.remaining(), bits)
         .readInts(numbers, 0, count);
@@ -320,8 +321,8 @@ final class ParquetChunk implements RowAssembler.Values {
     long blockSize = header.readVarint();
     long miniblocks = header.readVarint();
     require(miniblocks > 0 && miniblocks <= blockSize && blockSize <= 1 << 16);
-    pageMemory.take((long) Long.BYTES * count);
-    long[] numbers = MemoryTracker.allocate((long) Long.BYTES * count, () -> new long[count]);
+    pageMemory.reserve((long) Long.BYTES * count);
+    long[] numbers = Heap.allocate((long) Long.BYTES * count, () -> new long[count]);
     var decoder = new DeltaBinaryPackedDecoder(data.array(), data.arrayOffset() + data.position());
     decoder.readLongs(numbers, null, 0);
     data.position(decoder.getPos() - data.arrayOffset());

@@ -7,9 +7,11 @@ import dev.hardwood.metadata.RepetitionType;
 import dev.hardwood.metadata.RowGroup;
 import dev.hardwood.metadata.SchemaElement;
 import dev.hardwood.schema.FileSchema;
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.BudgetException;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import java.io.IOException;
@@ -33,7 +35,7 @@ final class ParquetReader implements TableFile {
   private static final long VALUES_PER_BYTE_MAX = 10_000;
 
   private final ByteSource source;
-  private final MemoryTracker memory;
+  private final Budget memory;
   private final Runnable check;
   private final FileMetaData metadata;
   private final List<ParquetColumn> columns;
@@ -45,7 +47,7 @@ final class ParquetReader implements TableFile {
     T run() throws IOException;
   }
 
-  ParquetReader(ByteSource source, MemoryTracker memory, Runnable check) {
+  ParquetReader(ByteSource source, Budget memory, Runnable check) {
     this.source = source;
     this.memory = memory;
     this.check = check;
@@ -60,7 +62,7 @@ final class ParquetReader implements TableFile {
   static <T> T guarded(Step<T> step) {
     try {
       return step.run();
-    } catch (TableException | UncheckedIOException e) {
+    } catch (TableException | NoMemoryException | BudgetException | UncheckedIOException e) {
       throw e;
     } catch (IOException | RuntimeException e) {
       throw TableException.format(
@@ -69,8 +71,7 @@ final class ParquetReader implements TableFile {
     }
   }
 
-  private static FileMetaData readFooter(ByteSource source, MemoryTracker memory)
-      throws IOException {
+  private static FileMetaData readFooter(ByteSource source, Budget memory) throws IOException {
     long end = source.length() - MAGIC.length();
     TableException.checkFormat(
         source.has(0, MAGIC) && source.has(end, MAGIC),
@@ -120,7 +121,7 @@ final class ParquetReader implements TableFile {
         "the Parquet file has not as many rows as it announces");
     try (RowAssembler rows = new RowAssembler(schema, table, memory, to)) {
       for (RowGroup group : metadata.rowGroups()) {
-        MemoryTracker pages = MemoryTracker.of(memory);
+        Budget pages = memory.child();
         int size = (int) group.numRows();
         rows.add(guarded(() -> chunks(group, size, pages)), size);
         pages.releaseAll();
@@ -129,7 +130,7 @@ final class ParquetReader implements TableFile {
     }
   }
 
-  private List<ParquetChunk> chunks(RowGroup group, int size, MemoryTracker pages) {
+  private List<ParquetChunk> chunks(RowGroup group, int size, Budget pages) {
     return IntStream.range(0, columns.size())
         .mapToObj(
             i ->

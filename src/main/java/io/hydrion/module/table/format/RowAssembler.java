@@ -1,12 +1,12 @@
 package io.hydrion.module.table.format;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.Casts;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -24,16 +24,16 @@ final class RowAssembler implements AutoCloseable {
   }
 
   private final Schema file;
-  private final MemoryTracker memory;
+  private final Budget memory;
   private final Consumer<Rows> to;
   private final Rows rows;
   private final int[] targets;
   private final int[] missing;
   private long rowsRead;
 
-  RowAssembler(Schema file, Schema table, MemoryTracker memory, Consumer<Rows> to) {
+  RowAssembler(Schema file, Schema table, Budget memory, Consumer<Rows> to) {
     this.file = file;
-    this.memory = MemoryTracker.of(memory);
+    this.memory = memory.child();
     this.to = to;
     List<String> names = file.columns().stream().map(Column::name).toList();
     targets = names.stream().mapToInt(table::indexOf).toArray();

@@ -1,12 +1,13 @@
 package io.hydrion.module.table.format;
 
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.Heap;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.data.Casts;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.StringPool;
 import io.hydrion.module.table.data.TableException;
@@ -69,8 +70,7 @@ public final class TableCodec {
         out.write(before.until());
         write(before.type(), out);
       }
-      ColumnBuilder initial =
-          new ColumnBuilder(column.typeIn(column.added()), MemoryTracker.unlimited());
+      ColumnBuilder initial = new ColumnBuilder(column.typeIn(column.added()), Budget.NONE);
       initial.appendValue(column.initial());
       SegmentCodec.write(new OpenSegment(initial.view(), 0), out);
     }
@@ -105,7 +105,7 @@ public final class TableCodec {
       live++;
     }
     Object filler = segment.get(live);
-    ColumnBuilder kept = new ColumnBuilder(type, MemoryTracker.unlimited());
+    ColumnBuilder kept = new ColumnBuilder(type, Budget.NONE);
     Scratch scratch = new Scratch();
     for (int from = 0; from < group.size(); from += Scratch.ROWS) {
       Scratch.Mark mark = scratch.mark();
@@ -188,7 +188,7 @@ public final class TableCodec {
       groups.add(group);
       rows += group.size();
       bytes += group.memoryBytes();
-      MemoryTracker.requireHeap(1 << 20); // for the next groups
+      Heap.require(1 << 20); // for the next groups
     }
     checkSize.accept(empty.memoryBytesWith(rows, bytes));
     Table.Successor table = empty.next();

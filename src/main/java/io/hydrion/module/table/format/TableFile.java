@@ -1,8 +1,8 @@
 package io.hydrion.module.table.format;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.util.DeferredJars;
 import java.util.function.Consumer;
@@ -35,8 +35,7 @@ public interface TableFile {
    *
    * @param check called periodically; may throw to abort
    */
-  static TableFile open(
-      ByteSource source, LoadOptions options, MemoryTracker memory, Runnable check) {
+  static TableFile open(ByteSource source, LoadOptions options, Budget memory, Runnable check) {
     LoadOptions.Format format = options.format() == null ? formatOf(source) : options.format();
     if (format != LoadOptions.Format.CSV && options.isForCsv()) {
       throw TableException.invalid("the file is %s, but has options for CSV", format);

@@ -1,5 +1,7 @@
 package io.hydrion.module.table.format;
 
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.Heap;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Rows;
@@ -9,7 +11,6 @@ import io.hydrion.module.table.Table.Successor;
 import io.hydrion.module.table.TableSnapshot;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -98,14 +99,14 @@ public final class TableLog {
     public synchronized void write(byte[] a, int off, int len) {
       if (len > buf.length - count) {
         int needed = checkLength((long) count + len);
-        buf = MemoryTracker.copy(buf, 0, Math.clamp(buf.length * 3L / 2, needed, LENGTH_MAX));
+        buf = Heap.copy(buf, 0, Math.clamp(buf.length * 3L / 2, needed, LENGTH_MAX));
       }
       super.write(a, off, len);
     }
 
     @Override
     public synchronized byte[] toByteArray() {
-      return MemoryTracker.copy(buf, 0, count);
+      return Heap.copy(buf, 0, count);
     }
 
     synchronized void free() {
@@ -181,7 +182,7 @@ public final class TableLog {
     for (int i = 0; i < rows.schema().columns().size(); i++) {
       Vector values = rows.column(i).view();
       if (size < rows.size()) {
-        ColumnBuilder some = new ColumnBuilder(values.type(), MemoryTracker.unlimited());
+        ColumnBuilder some = new ColumnBuilder(values.type(), Budget.NONE);
         some.append(values, from, size);
         values = some.view();
       }
@@ -228,7 +229,7 @@ public final class TableLog {
       }
       length = checkLength((long) length + bytes.size());
       rows += group.size();
-      query.memory().take(2L * bytes.size()); // finish() copies them
+      query.budget().reserve(2L * bytes.size()); // finish() copies them
       groups.add(bytes.toByteArray());
     }
 
@@ -239,7 +240,7 @@ public final class TableLog {
     /** The part. It ends the use, so that the groups are garbage while the part is decoded. */
     public byte[] finish() {
       bytes.free();
-      byte[] part = MemoryTracker.newBytes(length);
+      byte[] part = Heap.newBytes(length);
       ByteBuffer body = ByteBuffer.wrap(part).order(ByteOrder.LITTLE_ENDIAN);
       int deletedRanges = 0;
       body.putInt(ROWS).putInt(deletedRanges).putInt(groups.size());
@@ -250,8 +251,8 @@ public final class TableLog {
   }
 
   private static void writeRanges(long[] rows, ByteWriter out) throws IOException {
-    ColumnBuilder gaps = new ColumnBuilder(Type.I64, MemoryTracker.unlimited());
-    ColumnBuilder lengths = new ColumnBuilder(Type.I64, MemoryTracker.unlimited());
+    ColumnBuilder gaps = new ColumnBuilder(Type.I64, Budget.NONE);
+    ColumnBuilder lengths = new ColumnBuilder(Type.I64, Budget.NONE);
     long end = 0;
     for (int i = 0; i < rows.length; ) {
       long first = rows[i];
@@ -263,7 +264,7 @@ public final class TableLog {
     }
     out.write(gaps.size());
     if (gaps.size() > 0) {
-      MemoryTracker.requireHeap(2 * gaps.memoryBytes()); // for encoding
+      Heap.require(2 * gaps.memoryBytes()); // for encoding
       SegmentCodec.write(Segment.encode(gaps.view()), out);
       SegmentCodec.write(Segment.encode(lengths.view()), out);
     }
@@ -276,10 +277,10 @@ public final class TableLog {
    * @param check called periodically; may throw to abort
    */
   public static List<byte[]> insertions(
-      TableSnapshot table, long firstRow, MemoryTracker memory, Runnable check) {
+      TableSnapshot table, long firstRow, Budget memory, Runnable check) {
     Schema schema = table.schema();
     List<byte[]> parts = new ArrayList<>();
-    MemoryTracker buffered = MemoryTracker.of(memory);
+    Budget buffered = memory.child();
     Rows rows = new Rows(schema, buffered);
     Scratch scratch = new Scratch();
     for (RowGroup group : table.groups()) {
@@ -290,7 +291,7 @@ public final class TableLog {
         check.run();
         if (rows.size() + Scratch.ROWS > RowGroup.ROWS) {
           parts.add(insertion(rows));
-          memory.take(2L * parts.getLast().length); // with the decoded rows
+          memory.reserve(2L * parts.getLast().length); // with the decoded rows
           buffered.releaseAll();
           rows = new Rows(schema, buffered);
         }
@@ -326,7 +327,7 @@ public final class TableLog {
   /**
    * The part that deletes the live rows of a group and inserts them again, which frees the group.
    */
-  public static byte[] relocation(RowGroup group, Schema schema, MemoryTracker memory) {
+  public static byte[] relocation(RowGroup group, Schema schema, Budget memory) {
     Rows rows = new Rows(schema, memory);
     Scratch scratch = new Scratch();
     for (int from = 0; from < group.size(); from += Scratch.ROWS) {

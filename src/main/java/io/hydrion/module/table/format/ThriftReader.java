@@ -1,7 +1,8 @@
 package io.hydrion.module.table.format;
 
 import dev.hardwood.internal.thrift.ThriftCompactReader;
-import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.Heap;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -17,11 +18,11 @@ final class ThriftReader extends ThriftCompactReader {
   private static final long ELEMENT_BYTES = 32;
 
   private final int length;
-  private final MemoryTracker memory;
+  private final Budget memory;
   private int depth;
   private int skipped;
 
-  ThriftReader(ByteBuffer bytes, MemoryTracker memory) {
+  ThriftReader(ByteBuffer bytes, Budget memory) {
     super(bytes);
     this.length = bytes.remaining();
     this.memory = memory;
@@ -37,8 +38,8 @@ final class ThriftReader extends ThriftCompactReader {
   @Override
   public byte[] readBinary() throws IOException {
     int size = fitting(readVarint());
-    memory.take(2L * size);
-    byte[] bytes = MemoryTracker.newBytes(size);
+    memory.reserve(2L * size);
+    byte[] bytes = Heap.newBytes(size);
     readBytes(bytes);
     return bytes;
   }
@@ -47,7 +48,7 @@ final class ThriftReader extends ThriftCompactReader {
   public CollectionHeader readListHeader() throws IOException {
     CollectionHeader header = super.readListHeader();
     int size = fitting(header.size());
-    memory.take(size * (header.elementType() == STRUCT ? STRUCT_BYTES : ELEMENT_BYTES));
+    memory.reserve(size * (header.elementType() == STRUCT ? STRUCT_BYTES : ELEMENT_BYTES));
     return header;
   }
 

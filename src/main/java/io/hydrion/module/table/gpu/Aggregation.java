@@ -266,7 +266,7 @@ final class Aggregation {
 
   private Table read(Pass.Groups groups, Device device, Query query)
       throws DeviceException, UnsupportedException {
-    ResultTableBuilder to = new ResultTableBuilder(plan.fields(), query.memory());
+    ResultTableBuilder to = new ResultTableBuilder(plan.fields(), query.budget());
     int width = cells.size();
     for (long from = 0; from < groups.slots(); from += SLOTS_OF_A_COPY) {
       query.check();

@@ -1,5 +1,6 @@
 package io.hydrion.module.table.gpu;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
@@ -275,20 +276,20 @@ public final class GpuEngine implements AutoCloseable {
           || (choice == Choice.AUTO && !isForDevice(Pipeline.scan(input).table()))) {
         return null;
       }
-      long heapBytes = query.memory().used();
+      long heapBytes = query.budget().bytes();
       UnsupportedException why;
       try {
         device.prepare(query, choice == Choice.GPU);
         return operator.run(input);
       } catch (UnsupportedException e) {
         why = e;
-      } catch (TableException e) {
-        if (e.reason() != TableException.Reason.MEMORY || choice == Choice.GPU) {
+      } catch (NoMemoryException e) {
+        if (choice == Choice.GPU) {
           throw e;
         }
         why = new UnsupportedException(Cause.MEMORY, "the heap is too full for the device's rows");
       }
-      query.memory().free(query.memory().used() - heapBytes);
+      query.budget().release(query.budget().bytes() - heapBytes);
       refusal = refusal == null ? why : refusal;
       return null;
     }
@@ -375,11 +376,11 @@ public final class GpuEngine implements AutoCloseable {
     private <T> T compile(Plan plan, Compiler<T> compiler) throws UnsupportedException {
       T dry =
           compiler.compile(
-              Pipeline.of(plan, right -> new Result(right.fields(), List.of()), query.memory()));
+              Pipeline.of(plan, right -> new Result(right.fields(), List.of()), query.budget()));
       return isDryRun || !Pipeline.hasJoin(plan)
           ? dry
           : compiler.compile(
-              Pipeline.of(plan, right -> CpuEngine.execute(right, query), query.memory()));
+              Pipeline.of(plan, right -> CpuEngine.execute(right, query), query.budget()));
     }
   }
 

@@ -1,7 +1,8 @@
 package io.hydrion.module.table.gpu;
 
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.BudgetException;
 import io.hydrion.module.table.data.Doubles;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.StringPool;
 import io.hydrion.module.table.data.StringTable;
@@ -52,7 +53,7 @@ record Lookup(
   /**
    * @param rows the number of rows in the column
    */
-  static Lookup of(Expression e, ColumnSource source, long rows, MemoryTracker memory)
+  static Lookup of(Expression e, ColumnSource source, long rows, Budget memory)
       throws UnsupportedException {
     long range = source.high() - source.low();
     if (source.isText()
@@ -61,7 +62,7 @@ record Lookup(
             || (source.low() <= source.high() && (range < 0 || range >= RANGE_MAX))) {
       throw new UnsupportedException("a function of a column with too many different values");
     }
-    memory.take(Long.BYTES * source.texts());
+    memory.reserve(Long.BYTES * source.texts());
     return new Maker(e, source, memory).make();
   }
 
@@ -75,7 +76,7 @@ record Lookup(
     private long least = Long.MAX_VALUE;
     private long most = Long.MIN_VALUE;
 
-    Maker(Expression e, ColumnSource source, MemoryTracker memory) {
+    Maker(Expression e, ColumnSource source, Budget memory) {
       Type type = source.type();
       evaluator =
           Evaluator.of(
@@ -106,10 +107,8 @@ record Lookup(
         evaluate(none, ofNull, 0);
         isNullable |= source.isNullable() && ofNull[0] == NOTHING;
         return new Lookup(low, tables, ofNull[0], isNullable, texts, least, most);
-      } catch (TableException e) {
-        if (e.reason() == TableException.Reason.MEMORY) {
-          throw e;
-        }
+      } catch (TableException | BudgetException e) {
+
         // The failing value may not occur in any row.
         throw new UnsupportedException("an expression that may fail for some value");
       }

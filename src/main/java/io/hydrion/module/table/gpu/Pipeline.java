@@ -1,12 +1,12 @@
 package io.hydrion.module.table.gpu;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.TableSnapshot;
 import io.hydrion.module.table.cpu.Result;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Doubles;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.encoding.Layout;
@@ -66,7 +66,7 @@ final class Pipeline implements Program.Sources {
   }
 
   private final Executor executor;
-  private final MemoryTracker memory;
+  private final Budget memory;
   private final Scan scan;
   private final TableSnapshot snapshot;
   private final Map<Integer, ColumnSource> known = new HashMap<>();
@@ -75,7 +75,7 @@ final class Pipeline implements Program.Sources {
   private final List<Expression> columns;
   private int sources;
 
-  private Pipeline(Plan plan, Executor executor, MemoryTracker memory) throws UnsupportedException {
+  private Pipeline(Plan plan, Executor executor, Budget memory) throws UnsupportedException {
     this.executor = executor;
     this.memory = memory;
     scan = scan(plan);
@@ -87,8 +87,7 @@ final class Pipeline implements Program.Sources {
     columns = flatten(plan);
   }
 
-  static Pipeline of(Plan plan, Executor executor, MemoryTracker memory)
-      throws UnsupportedException {
+  static Pipeline of(Plan plan, Executor executor, Budget memory) throws UnsupportedException {
     return new Pipeline(plan, executor, memory);
   }
 
@@ -270,7 +269,7 @@ final class Pipeline implements Program.Sources {
   }
 
   @Override
-  public MemoryTracker memory() {
+  public Budget memory() {
     return memory;
   }
 

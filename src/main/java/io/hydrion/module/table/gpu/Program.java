@@ -1,9 +1,9 @@
 package io.hydrion.module.table.gpu;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.Comparison;
 import io.hydrion.module.table.data.Decimals;
 import io.hydrion.module.table.data.Doubles;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.StringTable;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Type.Kind;
@@ -117,7 +117,7 @@ final class Program {
     ColumnSource get(int column) throws UnsupportedException;
 
     /** Counts what is computed from them. */
-    MemoryTracker memory();
+    Budget memory();
   }
 
   /** One component of a key. Its possible values are numbered from 0, with NULL last. */

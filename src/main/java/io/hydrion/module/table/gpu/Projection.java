@@ -67,7 +67,7 @@ final class Projection {
   private Result.Page page(long[] cells, int width, Query query) {
     List<ColumnBuilder> columns =
         plan.fields().stream()
-            .map(field -> new ColumnBuilder(field.type(), query.memory()))
+            .map(field -> new ColumnBuilder(field.type(), query.budget()))
             .toList();
     for (int i = 0; i < columns.size(); i++) {
       ColumnBuilder to = columns.get(i);

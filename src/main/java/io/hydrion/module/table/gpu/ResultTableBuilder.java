@@ -1,12 +1,12 @@
 package io.hydrion.module.table.gpu;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.TableSnapshot;
 import io.hydrion.module.table.cpu.Result;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.encoding.OpenSegment;
 import io.hydrion.module.table.encoding.Segment;
 import io.hydrion.module.table.plan.Field;
@@ -16,13 +16,13 @@ import java.util.List;
 /** Builds a table of computed rows as input for the rest of a plan. Columns are named by number. */
 final class ResultTableBuilder {
   private final List<Field> fields;
-  private final MemoryTracker memory;
+  private final Budget memory;
   private final Schema schema;
   private final List<RowGroup> groups = new ArrayList<>();
   private List<ColumnBuilder> columns;
   private int size;
 
-  ResultTableBuilder(List<Field> fields, MemoryTracker memory) {
+  ResultTableBuilder(List<Field> fields, Budget memory) {
     this.fields = fields;
     this.memory = memory;
     Schema.Builder builder = Schema.builder();

@@ -1,5 +1,8 @@
 package io.hydrion.module.table.gpu;
 
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.BudgetException;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
@@ -7,7 +10,6 @@ import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.cpu.Result;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -77,19 +79,18 @@ public final class SelfTest {
 
   private final Device device;
   private final DeviceMemory memory;
-  private final MemoryTracker heap;
+  private final Budget heap;
   private final Query query;
   private final Consumer<String> passed;
   private final int rows;
   private final Random random = new Random(1);
 
-  private SelfTest(Device device, MemoryTracker heap, Consumer<String> passed)
-      throws DeviceException {
+  private SelfTest(Device device, Budget heap, Consumer<String> passed) throws DeviceException {
     this.device = device;
     this.heap = heap;
     this.passed = passed;
     memory = new DeviceMemory(device);
-    query = new Query(Runnable::run, 1, MemoryTracker.of(heap), Long.MAX_VALUE, Clock.system());
+    query = new Query(Runnable::run, 1, heap.child(), Clock.system());
     // The last tile is not full.
     rows = TILES_OF_A_BLOCK * device.blocks(Integer.MAX_VALUE) * Scratch.ROWS - 77;
   }
@@ -100,7 +101,7 @@ public final class SelfTest {
       long freeMb = device.freeBytes() >> 20;
       report.accept(
           device.name() + ", " + device.processors() + " processors, " + freeMb + " MB free");
-      run(device, MemoryTracker.unlimited(), name -> report.accept("ok: " + name));
+      run(device, Budget.NONE, name -> report.accept("ok: " + name));
       report.accept("The GPU has passed its self-test.");
       return true;
     } catch (DeviceException e) {
@@ -115,8 +116,7 @@ public final class SelfTest {
    * @param passed takes the name of each check that it passes
    * @throws TableException if the heap is full
    */
-  static void run(Device device, MemoryTracker heap, Consumer<String> passed)
-      throws DeviceException {
+  static void run(Device device, Budget heap, Consumer<String> passed) throws DeviceException {
     device.limitProcessors(PROCESSORS_MAX);
     SelfTest test = new SelfTest(device, heap, passed);
     try {
@@ -146,13 +146,12 @@ public final class SelfTest {
       memory.endQuery();
     } catch (DeviceException e) {
       throw new DeviceException(e.kind(), failed(name, e.getMessage()));
+    } catch (NoMemoryException | BudgetException e) {
+      throw e;
     } catch (UnsupportedException | RuntimeException e) {
-      if (e instanceof TableException lack && lack.reason() == TableException.Reason.MEMORY) {
-        throw lack;
-      }
       failure = "the results make no sense: " + e;
     } finally {
-      query.memory().releaseAll();
+      query.budget().releaseAll();
     }
     if (!failure.isEmpty()) {
       throw new DeviceException(Kind.FAILURE, failed(name, failure));
@@ -170,7 +169,7 @@ public final class SelfTest {
   private Table table() {
     Table table = Table.empty(SCHEMA);
     for (int first = 0; first < rows; first += RowGroup.ROWS) {
-      Rows group = new Rows(SCHEMA, query.memory());
+      Rows group = new Rows(SCHEMA, query.budget());
       for (long id = first; id < Math.min(rows, first + RowGroup.ROWS); id++) {
         group.add(
             id,
@@ -186,9 +185,9 @@ public final class SelfTest {
             id % 17 == 0 ? null : Bytes.utf8("w" + random.nextInt(WORDS)));
       }
       table = table.with(group);
-      query.memory().releaseAll();
+      query.budget().releaseAll();
     }
-    heap.take(table.memoryBytes());
+    heap.reserve(table.memoryBytes());
     Table.Successor next = table.next();
     next.delete(new long[] {3, 64, rows - 1}, 3);
     return next.finish();
@@ -216,7 +215,7 @@ public final class SelfTest {
   // ---- checks
 
   private Pipeline pipeline(Plan plan) throws UnsupportedException {
-    return Pipeline.of(plan, this::onCpu, query.memory());
+    return Pipeline.of(plan, this::onCpu, query.budget());
   }
 
   private Result onCpu(Plan plan) {
@@ -260,7 +259,7 @@ public final class SelfTest {
 
   /** Each side unpacks what the other has packed. */
   private boolean packing(boolean isDelta) throws DeviceException {
-    query.memory().take(4L * Long.BYTES * rows);
+    query.budget().reserve(4L * Long.BYTES * rows);
     long[] values = random.longs(rows, 5, 1L << 37).toArray();
     Packing packing = new Packing(device, memory, isDelta, 7);
     Longs ofCpu = Packer.CPU.pack(values.clone(), isDelta, 7);

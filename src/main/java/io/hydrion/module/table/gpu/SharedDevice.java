@@ -1,9 +1,10 @@
 package io.hydrion.module.table.gpu;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.BudgetException;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.cpu.Query;
-import io.hydrion.module.table.data.MemoryTracker;
-import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.gpu.DeviceException.Kind;
 import io.hydrion.module.table.gpu.GpuStatus.Cause;
 import io.hydrion.module.table.gpu.GpuStatus.State;
@@ -98,7 +99,7 @@ final class SharedDevice implements AutoCloseable {
   /** The self-test counts as the query's memory, but outlasts its timeout: others need it too. */
   @GuardedBy("lock")
   private void open(Query query) {
-    MemoryTracker heap = MemoryTracker.of(query.memory());
+    Budget heap = query.budget().childWithoutDeadline();
     try {
       Device opened = Driver.open();
       device = opened;
@@ -113,7 +114,7 @@ final class SharedDevice implements AutoCloseable {
       } else {
         lose(e);
       }
-    } catch (TableException e) {
+    } catch (NoMemoryException | BudgetException e) { // it may time out while it waits for memory
       putOff("the self-test lacks memory");
     } finally {
       heap.releaseAll();
@@ -176,7 +177,7 @@ final class SharedDevice implements AutoCloseable {
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      query.cancel();
+      query.budget().cancel();
       query.check();
     }
   }

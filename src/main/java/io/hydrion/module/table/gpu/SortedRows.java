@@ -58,7 +58,7 @@ final class SortedRows {
     if (size == 0) {
       return new int[0];
     }
-    query.memory().take(8L * size);
+    query.budget().reserve(8L * size);
     // Downloads are made of longs, each of which holds two numbers.
     long[] pairs = new long[(size + 1) / 2];
     device.download(pass.sort(all, keys - 1) + Integer.BYTES * offset, pairs);
@@ -72,7 +72,7 @@ final class SortedRows {
    * table. Overwrites the numbers.
    */
   Plan fetch(int[] rows, Query query) {
-    query.memory().take(20L * words);
+    query.budget().reserve(20L * words);
     long[] wanted = new long[words];
     for (int row : rows) {
       wanted[row / Long.SIZE] |= 1L << row;
@@ -91,7 +91,7 @@ final class SortedRows {
       int word = rows[i] / Long.SIZE;
       rows[i] = before[word] + Long.bitCount(wanted[word] & ((1L << rows[i]) - 1));
     }
-    ResultTableBuilder sorted = new ResultTableBuilder(sort.fields(), query.memory());
+    ResultTableBuilder sorted = new ResultTableBuilder(sort.fields(), query.budget());
     CpuEngine.executeInOrder(stored, rows, query).pages().forEach(sorted::add);
     return new Scan("sorted", sorted.build());
   }

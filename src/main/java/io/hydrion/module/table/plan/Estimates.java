@@ -1,10 +1,12 @@
 package io.hydrion.module.table.plan;
 
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.BudgetException;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.TableSnapshot;
 import io.hydrion.module.table.data.Comparison;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Vector;
@@ -212,7 +214,7 @@ public final class Estimates {
             .mapToLong(group -> Math.ceilDiv(group.size(), Scratch.ROWS))
             .sum();
     int runRows = Math.clamp(RUNS * RUN_ROWS / Math.max(1, batches), RUN_ROWS, Scratch.ROWS);
-    Scratch scratch = new Scratch(new MemoryTracker(SAMPLE_BYTES_MAX));
+    Scratch scratch = new Scratch(new Budget(SAMPLE_BYTES_MAX));
     long batch = 0;
     int run = 0;
     try {
@@ -226,7 +228,7 @@ public final class Estimates {
           }
         }
       }
-    } catch (TableException ignored) {
+    } catch (TableException | NoMemoryException | BudgetException ignored) {
       // The sample ends here. The query itself fails only if it needs the same row.
     }
   }

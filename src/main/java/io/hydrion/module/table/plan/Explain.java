@@ -1,7 +1,7 @@
 package io.hydrion.module.table.plan;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.And;
@@ -212,7 +212,7 @@ public final class Explain {
     if (literal.value() == null) {
       return "NULL";
     }
-    ColumnBuilder one = new ColumnBuilder(literal.type(), MemoryTracker.unlimited());
+    ColumnBuilder one = new ColumnBuilder(literal.type(), Budget.NONE);
     one.appendValue(literal.value());
     String text = new String(ValueText.format(one.view(), 0), StandardCharsets.UTF_8);
     return literal.type().isNumber() ? text : "'" + text + "'";

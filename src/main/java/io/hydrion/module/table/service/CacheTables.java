@@ -1,13 +1,16 @@
 package io.hydrion.module.table.service;
 
 import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.FanOut;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.command.KeyWalk;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.query.QueryRunner;
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.Heap;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.cpu.Query;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Utf8;
@@ -24,15 +27,10 @@ import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.util.Bytes;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -40,7 +38,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Tables made of the keys of a server or a cluster (decision 150). */
 final class CacheTables {
-  private static final long CHECK_MILLIS = 50;
 
   private final TableService tables;
   private final Supplier<@Nullable Cluster> cluster;
@@ -64,18 +61,13 @@ final class CacheTables {
     }
     KeyScan scan =
         new KeyScan(request, KeyScan.source(request, 2), request.copy(3), fields, cluster.get());
-    MemoryTracker memory = tables.memory();
-    try {
-      Page page = scan.read(cursor, memory);
-      out.array(2);
-      out.integer(page.cursor());
-      out.array(page.rows().size());
-      for (List<byte[]> row : page.rows()) {
-        out.array(row.size());
-        row.forEach(out::bulk);
-      }
-    } finally {
-      memory.releaseAll();
+    Page page = scan.read(cursor, request.budget());
+    out.array(2);
+    out.integer(page.cursor());
+    out.array(page.rows().size());
+    for (List<byte[]> row : page.rows()) {
+      out.array(row.size());
+      row.forEach(out::bulk);
     }
   }
 
@@ -98,7 +90,7 @@ final class CacheTables {
       await(request, query, () -> series.load(old, replaces), old, true);
     } else {
       Load load = new Load(request, old);
-      Callable<Loaded> task = () -> old == null ? load.intoNewTable() : load.into(old, replaces);
+      Supplier<Loaded> task = () -> old == null ? load.intoNewTable() : load.into(old, replaces);
       await(request, load.query, task, old, load.source.hasFields());
     }
   }
@@ -109,23 +101,21 @@ final class CacheTables {
   private void await(
       Request request,
       Query query,
-      Callable<Loaded> task,
+      Supplier<Loaded> task,
       @Nullable Definition old,
       boolean hasFields) {
-    request.memory().reserveToWait();
-    new WaitingTask<>(
-            tables,
-            query,
-            false,
-            task,
-            (again, to, loaded) -> {
-              if (old == null && loaded.rows() == 0 && hasFields) {
-                to.integer(0); // a table without the fields would leave them out of later loads
-              } else {
-                TableChanges.finishLoad(again, to, loaded, old);
-              }
-            })
-        .begin(request);
+    tables.await(
+        request,
+        query,
+        QueryRunner.Mode.PARALLEL,
+        task,
+        (again, to, loaded) -> {
+          if (old == null && loaded.rows() == 0 && hasFields) {
+            to.integer(0); // a table without the fields would leave them out of later loads
+          } else {
+            TableChanges.finishLoad(again, to, loaded, old);
+          }
+        });
   }
 
   /** One TABLE.LOAD. Used by one thread at a time. */
@@ -172,7 +162,7 @@ final class CacheTables {
             throw e;
           }
         }
-        query.memory().releaseAll();
+        query.budget().releaseAll();
       }
     }
 
@@ -200,7 +190,7 @@ final class CacheTables {
       return TableLog.Insertion.of(
           query,
           insertion -> {
-            MemoryTracker batch = MemoryTracker.of(query.memory());
+            Budget batch = query.budget().child();
             FieldRows rows = new FieldRows(schema, source.keyColumn, batch, insertion::add);
             forEachRow(observer.andThen(rows::add));
             rows.flush();
@@ -211,7 +201,7 @@ final class CacheTables {
     /** Goes through the slots in order, wherever they are, so that it reads each once. */
     private void forEachRow(Consumer<List<byte[]>> to) {
       checkSlots();
-      MemoryTracker memory = MemoryTracker.of(query.memory());
+      Budget memory = query.budget().child();
       long cursor = 0;
       do {
         query.check();
@@ -230,9 +220,9 @@ final class CacheTables {
           slot++) {
         Topology topology = nodes.view().topology();
         if (!(topology.owner(slot) instanceof Node owner) || owner.hasFailed()) {
-          throw TableException.refused(Cluster.DOWN);
+          throw new CommandError(Cluster.DOWN);
         } else if (topology.target(slot) != null) {
-          throw TableException.refused(KeyWalk.MOVING);
+          throw new CommandError(KeyWalk.MOVING);
         }
       }
     }
@@ -242,43 +232,27 @@ final class CacheTables {
       return nodes == null || nodes.view().isSelf(owner) ? null : owner;
     }
 
-    private Page ask(Node node, long cursor, MemoryTracker memory) {
+    private Page ask(Node node, long cursor, Budget memory) {
       RespWriter command = new RespWriter();
       command.array(4 + fields.size());
       List.of("TABLE.SCAN", Long.toString(cursor), source.name()).forEach(command::bulk);
       command.bulk(pattern);
       fields.forEach(command::bulk);
-      byte[] reply = await(Objects.requireNonNull(sender).apply(node, command.toBytes()));
+      byte[] reply =
+          FanOut.await(Objects.requireNonNull(sender).apply(node, command.toBytes()), memory);
       if (reply[0] == '-') {
-        throw TableException.refused(
-            new String(reply, 1, reply.length - 3, StandardCharsets.UTF_8));
+        throw new CommandError(Bytes.string(reply, 1, reply.length - 3));
       }
-      memory.take(2L * reply.length);
+      memory.reserve(2L * reply.length);
       RespReader reader = new RespReader(reply, reply.length);
       List<?> parts =
-          MemoryTracker.allocate(
-              reply.length, () -> (List<?>) Objects.requireNonNull(reader.next()));
+          Heap.allocate(reply.length, () -> (List<?>) Objects.requireNonNull(reader.next()));
       return new Page(
           (Long) parts.getFirst(),
           ((List<?>) parts.getLast())
               .stream()
                   .map(row -> ((List<?>) row).stream().map(byte[].class::cast).toList())
                   .toList());
-    }
-
-    private byte[] await(CompletableFuture<byte[]> reply) {
-      while (true) {
-        try {
-          return reply.get(CHECK_MILLIS, TimeUnit.MILLISECONDS);
-        } catch (TimeoutException e) {
-          query.check();
-        } catch (InterruptedException e) {
-          Thread.currentThread().interrupt();
-          throw new TableException(TableException.Reason.CANCELLED, "the query was cancelled");
-        } catch (ExecutionException e) {
-          throw new IllegalStateException(e);
-        }
-      }
     }
   }
 }

@@ -10,9 +10,9 @@ import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.encoding.Packer;
 import io.hydrion.module.table.format.Codec;
+import io.hydrion.util.Bytes;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 
 /** CODEC.*: compresses what a client sends, on the threads for queries. */
 public final class CodecCommands {
@@ -54,7 +54,7 @@ public final class CodecCommands {
   private void run(Request request, boolean encodes) {
     Codec codec =
         Arrays.stream(Codec.values())
-            .filter(one -> request.is(1, one.name().toLowerCase(Locale.ROOT)))
+            .filter(one -> request.is(1, Bytes.lower(one.name())))
             .findFirst()
             .orElseThrow(
                 () ->
@@ -64,19 +64,18 @@ public final class CodecCommands {
     if (isOnGpu && !codec.packs()) {
       throw TableException.invalid("DEVICE GPU: %s runs only on the CPU", codec);
     }
-    request.memory().reserve(2L * request.byteCount());
+    request.budget().reserve(2L * request.byteCount());
     byte[] data = request.copy(2);
     long max = request.settings().get(PROTO_MAX_BULK_LEN);
     Query query = tables.query(TableChanges.MILLIS_MAX);
     Packer packer = isOnGpu ? tables.gpu().packer(query) : Packer.CPU;
-    TableAccess.await(
-        tables,
+    tables.await(
         request,
         query,
         () ->
             encodes
                 ? codec.encode(data, packer)
-                : codec.decode(data, max, query.memory(), query::check, packer),
+                : codec.decode(data, max, query.budget(), query::check, packer),
         (again, to, result) -> to.bulk(result));
   }
 }

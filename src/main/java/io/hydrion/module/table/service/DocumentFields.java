@@ -1,7 +1,7 @@
 package io.hydrion.module.table.service;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.json.Json;
-import io.hydrion.module.json.JsonBudget;
 import io.hydrion.module.json.JsonCursor;
 import io.hydrion.module.json.JsonKind;
 import io.hydrion.module.json.JsonStrings;
@@ -49,9 +49,7 @@ final class DocumentFields {
 
   private int forEach(Json object, byte[] prefix, BiConsumer<byte[], Json> to) {
     int visited = 0;
-    for (JsonCursor member = new JsonCursor(object, JsonBudget.unlimited());
-        member.next();
-        visited++) {
+    for (JsonCursor member = new JsonCursor(object, Budget.NONE); member.next(); visited++) {
       ByteArrayOutputStream path = new ByteArrayOutputStream();
       path.writeBytes(prefix);
       JsonStrings.writeContent(member.name(), path::write);

@@ -2,16 +2,15 @@ package io.hydrion.module.table.service;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.command.KeyWalk;
+import io.hydrion.execution.Authorization;
 import io.hydrion.execution.Request;
-import io.hydrion.memory.NoMemoryException;
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.Heap;
 import io.hydrion.module.json.Json;
-import io.hydrion.module.json.JsonBudget;
 import io.hydrion.module.json.JsonKind;
 import io.hydrion.module.json.JsonStrings;
 import io.hydrion.module.json.service.JsonValue;
 import io.hydrion.module.table.Schema;
-import io.hydrion.module.table.data.MemoryTracker;
-import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.format.FieldRows;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
@@ -28,7 +27,6 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /** Reads the keys of a {@link KeyWalk} as rows. Used by one thread at a time. */
@@ -96,35 +94,29 @@ final class KeyScan {
     keyspace = request.keyspace();
     database = request.db().index();
     walk = new KeyWalk(request, glob, source.command, cluster);
-    KeyWalk.require(request, "table.scan");
+    var unused = Authorization.keysOf(request, "table.scan");
   }
 
   /** The source that an argument names. */
   static Source source(Request request, int i) {
     return Arrays.stream(Source.values())
-        .filter(source -> request.is(i, source.name().toLowerCase(Locale.ROOT)))
+        .filter(source -> request.is(i, Bytes.lower(source.name())))
         .findAny()
         .orElseThrow(() -> new CommandError(Errors.SYNTAX));
   }
 
   /** The page at a cursor, as {@link KeyWalk#read} reads it. */
-  Page read(long cursor, MemoryTracker memory) {
+  Page read(long cursor, Budget memory) {
     RowReader reader = new RowReader(memory);
-    try {
-      return new Page(walk.read(cursor, WORK_A_PAGE, reader), reader.rows);
-    } catch (CommandError e) {
-      throw TableException.refused(String.valueOf(e.getMessage()));
-    } catch (NoMemoryException e) {
-      throw new TableException(TableException.Reason.MEMORY, "no memory for a value from disk");
-    }
+    return new Page(walk.read(cursor, WORK_A_PAGE, reader), reader.rows);
   }
 
   /** The reading of one page. A field counts as a unit of work. */
   private final class RowReader extends KeyWalk.Reader {
     final List<List<byte[]>> rows = new ArrayList<>();
-    final MemoryTracker memory;
+    final Budget memory;
 
-    RowReader(MemoryTracker memory) {
+    RowReader(Budget memory) {
       this.memory = memory;
     }
 
@@ -161,7 +153,7 @@ final class KeyScan {
     }
 
     private void add(String field, String value, List<byte[]> row) {
-      memory.take(2L * VALUE_BYTES + field.length() + value.length());
+      memory.reserve(2L * VALUE_BYTES + field.length() + value.length());
       row.add(Bytes.of(field));
       row.add(Bytes.of(value));
     }
@@ -209,10 +201,10 @@ final class KeyScan {
     /** The content of a string, or the JSON text of another value. */
     private byte[] text(Json value) {
       boolean isString = value.kind() == JsonKind.STRING;
-      int length = isString ? value.size(JsonBudget.unlimited()) : value.length();
+      int length = isString ? value.size(Budget.NONE) : value.length();
       addWork(1 + length / KeyWalk.BYTES_A_UNIT);
-      memory.take((long) VALUE_BYTES + length);
-      ByteBuffer text = MemoryTracker.allocate(length, () -> ByteBuffer.allocate(length));
+      memory.reserve((long) VALUE_BYTES + length);
+      ByteBuffer text = Heap.allocate(length, () -> ByteBuffer.allocate(length));
       if (isString) {
         JsonStrings.writeContent(value, text::put);
       } else {
@@ -223,8 +215,8 @@ final class KeyScan {
 
     private byte[] copy(ByteBuffer a, int off, int len) {
       addWork(1 + len / KeyWalk.BYTES_A_UNIT);
-      memory.take((long) VALUE_BYTES + len);
-      return MemoryTracker.allocate(len, () -> Buffers.copy(a, off, len));
+      memory.reserve((long) VALUE_BYTES + len);
+      return Heap.allocate(len, () -> Buffers.copy(a, off, len));
     }
 
     private byte[] copy(byte[] a, int off, int len) {

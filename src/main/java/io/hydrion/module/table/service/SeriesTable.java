@@ -1,13 +1,9 @@
 package io.hydrion.module.table.service;
 
 import io.hydrion.execution.Request;
-import io.hydrion.memory.MemoryBudget;
-import io.hydrion.memory.NoMemoryException;
-import io.hydrion.memory.Reservation;
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.cpu.Query;
-import io.hydrion.module.table.data.MemoryTracker;
-import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Utf8;
 import io.hydrion.module.table.format.FieldRows;
@@ -15,12 +11,9 @@ import io.hydrion.module.table.format.TableLog;
 import io.hydrion.module.table.format.TableLog.Definition;
 import io.hydrion.module.table.service.TableChanges.Loaded;
 import io.hydrion.module.timeseries.SampleList;
-import io.hydrion.module.timeseries.SeriesBudget;
 import io.hydrion.module.timeseries.command.LabelIndex;
 import io.hydrion.module.timeseries.command.SeriesSearch;
 import io.hydrion.module.timeseries.command.SeriesSearch.Match;
-import io.hydrion.protocol.CommandError;
-import io.hydrion.store.tier.TierException;
 import io.hydrion.util.Bytes;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -29,15 +22,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** One TABLE.LOAD FROM SERIES: a row for each sample. Used by one thread at a time. */
-final class SeriesTable implements SeriesBudget {
+final class SeriesTable {
   private static final String KEY = "__key";
   private static final String TIME = "__time";
   private static final String VALUE = "__value";
 
   private final SeriesSearch search;
   private final Query query;
-  private final Reservation replies;
-  private final MemoryTracker samples;
+
+  private final Budget samples;
 
   /**
    * @param end the position after the last condition
@@ -45,31 +38,21 @@ final class SeriesTable implements SeriesBudget {
   SeriesTable(LabelIndex index, Request request, int end, Query query) {
     search = SeriesSearch.ofAllSamples(index, request, 4, end);
     this.query = query;
-    replies = request.worker().context().budget().work().reservation(MemoryBudget.Part.COMMANDS);
-    samples = MemoryTracker.of(query.memory());
-  }
 
-  @Override
-  public void reserve(long bytes) {
-    samples.take(bytes);
-  }
-
-  @Override
-  public void step() {
-    query.check();
+    samples = query.budget().child();
   }
 
   /**
    * @param old null: the columns follow from the labels
    */
   Loaded load(@Nullable Definition old, boolean replaces) {
-    Collection<Match> matches = find();
+    Collection<Match> matches = search.run(samples);
     Definition definition = old == null ? new Definition(infer(matches)) : old;
     TableLog.Insertion rows =
         TableLog.Insertion.of(
             query,
             insertion -> {
-              MemoryTracker batch = MemoryTracker.of(query.memory());
+              Budget batch = query.budget().child();
               FieldRows to = new FieldRows(definition.schema(), KEY, batch, insertion::add);
               matches.forEach(match -> add(match, to));
               to.flush();
@@ -77,18 +60,6 @@ final class SeriesTable implements SeriesBudget {
             });
     samples.releaseAll();
     return Loaded.of(definition, rows, replaces || old == null, query);
-  }
-
-  private Collection<Match> find() {
-    try {
-      return search.run(this, replies);
-    } catch (CommandError | TierException e) {
-      throw TableException.refused(String.valueOf(e.getMessage()));
-    } catch (NoMemoryException e) {
-      throw new TableException(TableException.Reason.MEMORY, "no memory for the samples");
-    } finally {
-      replies.close();
-    }
   }
 
   private static Schema infer(Collection<Match> matches) {

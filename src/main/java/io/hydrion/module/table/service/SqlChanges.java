@@ -93,8 +93,7 @@ final class SqlChanges {
   private void insert(Request request, SqlChange.Insert insert) {
     TableValue table = TableChanges.find(request);
     SqlRows rows = snapshot(request, table);
-    TableAccess.await(
-        tables,
+    tables.await(
         request,
         query,
         () -> {
@@ -126,8 +125,7 @@ final class SqlChanges {
       out.ok();
     } else {
       SqlRows rows = snapshot(request, old);
-      TableAccess.await(
-          tables,
+      tables.await(
           request,
           query,
           () -> TableChanges.table(rows.select((SqlChange.Fragment) create.source()), query),

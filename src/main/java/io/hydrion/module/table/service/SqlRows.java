@@ -1,5 +1,6 @@
 package io.hydrion.module.table.service;
 
+import io.hydrion.memory.Heap;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
@@ -8,7 +9,6 @@ import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.cpu.Result;
 import io.hydrion.module.table.cpu.TableUpdates;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
@@ -68,7 +68,7 @@ final class SqlRows {
         insert.columns().isEmpty()
             ? IntStream.range(0, schema.columns().size()).toArray()
             : insert.columns().stream().mapToInt(schema::indexOf).toArray();
-    Rows rows = new Rows(schema, query.memory());
+    Rows rows = new Rows(schema, query.budget());
     if (insert.source() instanceof SqlChange.Tuples tuples) {
       addTuples(tuples.rows(), columns, rows);
     } else {
@@ -153,7 +153,7 @@ final class SqlRows {
     int[] columns = IntStream.range(0, values.size()).toArray();
     values.add(plan.column(width));
     Result result = CpuEngine.execute(project(plan, values), query); // a GPU has no row numbers
-    Rows rows = new Rows(schema, query.memory());
+    Rows rows = new Rows(schema, query.budget());
     add(result, columns, rows);
     return new TableUpdates.Change(rowNumbers(result), rows);
   }
@@ -187,8 +187,8 @@ final class SqlRows {
 
   private long[] rowNumbers(Result result) {
     long bytes = Long.BYTES * result.rows();
-    query.memory().take(bytes);
-    long[] numbers = MemoryTracker.allocate(bytes, () -> new long[Math.toIntExact(result.rows())]);
+    query.budget().reserve(bytes);
+    long[] numbers = Heap.allocate(bytes, () -> new long[Math.toIntExact(result.rows())]);
     int at = 0;
     for (Result.Page page : result.pages()) {
       System.arraycopy(page.columns().getLast().longs(), 0, numbers, at, page.size());

@@ -1,10 +1,10 @@
 package io.hydrion.module.table.service;
 
 import io.hydrion.execution.Request;
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.ValueText;
@@ -71,7 +71,7 @@ final class TableArguments {
     }
     Object initial = null;
     if (hasValue) {
-      ColumnBuilder value = new ColumnBuilder(type, MemoryTracker.unlimited());
+      ColumnBuilder value = new ColumnBuilder(type, Budget.NONE);
       ValueText.append(
           value, request.bytes(at + 1), request.offset(at + 1), request.length(at + 1));
       initial = value.view().get(0);

@@ -145,7 +145,7 @@ final class TableChanges {
     MemoryCheck.forArguments(request);
     if (request.is(2, "append")) {
       TableValue table = find(request);
-      set(request, 1, table.withLogged(request.copy(3)), true);
+      set(request, 1, table.with(table.decode(request.copy(3))), true);
     } else if (request.is(2, "new") || request.is(2, "replace")) {
       Table empty = TableLog.read(List.of(request.copy(3)), () -> {});
       set(request, 1, new TableValue(empty), request.is(2, "replace"));
@@ -159,7 +159,7 @@ final class TableChanges {
   static Built table(Result result, Query query) {
     Schema.Builder columns = Schema.builder();
     result.fields().forEach(field -> columns.nullable(field.name(), field.type()));
-    Rows rows = new Rows(columns.build(), query.memory());
+    Rows rows = new Rows(columns.build(), query.budget());
     for (Result.Page page : result.pages()) {
       for (int i = 0; i < page.columns().size(); i++) {
         rows.column(i).append(page.columns().get(i));
@@ -206,14 +206,9 @@ final class TableChanges {
   static void insert(Request request, RespWriter out) {
     TableValue table = find(request);
     MemoryCheck.forArguments(request);
-    try {
-      Rows rows = TableArguments.rows(request, table.schema());
-      insert(request, table, table.decode(TableLog.insertion(rows)), rows.size());
-      out.integer(rows.size());
-    } catch (TableException e) {
-      TableValue.checkHeap(e);
-      throw e;
-    }
+    Rows rows = TableArguments.rows(request, table.schema());
+    insert(request, table, table.decode(TableLog.insertion(rows)), rows.size());
+    out.integer(rows.size());
   }
 
   /**
@@ -246,12 +241,11 @@ final class TableChanges {
     if (!exists && arguments.mustExist()) {
       throw new CommandError(Errors.NO_SUCH_KEY);
     }
-    request.memory().reserve(request.byteCount());
+    request.budget().reserve(request.byteCount());
     Definition definition = table == null ? null : Definition.of(table.version());
     ByteSource data = ByteSource.of(request.suspension().retain(arguments.data()));
     Query query = tables.query(MILLIS_MAX);
-    TableAccess.await(
-        tables,
+    tables.await(
         request,
         query,
         () -> read(data, arguments, definition, query),
@@ -261,7 +255,7 @@ final class TableChanges {
   private static Loaded read(
       ByteSource data, LoadArguments arguments, @Nullable Definition old, Query query) {
     LoadOptions options = arguments.options();
-    TableFile file = TableFile.open(data, options, query.memory(), query::check);
+    TableFile file = TableFile.open(data, options, query.budget(), query::check);
     Definition definition = old == null ? new Definition(options.schemaFor(file)) : old;
     Schema columns = definition.schema();
     options.checkTypes(columns);
@@ -348,8 +342,7 @@ final class TableChanges {
       return;
     }
     Supplier<TableUpdates.Change> work = change.prepare(request, table, query);
-    TableAccess.await(
-        tables,
+    tables.await(
         request,
         query,
         () -> {
@@ -382,8 +375,7 @@ final class TableChanges {
       relocateSparseGroup(request, table, query, then);
       return;
     }
-    TableAccess.await(
-        tables,
+    tables.await(
         request,
         query,
         () -> rewritten(old, old.snapshot(), query),
@@ -418,7 +410,7 @@ final class TableChanges {
         () ->
             Built.of(
                 Definition.of(old),
-                TableLog.insertions(rows, 0, query.memory(), query::check),
+                TableLog.insertions(rows, 0, query.budget(), query::check),
                 query::check));
   }
 
@@ -432,7 +424,7 @@ final class TableChanges {
     Optional<Built> whole =
         ifMemory(() -> withRowsSince(built, now.version(), firstRow, query))
             .filter(all -> tryReserveForLog(request, all.loggedBytes()));
-    query.memory().releaseAll();
+    query.budget().releaseAll();
     whole.ifPresent(all -> store(request, keyOf(request), all, true));
     return whole.isPresent();
   }
@@ -440,7 +432,7 @@ final class TableChanges {
   private static Built withRowsSince(Built built, Table now, long firstRow, Query query) {
     TableValue all = built.table;
     List<byte[]> parts = new ArrayList<>(built.parts);
-    for (byte[] part : TableLog.insertions(now.snapshot(), firstRow, query.memory(), () -> {})) {
+    for (byte[] part : TableLog.insertions(now.snapshot(), firstRow, query.budget(), () -> {})) {
       all = all.with(all.decode(part));
       parts.add(part);
     }
@@ -459,8 +451,7 @@ final class TableChanges {
             .limit(Math.max(0, groups.size() - 1))
             .filter(group -> group.live() < group.size() * 0.75)
             .findFirst();
-    TableAccess.await(
-        tables,
+    tables.await(
         request,
         query,
         () ->
@@ -469,7 +460,7 @@ final class TableChanges {
                     ifMemory(
                         () ->
                             table.decode(
-                                TableLog.relocation(group, table.schema(), query.memory())))),
+                                TableLog.relocation(group, table.schema(), query.budget())))),
         (again, to, part) -> {
           TableValue now = find(again);
           if (part.isPresent()
@@ -486,10 +477,7 @@ final class TableChanges {
   private static <T> Optional<T> ifMemory(Supplier<T> work) {
     try {
       return Optional.of(work.get());
-    } catch (TableException e) {
-      if (e.reason() != TableException.Reason.MEMORY) {
-        throw e;
-      }
+    } catch (NoMemoryException e) {
       return Optional.empty();
     }
   }
@@ -523,8 +511,7 @@ final class TableChanges {
       return;
     }
     Query query = tables.query(MILLIS_MAX);
-    TableAccess.await(
-        tables,
+    tables.await(
         request,
         query,
         () -> {

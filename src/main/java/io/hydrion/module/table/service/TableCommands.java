@@ -8,19 +8,23 @@ import static io.hydrion.protocol.spec.CommandFlags.ADMIN;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.query.Cursors;
+import io.hydrion.execution.query.QueryRunner;
+import io.hydrion.execution.query.RunningQuery;
+import io.hydrion.execution.session.DatabaseKey;
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.BudgetException;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.cpu.Result;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.gpu.GpuEngine;
 import io.hydrion.module.table.plan.Explain;
 import io.hydrion.module.table.plan.Optimizer;
 import io.hydrion.module.table.plan.Plan;
-import io.hydrion.module.table.service.TableCursors.Cursor;
-import io.hydrion.module.table.service.TableCursors.Owner;
 import io.hydrion.module.timeseries.command.LabelIndex;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
@@ -33,6 +37,7 @@ import io.hydrion.util.Bytes;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -68,6 +73,9 @@ public final class TableCommands {
   /** How many rows TABLE.CURSOR READ replies when it isn't told. */
   private static final long CURSOR_ROWS = 1000;
 
+  private static final int CURSORS_MAX = 1000;
+  private static final long CURSOR_IDLE_MILLIS = 300_000;
+
   /**
    * A query that reads or computes more than this is not answered at once, however few its rows.
    */
@@ -76,12 +84,15 @@ public final class TableCommands {
   private final TableService tables;
   private final TableChanges changes;
   private final CacheTables cache;
+  private final RunningQueries running;
+  private final AtomicLong lastCursorId = new AtomicLong();
 
   public TableCommands(
       TableService tables, Supplier<@Nullable Cluster> cluster, LabelIndex labels) {
     cache = new CacheTables(tables, cluster, labels);
     this.tables = tables;
     changes = new TableChanges(tables);
+    running = new RunningQueries(tables.runner);
   }
 
   /** The rows of the family. */
@@ -148,7 +159,7 @@ public final class TableCommands {
         row("TABLE.KILL", 2, "table", SINCE, ADMIN | NOSCRIPT, "id:integer")
             .complexity("O(1)")
             .summary("Cancels a query.")
-            .run(tables.running::kill),
+            .run(running::kill),
         row("TABLE.LOAD", -3, "table", SINCE, WRITE | DENYOOM | ALONE)
             .syntax(
                 "key <<[FORMAT <ARROW | CSV | PARQUET>] data> | <FROM <HASHES | JSON | KEYS>"
@@ -175,8 +186,8 @@ public final class TableCommands {
         row("TABLE.QUERIES", 1, "table", SINCE, ADMIN | NOSCRIPT)
             .trait(CommandTrait.MONITORING)
             .complexity("O(N), N = queries")
-            .summary("Lists the queries that run or wait for a thread.")
-            .run(tables.running::list),
+            .summary("Lists the long queries of all modules that run or wait.")
+            .run(running::list),
         querying("TABLE.QUERY", -3, STAGES)
             .event("table.query")
             .complexity("by its stages")
@@ -326,7 +337,6 @@ public final class TableCommands {
 
   private void select(Request request, RespWriter out, Parser parser) {
     int keys = (int) TableArguments.number(request, 1, 0, request.argc() - 2);
-    boolean resp3 = out.isResp3();
     TableStages stages = parser.parse(request, 2 + keys);
     Inputs inputs = inputs(request, keys);
     if (keys == 0 && stages.cursorRows() > 0) {
@@ -335,24 +345,25 @@ public final class TableCommands {
     if (isAnsweredAtOnce(inputs, stages, out)) {
       return;
     }
-    Owner owner = Owner.of(request, 2);
-    long now = request.now();
-    plan(
+    DatabaseKey owner = TableAccess.name(request, 2);
+    Query query = newQuery(request, stages);
+    tables.reply(
         request,
-        inputs,
-        stages,
-        (plan, query) -> {
+        out,
+        query.budget(),
+        (running, to) -> {
+          Plan plan = stages.plan(inputs.scans(), query);
           Result result = tables.gpu().execute(plan, query, stages.device());
-          RespWriter reply = reply(resp3);
           if (stages.cursorRows() == 0) {
-            TableReplies.write(result, stages.format(), query, reply);
+            TableReplies.write(result, stages.format(), query.budget(), to);
           } else {
-            Cursor cursor = new Cursor(owner, result, stages.format(), 0, keep(query));
-            read(cursor, 0, stages.cursorRows(), query, reply, now);
+            read(
+                new TableCursor(owner, 0, result, stages.format(), 0),
+                stages.cursorRows(),
+                running,
+                to);
           }
-          return reply;
-        },
-        (again, to, reply) -> TableReplies.copy(reply, to));
+        });
   }
 
   /**
@@ -363,7 +374,7 @@ public final class TableCommands {
     if (stages.device() == GpuEngine.Choice.GPU || stages.cursorRows() > 0) {
       return false;
     }
-    Query query = tables.queryOnOneThread(stages.timeoutMillis(), AT_ONCE_BYTES_MAX);
+    Query query = tables.smallQuery(stages.timeoutMillis(), AT_ONCE_BYTES_MAX);
     try {
       Map<String, Plan> scans = inputs.scans();
       Plan plan = stages.planIfShort(scans, query);
@@ -371,28 +382,12 @@ public final class TableCommands {
       if (result == null) {
         return false;
       }
-      RespWriter reply = reply(out.isResp3());
-      TableReplies.write(result, stages.format(), query, reply);
-      TableReplies.copy(reply, out);
+      Budget budget = query.budget();
+      out.collect(budget, () -> TableReplies.write(result, stages.format(), budget, out));
       return true;
-    } catch (TableException e) {
-      if (e.reason() != TableException.Reason.MEMORY
-          && e.reason() != TableException.Reason.TIMEOUT) {
-        throw e;
-      }
+    } catch (NoMemoryException | BudgetException e) {
       return false;
-    } finally {
-      query.memory().releaseAll();
     }
-  }
-
-  /** Counts what a query has in use as memory that outlives it. */
-  private MemoryTracker keep(Query query) {
-    long bytes = query.memory().used();
-    query.memory().releaseAll();
-    MemoryTracker memory = tables.memory();
-    memory.take(bytes);
-    return memory;
   }
 
   /** A query whose result becomes a table. */
@@ -422,39 +417,44 @@ public final class TableCommands {
         });
   }
 
-  private static RespWriter reply(boolean resp3) {
-    RespWriter reply = new RespWriter();
-    reply.setResp3(resp3);
-    return reply;
+  /**
+   * The rows of a result that are still to be read.
+   *
+   * @param owner the first key of its query
+   * @param id 0 until it has been kept for the first time
+   */
+  private record TableCursor(
+      DatabaseKey owner, long id, Result result, TableReplies.Format format, long next)
+      implements Cursors.Cursor {}
+
+  /** Replies the next rows of a cursor and its number, which is 0 when there are no more. */
+  private void read(TableCursor cursor, long rows, RunningQuery query, RespWriter out) {
+    long end = cursor.next + rows;
+    out.array(2);
+    TableReplies.write(cursor.result.slice(cursor.next, rows), cursor.format, query.budget(), out);
+    if (end >= cursor.result.rows()) {
+      out.integer(0);
+      return;
+    }
+    Cursors cursors = tables.runner.cursors();
+    if (cursor.id == 0 && cursors.count(DatabaseKey.class::isInstance) >= CURSORS_MAX) {
+      throw NoMemoryException.forWork(CURSORS_MAX + " cursors are open already");
+    }
+    long id = cursor.id == 0 ? lastCursorId.incrementAndGet() : cursor.id;
+    out.integer(id);
+    TableCursor rest = new TableCursor(cursor.owner, id, cursor.result, cursor.format, end);
+    cursors.put(cursor.owner, id, rest, CURSOR_IDLE_MILLIS, query);
   }
 
-  /**
-   * Replies the next rows of a cursor and its number, which is 0 when there are no more.
-   *
-   * @param id 0: it has no number yet
-   */
-  private void read(Cursor cursor, long id, long rows, Query query, RespWriter out, long now) {
-    long end = cursor.next() + rows;
-    boolean isKept = false;
-    try {
-      out.array(2);
-      TableReplies.write(cursor.result().slice(cursor.next(), rows), cursor.format(), query, out);
-      if (end >= cursor.result().rows()) {
-        out.integer(0);
-        return;
-      }
-      if (id == 0) {
-        out.integer(tables.cursors.open(cursor.at(end), now));
-      } else {
-        tables.cursors.keep(id, cursor.at(end), now);
-        out.integer(id);
-      }
-      isKept = true;
-    } finally {
-      if (!isKept) {
-        cursor.memory().releaseAll();
-      }
+  private Cursors.Taken<TableCursor> takeCursor(Request request) {
+    long id = TableArguments.number(request, 3, 1, Long.MAX_VALUE);
+    DatabaseKey owner = TableAccess.name(request, 2);
+    Cursors.Taken<TableCursor> taken =
+        tables.runner.cursors().take(owner, id, request.session().user(), TableCursor.class);
+    if (taken == null) {
+      throw TableException.invalid("there is no cursor %d", id);
     }
+    return taken;
   }
 
   private void readCursor(Request request, RespWriter out) {
@@ -462,27 +462,14 @@ public final class TableCommands {
     if (request.argc() > 4 && !hasCount) {
       throw new CommandError(Errors.SYNTAX);
     }
-    boolean resp3 = out.isResp3();
-    long id = TableArguments.number(request, 3, 1, Long.MAX_VALUE);
     long rows = hasCount ? TableArguments.number(request, 5, 1, Integer.MAX_VALUE) : CURSOR_ROWS;
-    Owner owner = Owner.of(request, 2);
-    long now = request.now();
-    Query query = tables.query(TableChanges.MILLIS_MAX);
-    TableAccess.await(
-        tables,
-        request,
-        query,
-        () -> {
-          RespWriter reply = reply(resp3);
-          read(tables.cursors.take(id, owner, now), id, rows, query, reply, now);
-          return reply;
-        },
-        (again, to, reply) -> TableReplies.copy(reply, to));
+    Cursors.Taken<TableCursor> taken = takeCursor(request);
+    tables.reply(
+        request, out, taken.budget(), (query, to) -> read(taken.cursor(), rows, query, to));
   }
 
   private void deleteCursor(Request request, RespWriter out) {
-    long id = TableArguments.number(request, 3, 1, Long.MAX_VALUE);
-    tables.cursors.take(id, Owner.of(request, 2), request.now()).memory().releaseAll();
+    takeCursor(request).budget().releaseAll();
     out.ok();
   }
 
@@ -530,10 +517,14 @@ public final class TableCommands {
       Inputs inputs,
       TableStages stages,
       Answer<T> answer,
-      TableAccess.Finish<T> finish) {
+      QueryRunner.Finish<T> finish) {
+    Query query = newQuery(request, stages);
+    tables.await(
+        request, query, () -> answer.of(stages.plan(inputs.scans(), query), query), finish);
+  }
+
+  private Query newQuery(Request request, TableStages stages) {
     long millisMax = request.settings().get(TableModule.TABLE_QUERY_TIMEOUT_MAX);
-    Query query = tables.query(Math.min(stages.timeoutMillis(), millisMax));
-    TableAccess.await(
-        tables, request, query, () -> answer.of(stages.plan(inputs.scans(), query), query), finish);
+    return tables.query(Math.min(stages.timeoutMillis(), millisMax));
   }
 }

@@ -15,9 +15,9 @@ import io.hydrion.module.ServerModule;
 import io.hydrion.module.table.gpu.GpuStatus;
 import io.hydrion.module.timeseries.command.LabelIndex;
 import io.hydrion.store.object.ObjectType;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.util.List;
-import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /** Tables, with SQL and a GPU for their queries. */
@@ -53,7 +53,7 @@ public final class TableModule implements ServerModule {
 
   @Override
   public void load(ModuleContext context) {
-    TableService tables = new TableService(context.server().clock(), context.server().budget());
+    TableService tables = new TableService(context);
     context.addCommands(
         new TableCommands(tables, context::cluster, LabelIndex.of(context)).table());
     context.addCommands(new CodecCommands(tables).table());
@@ -64,7 +64,7 @@ public final class TableModule implements ServerModule {
   }
 
   private static void report(GpuStatus gpu, MetricSink out) {
-    out.field("gpu_state", gpu.state().name().toLowerCase(Locale.ROOT));
+    out.field("gpu_state", Bytes.lower(gpu.state().name()));
     out.field("gpu_name", Printable.line(gpu.name()));
     out.field("gpu_reason", Printable.line(gpu.reason()));
     out.put(GPU_READY, gpu.state() == GpuStatus.State.READY ? 1 : 0);
@@ -74,7 +74,7 @@ public final class TableModule implements ServerModule {
     gpu.fallbacks()
         .forEach(
             (cause, count) -> {
-              String name = cause.name().toLowerCase(Locale.ROOT);
+              String name = Bytes.lower(cause.name());
               out.field("gpu_fallbacks_" + name, count);
               out.sample(GPU_FALLBACKS, count, "cause", name);
             });

@@ -1,15 +1,13 @@
 package io.hydrion.module.table.service;
 
-import io.hydrion.module.table.cpu.Query;
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.cpu.Result;
 import io.hydrion.module.table.data.StringPool;
-import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.format.ArrowWriter;
 import io.hydrion.module.table.format.CsvWriter;
 import io.hydrion.module.table.plan.Field;
-import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -33,14 +31,14 @@ final class TableReplies {
   }
 
   /** Names a result's columns and writes its values. */
-  static void write(Result result, Format format, Query query, RespWriter out) {
+  static void write(Result result, Format format, Budget budget, RespWriter out) {
     try {
       switch (format) {
         case ROWS -> {
           head(result, out);
           out.array(result.rows());
           for (Result.Page page : result.pages()) {
-            rows(page, query, out);
+            rows(page, budget, out);
           }
         }
         case COLUMNS -> {
@@ -49,7 +47,7 @@ final class TableReplies {
           for (int i = 0; i < result.fields().size(); i++) {
             out.array(result.rows());
             for (Result.Page page : result.pages()) {
-              query.check();
+              budget.check();
               for (int row = 0; row < page.size(); row++) {
                 value(out, page.columns().get(i), row);
               }
@@ -59,22 +57,20 @@ final class TableReplies {
         case ARROW, CSV -> {
           RespWriter stream = new RespWriter();
           if (format == Format.ARROW) {
-            ArrowWriter.write(result, asStream(stream, query));
+            ArrowWriter.write(result, asStream(stream, budget));
           } else {
-            CsvWriter.write(result, asStream(stream, query));
+            CsvWriter.write(result, asStream(stream, budget));
           }
           out.bulk(stream.bytes(), 0, stream.length());
         }
       }
-    } catch (ReplyTooLargeException e) {
-      throw new TableException(TableException.Reason.MEMORY, "no memory for the reply");
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
   }
 
   /** Unlike a ByteArrayOutputStream, a RespWriter asks the heap before it grows. */
-  private static OutputStream asStream(RespWriter out, Query query) {
+  private static OutputStream asStream(RespWriter out, Budget budget) {
     return new OutputStream() {
       @Override
       public void write(int b) {
@@ -83,15 +79,10 @@ final class TableReplies {
 
       @Override
       public void write(byte[] bytes, int offset, int length) {
-        query.check();
+        budget.check();
         out.raw(bytes, offset, length);
       }
     };
-  }
-
-  /** Passes on a reply that was written on another thread. */
-  static void copy(RespWriter reply, RespWriter out) {
-    out.raw(reply.bytes(), 0, reply.length());
   }
 
   private static void head(Result result, RespWriter out) {
@@ -106,9 +97,9 @@ final class TableReplies {
     }
   }
 
-  private static void rows(Result.Page page, Query query, RespWriter out) {
+  private static void rows(Result.Page page, Budget budget, RespWriter out) {
     for (int row = 0; row < page.size(); row++) {
-      query.check();
+      budget.spend(page.columns().size());
       out.array(page.columns().size());
       for (Vector column : page.columns()) {
         value(out, column, row);

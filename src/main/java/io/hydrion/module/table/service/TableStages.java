@@ -13,9 +13,9 @@ import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.SortKey;
 import io.hydrion.module.table.sql.Sql;
 import io.hydrion.module.table.sql.text.SqlChange;
+import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -70,7 +70,7 @@ final class TableStages {
 
     String name() {
       String function = kind + (distinct ? "_distinct" : "");
-      return of.name != null ? of.name : function.toLowerCase(Locale.ROOT) + "(" + of.text + ")";
+      return of.name != null ? of.name : Bytes.lower(function) + "(" + of.text + ")";
     }
   }
 
@@ -315,7 +315,7 @@ final class TableStages {
     List<Item> keys = items();
     List<Reduction> reductions = new ArrayList<>();
     while (accept("reduce")) {
-      String function = text().toUpperCase(Locale.ROOT);
+      String function = Bytes.upper(text());
       boolean distinct = function.equals("COUNT_DISTINCT");
       reductions.add(new Reduction(distinct ? Kind.COUNT : kind(function), distinct, item()));
     }
@@ -357,7 +357,7 @@ final class TableStages {
   // ---- arguments
 
   private boolean accept(String word) {
-    boolean is = at < request.argc() && request.is(at, word.toLowerCase(Locale.ROOT));
+    boolean is = at < request.argc() && request.is(at, Bytes.lower(word));
     at += is ? 1 : 0;
     return is;
   }
@@ -366,7 +366,7 @@ final class TableStages {
     if (!accept(word)) {
       throw TableException.invalid(
           "syntax error: %s is expected, not '%s'",
-          word.toUpperCase(Locale.ROOT), at < request.argc() ? request.text(at, 64) : "");
+          Bytes.upper(word), at < request.argc() ? request.text(at, 64) : "");
     }
   }
 

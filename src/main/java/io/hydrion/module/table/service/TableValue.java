@@ -46,16 +46,8 @@ public record TableValue(Table version, Object lineage) implements ObjectValue {
                   }
                 }));
       } catch (TableException e) {
-        checkHeap(e);
         throw new IOException(e.getMessage(), e);
       }
-    }
-  }
-
-  /** Reports a full heap as the store does, so that replicas do not diverge. */
-  static void checkHeap(TableException failure) {
-    if (failure.reason() == TableException.Reason.MEMORY) {
-      throw NoMemoryException.forWork(0);
     }
   }
 
@@ -69,24 +61,9 @@ public record TableValue(Table version, Object lineage) implements ObjectValue {
 
   /** The table after a change. */
   TableValue with(TableLog.Part part) {
-    try {
-      Table.Successor next = version.next();
-      part.change().accept(next);
-      return new TableValue(next.finish(), part.onlyInserts() ? lineage : new Object());
-    } catch (TableException e) {
-      checkHeap(e);
-      throw e;
-    }
-  }
-
-  /** The table after a change that has been logged. */
-  TableValue withLogged(byte[] part) {
-    try {
-      return with(decode(part));
-    } catch (TableException e) {
-      checkHeap(e);
-      throw e;
-    }
+    Table.Successor next = version.next();
+    part.change().accept(next);
+    return new TableValue(next.finish(), part.onlyInserts() ? lineage : new Object());
   }
 
   /** Whether nothing but insertions has happened since an earlier version. */

@@ -1,7 +1,4 @@
-/**
- * Tables as part of a server: the value type, TABLE.* and CODEC.*, and the threads that run
- * queries.
- */
+/** Tables as part of a server: the value type, TABLE.* and CODEC.*. */
 @NullMarked
 package io.hydrion.module.table.service;
 

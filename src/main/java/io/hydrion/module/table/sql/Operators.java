@@ -7,9 +7,9 @@ import static org.apache.calcite.sql.type.SqlTypeName.VARCHAR;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.sql.text.SourceText;
+import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -308,7 +308,7 @@ final class Operators implements SqlOperatorTable {
         && call.operandCount() == 2) {
       call.setOperator(SqlStdOperatorTable.COALESCE);
     } else if (call.getKind() == SqlKind.OVER && call.operand(0) instanceof SqlBasicCall function) {
-      String name = function.getOperator().getName().toUpperCase(Locale.ROOT);
+      String name = Bytes.upper(function.getOperator().getName());
       if (Set.of("SUM", "AVG", "MIN", "MAX", "BOOL_AND", "BOOL_OR").contains(name)) {
         function.setOperator(Aggregates.named(name + Aggregates.OF_FRAME));
       }
@@ -334,7 +334,7 @@ final class Operators implements SqlOperatorTable {
   /** Null if a type stays as it is written. */
   private static @Nullable SqlTypeNameSpec standardName(SqlTypeNameSpec type) {
     SqlParserPos position = type.getParserPos();
-    String written = type.getTypeName().toString().toUpperCase(Locale.ROOT);
+    String written = Bytes.upper(type.getTypeName().toString());
     if (written.equals("DECIMAL")
         && type instanceof SqlBasicTypeNameSpec decimal
         && decimal.getPrecision() == RelDataType.PRECISION_NOT_SPECIFIED) {
@@ -364,7 +364,7 @@ final class Operators implements SqlOperatorTable {
   /** The name of a qualifier's first unit. */
   static String unit(SqlIntervalQualifier unit) {
     String name = unit.timeFrameName == null ? unit.getStartUnit().name() : unit.timeFrameName;
-    return name.toUpperCase(Locale.ROOT).replace("SQL_TSI_", "");
+    return Bytes.upper(name).replace("SQL_TSI_", "");
   }
 
   /** Whether a call is one of the five binary operators of arithmetic. */

@@ -1,5 +1,7 @@
 package io.hydrion.module.table.sql;
 
+import io.hydrion.memory.BudgetException;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.plan.Field;
@@ -340,7 +342,7 @@ final class Planner {
     } catch (InterruptedException e) {
       planning.cancel(true);
       Thread.currentThread().interrupt();
-      throw new TableException(TableException.Reason.CANCELLED, "the query was cancelled");
+      throw BudgetException.cancelled();
     } catch (ExecutionException e) {
       throw refusal(Objects.requireNonNull(e.getCause()));
     }
@@ -364,10 +366,12 @@ final class Planner {
   }
 
   /** Converts a failure into an error for the client. */
-  private static TableException refusal(Throwable failure) {
+  private static RuntimeException refusal(Throwable failure) {
     for (Throwable e = failure; e != null; e = e.getCause()) {
-      if (e instanceof TableException refused) {
-        return refused;
+      if (e instanceof TableException
+          || e instanceof BudgetException
+          || e instanceof NoMemoryException) {
+        return (RuntimeException) e;
       }
       if (e instanceof NoClassDefFoundError missing) {
         throw missing;

@@ -1,8 +1,8 @@
 package io.hydrion.module.table.sql;
 
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.util.Bytes;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
 import org.apache.calcite.sql.JoinConditionType;
 import org.apache.calcite.sql.JoinType;
@@ -119,7 +119,7 @@ final class Rewrites {
   private static @Nullable SqlNode function(SqlBasicCall call, SqlNode parent) {
     SqlParserPos position = call.getParserPosition();
     List<SqlNode> a = call.getOperandList();
-    String name = call.getOperator().getName().toUpperCase(Locale.ROOT);
+    String name = Bytes.upper(call.getOperator().getName());
     if (call.getFunctionQuantifier() != null) {
       return null;
     }
@@ -248,7 +248,7 @@ final class Rewrites {
   private static @Nullable SqlNode orderedSet(SqlBasicCall within) {
     SqlCall call = within.operand(0);
     SqlNodeList order = within.operand(1);
-    String name = call.getOperator().getName().toUpperCase(Locale.ROOT);
+    String name = Bytes.upper(call.getOperator().getName());
     boolean isMode = name.equals("MODE");
     if (!isMode && !name.equals("PERCENTILE_CONT") && !name.equals("PERCENTILE_DISC")) {
       return null;

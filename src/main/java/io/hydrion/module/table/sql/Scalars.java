@@ -10,13 +10,13 @@ import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.Function;
 import io.hydrion.module.table.expression.Rewriter;
 import io.hydrion.module.table.sql.text.SourceText;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.math.BigDecimal;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
-import java.util.Locale;
 import java.util.Objects;
 import org.apache.calcite.avatica.util.ByteString;
 import org.apache.calcite.avatica.util.TimeUnitRange;
@@ -214,7 +214,7 @@ final class Scalars {
 
   /** Functions that Calcite knows by name only. */
   private Expression named(RexCall call, List<Expression> a) {
-    String name = call.getOperator().getName().toUpperCase(Locale.ROOT);
+    String name = Bytes.upper(call.getOperator().getName());
     if (ScalarFunctions.find(name) instanceof ScalarFunctions.Translation function) {
       return function.of(a);
     }

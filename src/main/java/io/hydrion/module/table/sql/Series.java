@@ -15,12 +15,12 @@ import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.Function;
 import io.hydrion.module.table.expression.Rewriter;
 import io.hydrion.module.table.plan.Plan;
+import io.hydrion.util.Bytes;
 import java.math.BigInteger;
 import java.time.LocalDateTime;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.stream.LongStream;
 import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.sql.SqlBasicCall;
@@ -84,10 +84,7 @@ final class Series {
     @Override
     public SqlReturnTypeInference getRowTypeInference() {
       return call ->
-          call.getTypeFactory()
-              .builder()
-              .add(getName().toLowerCase(Locale.ROOT), type(call, true))
-              .build();
+          call.getTypeFactory().builder().add(Bytes.lower(getName()), type(call, true)).build();
     }
   }
 
@@ -165,7 +162,7 @@ final class Series {
     return new Plan.Project(
         numbers,
         List.of(Expressions.call(add, new Literal(type, start), shift)),
-        List.of(function.getName().toLowerCase(Locale.ROOT)));
+        List.of(Bytes.lower(function.getName())));
   }
 
   private static long constant(Expression e, Type type) {

@@ -8,8 +8,8 @@ import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.Function;
 import io.hydrion.module.table.expression.Rewriter;
+import io.hydrion.util.Bytes;
 import java.nio.charset.StandardCharsets;
-import java.util.Locale;
 
 /** Builds SQL's functions of times from those of the engine. A unit is a name such as MONTH. */
 final class TimeFunctions {
@@ -34,7 +34,7 @@ final class TimeFunctions {
 
   /** The unit of a word, which may be short or a plural. */
   static String unit(String word) {
-    String name = word.toUpperCase(Locale.ROOT);
+    String name = Bytes.upper(word);
     return switch (name) {
       case "Y", "YR", "YRS" -> "YEAR";
       case "MON", "MONS" -> "MONTH";

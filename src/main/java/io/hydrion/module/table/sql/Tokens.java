@@ -1,6 +1,7 @@
 package io.hydrion.module.table.sql;
 
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.util.Bytes;
 import java.io.Reader;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -9,7 +10,6 @@ import java.util.BitSet;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.regex.Pattern;
 import org.apache.calcite.sql.parser.SqlAbstractParserImpl;
@@ -126,7 +126,7 @@ final class Tokens {
         && before.endColumn + 1 == word.beginColumn) {
       throw TableException.invalid("a number can't contain _");
     }
-    switch (word.image.toUpperCase(Locale.ROOT)) {
+    switch (Bytes.upper(word.image)) {
       case "SEMI", "ANTI" -> {
         if (next.kind == SqlBabelParserImpl.JOIN) {
           throw TableException.invalid("there is no %s JOIN in SQL: use EXISTS", word.image);
@@ -187,7 +187,7 @@ final class Tokens {
     BitSet awaitsAnd = new BitSet();
     int depth = 0;
     for (int i = 1; i < tokens.size(); i++) {
-      switch (tokens.get(i).image.toUpperCase(Locale.ROOT)) {
+      switch (Bytes.upper(tokens.get(i).image)) {
         case "(", "CASE" -> isCompared.clear(++depth);
         case ")", "END" -> depth = Math.max(0, depth - 1);
         case "=", "<>", "!=", "<", "<=", ">", ">=", "<=>" -> {

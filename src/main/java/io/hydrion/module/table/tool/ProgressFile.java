@@ -1,6 +1,6 @@
 package io.hydrion.module.table.tool;
 
-import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.memory.Heap;
 import io.hydrion.module.table.format.ByteSource;
 import java.io.EOFException;
 import java.io.IOException;
@@ -48,7 +48,7 @@ final class ProgressFile implements ByteSource {
 
   @Override
   public ByteBuffer readInside(long offset, int size) {
-    ByteBuffer bytes = ByteBuffer.wrap(MemoryTracker.newBytes(size));
+    ByteBuffer bytes = ByteBuffer.wrap(Heap.newBytes(size));
     try {
       while (bytes.hasRemaining()) {
         if (channel.read(bytes, offset + bytes.position()) < 0) {

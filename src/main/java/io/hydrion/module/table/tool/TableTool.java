@@ -3,6 +3,7 @@ package io.hydrion.module.table.tool;
 import io.hydrion.cli.client.ConnectionOptions;
 import io.hydrion.cli.client.ShellSession;
 import io.hydrion.cli.client.Tool;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -139,7 +140,7 @@ public final class TableTool extends Tool {
       return 0;
     } catch (IOException e) {
       err.println(OsErrors.textWithFile(e));
-    } catch (TableException e) {
+    } catch (TableException | NoMemoryException e) {
       err.println(Printable.line(String.valueOf(e.getMessage())));
     }
     return 1;

@@ -3,11 +3,12 @@ package io.hydrion.module.table.tool;
 import static io.hydrion.cli.client.ShellSession.bytes;
 
 import io.hydrion.cli.client.ShellSession;
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.cpu.Result;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
@@ -91,7 +92,7 @@ public final class TableUpload {
       if (old != null && mode == Mode.CREATE) {
         throw new IOException("the table exists: say --append or --replace");
       }
-      TableFile file = TableFile.open(source, options, MemoryTracker.unlimited(), () -> {});
+      TableFile file = TableFile.open(source, options, Budget.NONE, () -> {});
       source.begin("checking");
       Schema schema = old == null ? options.schemaFor(file) : schema(old);
       options.checkTypes(schema);
@@ -166,7 +167,7 @@ public final class TableUpload {
       } else if (call("RENAMENX", staging, key).equals(0L)) {
         throw failure("the key has been created meanwhile");
       }
-    } catch (UncheckedIOException | TableException e) {
+    } catch (UncheckedIOException | TableException | NoMemoryException e) {
       try {
         call("UNLINK", staging);
       } catch (UncheckedIOException unreachable) { // the key expires

@@ -2,12 +2,12 @@ package io.hydrion.module.table.typed;
 
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.io.Writer;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
 import java.util.StringJoiner;
 import java.util.stream.Stream;
@@ -65,11 +65,8 @@ public final class TableRowProcessor extends AbstractProcessor {
     List<String> values = new ArrayList<>();
     for (RecordComponentElement component : row.getRecordComponents()) {
       String constant =
-          component
-              .getSimpleName()
-              .toString()
-              .replaceAll("([a-z0-9])([A-Z])", "$1_$2")
-              .toUpperCase(Locale.ROOT);
+          Bytes.upper(
+              component.getSimpleName().toString().replaceAll("([a-z0-9])([A-Z])", "$1_$2"));
       columns.append(column(row, component, constant));
       constants.add(constant);
       values.add("(%s) values.get(%s)".formatted(javaType(component.asType()), values.size()));
@@ -169,7 +166,7 @@ public final class TableRowProcessor extends AbstractProcessor {
         if (digits == null) {
           throw TableException.invalid("'%s' needs @TableRow.Decimal", component);
         }
-        yield Type.decimal(digits.precision(), digits.scale()).toString().toLowerCase(Locale.ROOT);
+        yield Bytes.lower(Type.decimal(digits.precision(), digits.scale()).toString());
       }
       default -> throw TableException.invalid("'%s' has a type that tables don't have", component);
     };

@@ -10,9 +10,9 @@ import io.hydrion.module.timeseries.Aggregator;
 import io.hydrion.module.timeseries.LabelConditions;
 import io.hydrion.module.timeseries.RangeQuery;
 import io.hydrion.module.timeseries.TimeBuckets;
+import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -183,7 +183,7 @@ final class RangeArguments {
   static LabelConditions filter(Request request, int from, int to) {
     LabelConditions filter = new LabelConditions();
     for (int i = from; i < to; i++) {
-      request.memory().reserve(CONDITION_GROWTH * (8L + request.length(i)));
+      request.budget().reserve(CONDITION_GROWTH * (8L + request.length(i)));
       require(filter.add(request.text(i)), "failed parsing labels");
     }
     require(filter.hasMatcher(), "please provide at least one matcher");
@@ -218,7 +218,7 @@ final class RangeArguments {
     long offset = 0;
     if (is(next, "buckettimestamp")) {
       offset =
-          switch (request.text(next + 1, SeriesArguments.WORD_MAX).toLowerCase(Locale.ROOT)) {
+          switch (Bytes.lower(request.text(next + 1, SeriesArguments.WORD_MAX))) {
             case "-", "start" -> 0;
             case "~", "mid" -> duration / 2;
             case "+", "end" -> duration;

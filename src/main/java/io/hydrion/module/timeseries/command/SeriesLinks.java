@@ -29,8 +29,8 @@ final class SeriesLinks implements TimeSeries.Destinations {
   /** The destinations that may have changed; null while none has been looked up. */
   private @Nullable List<ByteKey> opened;
 
-  /** How many chunks the rules have read again. */
-  long chunksRead;
+  /** How many samples the rules have read again. */
+  long samplesRead;
 
   SeriesLinks(ModuleContext context, Request request, int argument) {
     this.context = context;
@@ -135,13 +135,13 @@ final class SeriesLinks implements TimeSeries.Destinations {
   /** Only checks: each rule needs the memory for a moment. */
   @Override
   public void reserve(long bytes) {
-    request.memory().reserve(bytes);
-    request.memory().unreserve(bytes);
+    request.budget().reserve(bytes);
+    request.budget().release(bytes);
   }
 
   @Override
-  public void step() {
-    chunksRead++;
+  public void countRead(long samples) {
+    samplesRead += samples;
   }
 
   /** Signals the change of the opened destinations, and then that of the key. */

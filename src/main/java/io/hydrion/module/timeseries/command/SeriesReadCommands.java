@@ -14,14 +14,14 @@ import io.hydrion.module.timeseries.CompactionRule;
 import io.hydrion.module.timeseries.RangeQuery;
 import io.hydrion.module.timeseries.Sample;
 import io.hydrion.module.timeseries.SampleChunk;
-import io.hydrion.module.timeseries.SampleList;
 import io.hydrion.module.timeseries.SampleView;
 import io.hydrion.module.timeseries.SeriesOptions;
 import io.hydrion.module.timeseries.TimeSeries;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.util.ByteKey;
+import io.hydrion.util.Bytes;
 import java.util.List;
-import java.util.Locale;
 
 /** The commands that read one time series. */
 final class SeriesReadCommands {
@@ -46,10 +46,12 @@ final class SeriesReadCommands {
             .summary("Returns the size, options, labels and rules of a time series.")
             .run(this::info),
         withLatest("TS.RANGE", -4, READONLY, "key " + RangeArguments.RANGE)
+            .trait(CommandTrait.QUERY)
             .complexity("O(N), N = samples in the range")
             .summary("Returns or aggregates the samples of a time series in a range of time.")
             .run((request, out) -> range(request, out, false)),
         withLatest("TS.REVRANGE", -4, READONLY, "key " + RangeArguments.RANGE)
+            .trait(CommandTrait.QUERY)
             .complexity("O(N), N = samples in the range")
             .summary("Works like TS.RANGE, from the latest sample back.")
             .run((request, out) -> range(request, out, true)));
@@ -99,7 +101,7 @@ final class SeriesReadCommands {
     out.simple("chunkType");
     out.simple(options.isCompressed() ? "compressed" : "uncompressed");
     out.simple("duplicatePolicy");
-    out.simple(options.policy().name().toLowerCase(Locale.ROOT));
+    out.simple(Bytes.lower(options.policy().name()));
     out.simple("labels");
     SeriesReplies.labels(series.labels().words(), out);
     out.simple("sourceKey");
@@ -113,7 +115,7 @@ final class SeriesReadCommands {
     for (CompactionRule rule : rules) {
       SeriesReplies.entry(rule.destination().toString(), 3, out);
       out.integer(rule.buckets().durationMillis());
-      out.simple(rule.aggregator().name().toUpperCase(Locale.ROOT));
+      out.simple(Bytes.upper(rule.aggregator().name()));
       out.integer(rule.buckets().alignment());
     }
     field("ignoreMaxTimeDiff", options.ignoredMillis(), out);
@@ -160,14 +162,12 @@ final class SeriesReadCommands {
     Sample latest =
         arguments.wantsLatest ? new SeriesLinks(context, request, 1).latest(series) : null;
     SampleView view = query.view(series, latest);
-    SeriesTask.run(
-        request,
-        out,
-        query.isWithin(view, AT_ONCE_MAX),
-        budget -> {
-          SampleList samples = query.run(view, budget);
-          budget.reserve((long) SeriesReplies.SAMPLE_BYTES * samples.size());
-          return reply -> SeriesReplies.samples(samples, reply);
-        });
+    context
+        .queries()
+        .reply(
+            request,
+            out,
+            query.isWithin(view, AT_ONCE_MAX) ? Long.MAX_VALUE : 0,
+            (running, to) -> SeriesReplies.samples(query.run(view, running.budget()), to));
   }
 }

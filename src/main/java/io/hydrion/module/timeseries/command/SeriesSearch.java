@@ -4,10 +4,10 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.FanOut;
-import io.hydrion.command.KeyWalk;
+import io.hydrion.execution.Authorization;
 import io.hydrion.execution.Request;
+import io.hydrion.memory.Budget;
 import io.hydrion.memory.Copies;
-import io.hydrion.memory.Reservation;
 import io.hydrion.module.timeseries.CompactionRule;
 import io.hydrion.module.timeseries.LabelConditions;
 import io.hydrion.module.timeseries.Labels;
@@ -15,13 +15,11 @@ import io.hydrion.module.timeseries.RangeQuery;
 import io.hydrion.module.timeseries.Sample;
 import io.hydrion.module.timeseries.SampleList;
 import io.hydrion.module.timeseries.SampleView;
-import io.hydrion.module.timeseries.SeriesBudget;
 import io.hydrion.module.timeseries.TimeSeries;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.security.acl.AclRules;
-import io.hydrion.security.acl.User;
+import io.hydrion.security.acl.KeyPermission;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
@@ -68,7 +66,7 @@ public final class SeriesSearch {
      *
      * @param latest the open bucket of its source, if that is wanted
      */
-    Function<SeriesBudget, SampleList> capture(TimeSeries series, @Nullable Sample latest);
+    Function<Budget, SampleList> capture(TimeSeries series, @Nullable Sample latest);
 
     default boolean wantsLatest() {
       return false;
@@ -80,7 +78,7 @@ public final class SeriesSearch {
     }
   }
 
-  private record Captured(ByteKey key, Labels labels, Function<SeriesBudget, SampleList> samples) {}
+  private record Captured(ByteKey key, Labels labels, Function<Budget, SampleList> samples) {}
 
   private final LabelIndex index;
   private final LabelConditions filter;
@@ -88,7 +86,7 @@ public final class SeriesSearch {
   private final Keyspace keyspace;
   private final int database;
   private final LongSupplier clock;
-  private final @Nullable AclRules rules;
+  private final KeyPermission permission;
   private final FanOut.@Nullable Part part;
   private final @Nullable FanOut fanOut;
   private final List<byte[]> command;
@@ -100,6 +98,7 @@ public final class SeriesSearch {
   SeriesSearch(
       LabelIndex index,
       Request request,
+      KeyPermission permission,
       LabelConditions filter,
       Reading reading,
       FanOut.@Nullable Part part,
@@ -112,8 +111,7 @@ public final class SeriesSearch {
     database = request.db().index();
     long now = request.now();
     clock = request.isNested() ? () -> now : request.clock()::millis;
-    rules =
-        request.session().account() instanceof User user && user.isLimited() ? user.rules() : null;
+    this.permission = permission;
     fanOut =
         part == null
                 && index.context.cluster() instanceof Cluster cluster
@@ -133,11 +131,12 @@ public final class SeriesSearch {
    * @param to the position after the last one
    */
   public static SeriesSearch ofAllSamples(LabelIndex index, Request request, int from, int to) {
-    KeyWalk.require(request, "ts.mrange");
+    KeyPermission permission = Authorization.keysOf(request, "ts.mrange");
     RangeQuery all = new RangeQuery(0, Long.MAX_VALUE, false);
     return new SeriesSearch(
         index,
         request,
+        permission,
         RangeArguments.filter(request, from, to),
         (series, latest) -> capture(all, series, latest),
         null,
@@ -148,7 +147,7 @@ public final class SeriesSearch {
                 .toList());
   }
 
-  static Function<SeriesBudget, SampleList> capture(
+  static Function<Budget, SampleList> capture(
       RangeQuery query, TimeSeries series, @Nullable Sample latest) {
     SampleView view = query.view(series, latest);
     return budget -> query.run(view, budget);
@@ -157,10 +156,9 @@ public final class SeriesSearch {
   /**
    * Returns the matches in the order of their keys.
    *
-   * @param memory grows by the replies of other nodes
    * @throws CommandError when the user may not read one, or a shard cannot answer
    */
-  public Collection<Match> run(SeriesBudget budget, Reservation memory) {
+  public Collection<Match> run(Budget budget) {
     SortedMap<String, Match> matches = new TreeMap<>();
     Consumer<Match> to =
         match -> {
@@ -168,7 +166,7 @@ public final class SeriesSearch {
           matches.put(match.key, match); // of a key that is moving, the later is the newer
         };
     if (fanOut != null) {
-      fanOut.run(command, memory, budget::step).forEach(each -> read(each, budget, to));
+      fanOut.run(command, budget).forEach(each -> read(each, budget, to));
       return matches.values();
     }
     List<long[]> terms = filter.terms();
@@ -193,7 +191,7 @@ public final class SeriesSearch {
     }
   }
 
-  private static void read(byte[] reply, SeriesBudget budget, Consumer<Match> to) {
+  private static void read(byte[] reply, Budget budget, Consumer<Match> to) {
     List<?> words =
         (List<?>) requireNonNull(new RespReader(reply, reply.length).withViews().next());
     for (int i = 0; i < words.size(); i += 3) {
@@ -211,7 +209,7 @@ public final class SeriesSearch {
 
   // ---- on this server
 
-  private void search(Shard shard, List<long[]> terms, SeriesBudget budget, Consumer<Match> to) {
+  private void search(Shard shard, List<long[]> terms, Budget budget, Consumer<Match> to) {
     List<ByteKey> keys = new ArrayList<>();
     keyspace.underLocks(
         1L << shard.index(),
@@ -221,7 +219,7 @@ public final class SeriesSearch {
           }
         });
     for (int from = 0; from < keys.size(); from += STEP) {
-      budget.step();
+      budget.check();
       for (Captured each : capture(shard, keys.subList(from, Math.min(from + STEP, keys.size())))) {
         to.accept(new Match(each.key.toString(), each.labels, each.samples.apply(budget)));
       }
@@ -268,7 +266,7 @@ public final class SeriesSearch {
     void read(ByteKey key, TimeSeries series) {
       if (!filter.matches(series.labels())) {
         return;
-      } else if (rules != null && !rules.allowReading(database, key.bytes())) {
+      } else if (!permission.allows(key.bytes(), 0, key.bytes().length)) {
         if (reading.skipsDenied()) {
           return;
         }

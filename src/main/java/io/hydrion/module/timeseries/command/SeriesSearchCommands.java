@@ -6,25 +6,27 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.FanOut;
+import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.query.QueryRunner;
+import io.hydrion.memory.Budget;
 import io.hydrion.module.timeseries.Aggregator;
 import io.hydrion.module.timeseries.LabelConditions;
 import io.hydrion.module.timeseries.Labels;
 import io.hydrion.module.timeseries.RangeQuery;
 import io.hydrion.module.timeseries.Sample;
 import io.hydrion.module.timeseries.SampleList;
-import io.hydrion.module.timeseries.SeriesBudget;
 import io.hydrion.module.timeseries.TimeSeries;
 import io.hydrion.module.timeseries.command.SeriesSearch.Match;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -35,9 +37,6 @@ final class SeriesSearchCommands {
   private static final String RANGES =
       RangeArguments.RANGE + RangeArguments.SELECTION + " [<GROUPBY label REDUCE reducer>]";
 
-  /** What a word of a label takes in a reply, besides its bytes. */
-  private static final int WORD_BYTES = 16;
-
   private final LabelIndex index;
 
   SeriesSearchCommands(LabelIndex index) {
@@ -47,26 +46,30 @@ final class SeriesSearchCommands {
   List<CommandDefinition> table() {
     return List.of(
         row("TS.MGET", -3, READONLY, "[LATEST]" + RangeArguments.SELECTION)
+            .trait(CommandTrait.QUERY)
             .complexity("O(N), N = series that have the rarest wanted label")
             .summary("Returns the last samples of the time series that have some labels.")
             .run(this::getMany),
         row("TS.MRANGE", -4, READONLY, RANGES)
+            .trait(CommandTrait.QUERY)
             .complexity("O(N), N = samples in the range, of all matching series")
             .summary("Works like TS.RANGE on the time series that have some labels.")
             .run((request, out) -> ranges(request, out, false)),
         row("TS.MREVRANGE", -4, READONLY, RANGES)
+            .trait(CommandTrait.QUERY)
             .complexity("O(N), N = samples in the range, of all matching series")
             .summary("Works like TS.MRANGE, from the latest sample back.")
             .run((request, out) -> ranges(request, out, true)),
         row("TS.QUERYINDEX", -2, READONLY, "condition [condition ...]")
+            .trait(CommandTrait.QUERY)
             .complexity("O(N), N = series that have the rarest wanted label")
             .summary("Returns the keys of the time series that have some labels.")
             .run(this::queryIndex));
   }
 
-  /** Turns the matches of all shards into what writes the reply. */
+  /** Writes the reply for the matches of all shards. */
   private interface Answer {
-    Consumer<RespWriter> of(Collection<Match> matches, SeriesBudget budget);
+    void write(Collection<Match> matches, Budget budget, RespWriter out);
   }
 
   /** One command: a client's own, or a part of it that a coordinator asks for. */
@@ -88,20 +91,21 @@ final class SeriesSearchCommands {
           new SeriesSearch(
               index,
               request,
+              Authorization.keys(request, false),
               filter,
               reading,
               part,
               () -> IntStream.range(0, argc).mapToObj(request::copy).toList());
-      SeriesTask.run(
-          request,
-          out,
-          false,
-          task -> {
-            Collection<Match> matches = search.run(task, task.memory);
-            return part == null
-                ? answer.of(matches, task)
-                : reply -> SeriesSearch.write(matches, reply);
-          });
+      QueryRunner.Task task =
+          (query, to) -> {
+            Collection<Match> matches = search.run(query.budget());
+            if (part == null) {
+              answer.write(matches, query.budget(), to);
+            } else {
+              SeriesSearch.write(matches, to);
+            }
+          };
+      index.context.queries().reply(request, out, 0, task);
     }
   }
 
@@ -113,14 +117,11 @@ final class SeriesSearchCommands {
     call.run(
         requireNonNull(arguments.filter),
         reading(arguments, SeriesSearchCommands::captureLast),
-        (matches, budget) -> {
-          reserveReply(matches, arguments, budget);
-          return reply -> writeLast(matches, arguments, reply);
-        },
+        (matches, budget, to) -> writeLast(matches, arguments, to),
         out);
   }
 
-  private static Function<SeriesBudget, SampleList> captureLast(
+  private static Function<Budget, SampleList> captureLast(
       TimeSeries series, @Nullable Sample latest) {
     Sample last = latest == null ? series.last() : latest;
     return budget -> {
@@ -149,8 +150,7 @@ final class SeriesSearchCommands {
   private static SeriesSearch.Reading reading(RangeArguments arguments, SeriesSearch.Reading how) {
     return new SeriesSearch.Reading() {
       @Override
-      public Function<SeriesBudget, SampleList> capture(
-          TimeSeries series, @Nullable Sample latest) {
+      public Function<Budget, SampleList> capture(TimeSeries series, @Nullable Sample latest) {
         return how.capture(series, latest);
       }
 
@@ -169,14 +169,13 @@ final class SeriesSearchCommands {
         requireNonNull(arguments.filter),
         reading(
             arguments, (series, latest) -> SeriesSearch.capture(arguments.query, series, latest)),
-        (matches, budget) -> {
+        (matches, budget, to) -> {
           if (arguments.grouping instanceof RangeArguments.Grouping grouping) {
             List<Group> groups = group(matches, arguments.query, grouping, budget);
-            reserveReply(groups.stream().map(Group::reduced).toList(), arguments, budget);
-            return reply -> writeGroups(groups, arguments, grouping.reducer(), reply);
+            writeGroups(groups, arguments, grouping.reducer(), to);
+          } else {
+            writeRanges(matches, arguments, to);
           }
-          reserveReply(matches, arguments, budget);
-          return reply -> writeRanges(matches, arguments, reply);
         },
         out);
   }
@@ -203,7 +202,7 @@ final class SeriesSearchCommands {
       Collection<Match> matches,
       RangeQuery query,
       RangeArguments.Grouping grouping,
-      SeriesBudget budget) {
+      Budget budget) {
     SortedMap<String, List<Match>> byValue = new TreeMap<>();
     for (Match match : matches) {
       if (match.labels().toMap().get(grouping.label()) instanceof String value) {
@@ -264,23 +263,13 @@ final class SeriesSearchCommands {
     SeriesReplies.labels(words, out);
   }
 
-  private static void reserveReply(
-      Collection<Match> matches, RangeArguments arguments, SeriesBudget budget) {
-    long selected =
-        arguments.selectedLabels.stream().mapToLong(name -> 2L * WORD_BYTES + name.length()).sum();
-    for (Match match : matches) {
-      budget.reserve(selected + (long) SeriesReplies.SAMPLE_BYTES * match.samples().size());
-    }
-  }
-
   private void queryIndex(Request request, RespWriter out) {
     Call call = new Call(request);
     call.run(
         RangeArguments.filter(request, 1, call.argc),
         new SeriesSearch.Reading() {
           @Override
-          public Function<SeriesBudget, SampleList> capture(
-              TimeSeries series, @Nullable Sample latest) {
+          public Function<Budget, SampleList> capture(TimeSeries series, @Nullable Sample latest) {
             return SampleList::new;
           }
 
@@ -289,11 +278,10 @@ final class SeriesSearchCommands {
             return true;
           }
         },
-        (matches, budget) ->
-            reply -> {
-              reply.set(matches.size());
-              matches.forEach(match -> reply.bulk(match.key()));
-            },
+        (matches, budget, to) -> {
+          to.set(matches.size());
+          matches.forEach(match -> to.bulk(match.key()));
+        },
         out);
   }
 }

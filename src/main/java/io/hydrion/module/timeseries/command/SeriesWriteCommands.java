@@ -38,12 +38,10 @@ final class SeriesWriteCommands {
   private static final int ADDS = WRITE | DENYOOM | FOLLOWS_LINKS;
   private static final String NOT_A_SERIES = "the key is not a TSDB key";
 
-  /**
-   * How many chunks the late samples of one TS.MADD may make rules read: about a second's worth.
-   */
-  private static final long CHUNKS_FREE = 1 << 17;
+  /** How many samples the late ones of a TS.MADD may make rules read: about a second's worth. */
+  private static final long READS_FREE = 1 << 26;
 
-  private static final long CHUNKS_A_SAMPLE = 16;
+  private static final long READS_PER_SAMPLE = 8192;
 
   private final ModuleContext context;
 
@@ -211,9 +209,9 @@ final class SeriesWriteCommands {
     TimeSeries source = SeriesLinks.existing(request, request.writeKey(1));
     SeriesLinks ofSource = new SeriesLinks(context, request, 1);
     require(ofSource.source(source) == null, "the source key already has a source rule");
-    require(
-        ofSource.rules(source).size() < TimeSeries.RULES_MAX,
-        "a series has at most " + TimeSeries.RULES_MAX + " rules");
+    if (TimeSeries.checkLimits(ofSource.rules(source), aggregator) instanceof String excess) {
+      throw error(excess);
+    }
     TimeSeries destination = SeriesLinks.existing(request, request.writeKey(2));
     SeriesLinks ofDestination = new SeriesLinks(context, request, 2);
     require(
@@ -292,15 +290,15 @@ final class SeriesWriteCommands {
   private void addMany(Request request, RespWriter out) {
     requireArity(request, request.argc() % 3 == 1);
     int count = request.argc() / 3;
-    request.memory().reserve((long) Long.BYTES * count);
+    request.budget().reserve((long) Long.BYTES * count);
     long[] times = new long[count];
     int added = 0;
     out.array(count);
-    long chunksLeft = request.isCopying() ? Long.MAX_VALUE : CHUNKS_FREE + CHUNKS_A_SAMPLE * count;
+    long readsLeft = request.isCopying() ? Long.MAX_VALUE : READS_FREE + READS_PER_SAMPLE * count;
     for (int i = 0; i < count; i++) {
       SeriesLinks links = new SeriesLinks(context, request, 1 + 3 * i);
-      times[i] = addOne(request, 1 + 3 * i, links, chunksLeft > 0, out);
-      chunksLeft -= links.chunksRead;
+      times[i] = addOne(request, 1 + 3 * i, links, readsLeft > 0, out);
+      readsLeft -= links.samplesRead;
       added += times[i] < 0 ? 0 : 1;
     }
     if (added > 0) {

@@ -4,6 +4,9 @@ import static io.hydrion.module.vectorset.command.VectorArguments.require;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.execution.Request;
+import io.hydrion.execution.query.QueryRunner;
+import io.hydrion.execution.query.RunningQuery;
+import io.hydrion.memory.Budget;
 import io.hydrion.module.vectorset.AttributeFilter;
 import io.hydrion.module.vectorset.Quantization;
 import io.hydrion.module.vectorset.VectorElement;
@@ -14,19 +17,20 @@ import io.hydrion.module.vectorset.VectorSetValue.Scored;
 import io.hydrion.module.vectorset.VectorSetView;
 import io.hydrion.module.vectorset.VectorSetView.Question;
 import io.hydrion.protocol.CommandError;
-import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
  * One call of VSIM. It begins under the lock of its key, since most searches take less time than a
  * change of threads. One that turns out to be long begins again in the background, without a lock.
  */
 final class SimilaritySearch {
-  /** One or two milliseconds of work, in the checks of a search. */
-  private static final int INLINE_CHECKS_MAX = 80;
+  /** The steps of a {@link Budget} between two checks of a search. */
+  private static final int CHECK_STEPS = 2000;
+
+  /** One or two milliseconds of work. */
+  private static final int INLINE_STEPS = 80 * CHECK_STEPS;
 
   private static final int FILTER_BYTES_MAX = 1 << 20;
 
@@ -35,24 +39,11 @@ final class SimilaritySearch {
 
   private static final int VISIT_BYTES = 24;
 
-  /** Ends a search early. */
-  private static final class Abandoned extends RuntimeException {
-    private static final long serialVersionUID = 1;
-
-    Abandoned() {
-      super(null, null, false, false);
-    }
-  }
-
   private final VectorSetValue set;
   private final Question question;
   private boolean withScores;
   private boolean withAttributes;
   private double epsilon = 1;
-  private int checks;
-
-  /** Null if the search was interrupted. */
-  private @Nullable List<Scored> answer;
 
   SimilaritySearch(Request request, VectorSetValue set) {
     this.set = set;
@@ -118,7 +109,7 @@ final class SimilaritySearch {
 
   private static AttributeFilter filter(Request request, int i) {
     require(request.length(i) <= FILTER_BYTES_MAX, "ERR FILTER expression is longer than 1 MB");
-    request.memory().reserve(16L * request.length(i));
+    request.budget().reserve(16L * request.length(i));
     try {
       return AttributeFilter.of(new String(request.copy(i), UTF_8));
     } catch (IllegalArgumentException e) {
@@ -126,53 +117,21 @@ final class SimilaritySearch {
     }
   }
 
-  void run(Request request, RespWriter out) {
-    request.memory().reserve((long) RESULT_BYTES * question.count());
-    boolean mayLeave = request.mayBlock();
-    try (VectorSetView view = set.capture()) {
-      search(view, mayLeave ? this::checkInline : () -> {});
-    }
-    if (answer != null) {
-      reply(out);
-      return;
-    }
-    request.memory().reserve(question.ef() == Question.EXACT ? 0 : (long) VISIT_BYTES * set.size());
+  void run(QueryRunner queries, Request request, RespWriter out) {
+    long visitBytes = question.ef() == Question.EXACT ? 0 : (long) VISIT_BYTES * set.size();
     VectorSetView view = set.capture();
-    request
-        .suspension()
-        .await(
-            () -> search(view, SimilaritySearch::checkInBackground),
-            (again, later) -> reply(later),
-            view::close);
-  }
-
-  private void search(VectorSetView view, Runnable check) {
-    try {
-      answer = view.search(question, check);
-    } catch (Abandoned e) {
-      answer = null;
-    }
-  }
-
-  private void checkInline() {
-    if (++checks > INLINE_CHECKS_MAX) {
-      throw new Abandoned();
-    }
-  }
-
-  private static void checkInBackground() {
-    Thread.yield(); // nothing else takes the processor from a virtual thread
-    if (Thread.currentThread().isInterrupted()) {
-      throw new Abandoned();
-    }
-  }
-
-  private void reply(RespWriter out) {
-    if (answer == null) {
-      throw new CommandError(Errors.INTERRUPTED);
-    }
-    List<Scored> near = answer.stream().takeWhile(each -> 1 - each.score() <= epsilon).toList();
-    reply(near, withScores, withAttributes, out);
+    QueryRunner.Task task =
+        (query, to) -> {
+          Budget budget = query.budget();
+          budget.reserve((long) RESULT_BYTES * question.count());
+          budget.reserve(query.place() == RunningQuery.Place.BACKGROUND ? visitBytes : 0);
+          List<Scored> near =
+              view.search(question, () -> budget.spend(CHECK_STEPS)).stream()
+                  .takeWhile(each -> 1 - each.score() <= epsilon)
+                  .toList();
+          reply(near, withScores, withAttributes, to);
+        };
+    queries.reply(request, out, queries.newBudget(), INLINE_STEPS, task, view::close);
   }
 
   /** Names alone; or a map from them to what else is wanted, which is flat in RESP2. */

@@ -7,9 +7,9 @@ import io.hydrion.module.vectorset.VectorSpace;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.util.Buffers;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.text.DoubleText;
 import java.nio.ByteBuffer;
-import java.util.Locale;
 
 /** Reads the arguments of a command of vector sets, from after its key on. */
 final class VectorArguments {
@@ -31,7 +31,7 @@ final class VectorArguments {
   /** As in Redis, the rows accept any count of arguments, and this error has capitals. */
   static void requireArity(Request request, boolean holds) {
     if (!holds) {
-      throw new CommandError(Errors.wrongArity(request.command().name().toUpperCase(Locale.ROOT)));
+      throw new CommandError(Errors.wrongArity(Bytes.upper(request.command().name())));
     }
   }
 

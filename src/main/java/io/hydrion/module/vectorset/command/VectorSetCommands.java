@@ -12,6 +12,7 @@ import io.hydrion.command.MemoryCheck;
 import io.hydrion.command.RandomSelection;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.query.QueryRunner;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.vectorset.Quantization;
 import io.hydrion.module.vectorset.VectorElement;
@@ -22,6 +23,7 @@ import io.hydrion.module.vectorset.VectorSetValue;
 import io.hydrion.module.vectorset.VectorSetValue.Scored;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.Entry;
 import it.unimi.dsi.fastutil.ints.Int2IntOpenHashMap;
 import java.util.List;
@@ -32,79 +34,80 @@ final class VectorSetCommands {
   private static final String VECTOR =
       "FP32 vector | VALUES count component:double [component ...]";
 
-  static final List<CommandDefinition> TABLE =
-      List.of(
-          row("VADD", WRITE | DENYOOM, "RW ACCESS UPDATE")
-              .syntax(
-                  "key [REDUCE dimensions:integer] <"
-                      + VECTOR
-                      + "> element [CAS] [NOQUANT | Q8 | BIN] [EF candidates:integer]"
-                      + " [SETATTR attribute] [M links:integer]")
-              .complexity("O(log N), N = elements")
-              .summary("Adds an element to a vector set, or changes its vector.")
-              .run(VectorSetCommands::add),
-          row("VREM", WRITE, "RW ACCESS UPDATE")
-              .syntax("key element")
-              .complexity("O(M * M), M = links of the element")
-              .summary("Removes an element from a vector set.")
-              .run(VectorSetCommands::remove),
-          row("VSETATTR", WRITE | FAST, "RW ACCESS UPDATE")
-              .syntax("key element attribute")
-              .complexity("O(1)")
-              .summary("Sets the attribute of an element of a vector set; an empty one removes it.")
-              .run(VectorSetCommands::setAttribute),
-          row("VSIM", READONLY, "RO ACCESS")
-              .syntax(
-                  "key <ELE element | "
-                      + VECTOR
-                      + "> [WITHSCORES] [WITHATTRIBS] [COUNT count] [EPSILON delta:double]"
-                      + " [EF candidates:integer] [FILTER expression] [FILTER-EF effort:integer]"
-                      + " [TRUTH] [NOTHREAD]")
-              .complexity("O(log N), N = elements; O(N) with TRUTH or a filter that few pass")
-              .summary("Returns the elements of a vector set that are most similar to a vector.")
-              .run(VectorSetCommands::similar),
-          row("VDIM", READONLY | FAST, "RO")
-              .syntax("key")
-              .complexity("O(1)")
-              .summary("Returns the dimensions of the vectors that a vector set stores.")
-              .run(VectorSetCommands::dimensions),
-          row("VCARD", READONLY | FAST, "RO")
-              .syntax("key")
-              .complexity("O(1)")
-              .summary("Counts the elements of a vector set.")
-              .run(VectorSetCommands::size),
-          row("VINFO", READONLY | FAST, "RO")
-              .syntax("key")
-              .complexity("O(1)")
-              .summary("Describes a vector set.")
-              .run(VectorSetCommands::info),
-          row("VISMEMBER", READONLY, "RO")
-              .syntax("key element")
-              .complexity("O(1)")
-              .summary("Tells whether a vector set has an element.")
-              .run(VectorSetCommands::isMember),
-          row("VGETATTR", READONLY | FAST, "RO ACCESS")
-              .syntax("key element")
-              .complexity("O(1)")
-              .summary("Returns the attribute of an element of a vector set.")
-              .run(VectorSetCommands::attribute),
-          row("VEMB", READONLY | FAST, "RO ACCESS")
-              .syntax("key element [RAW]")
-              .complexity("O(D), D = dimensions")
-              .summary("Returns the vector of an element, as exactly as it is stored.")
-              .run(VectorSetCommands::embedding),
-          row("VLINKS", READONLY | FAST, "RO ACCESS")
-              .syntax("key element [WITHSCORES]")
-              .complexity("O(M), M = links of the element")
-              .summary(
-                  "Returns the neighbours of an element in each layer of a vector set's graph.")
-              .run(VectorSetCommands::links),
-          row("VRANDMEMBER", READONLY, "RO ACCESS")
-              .syntax("key [count]")
-              .tips("nondeterministic_output")
-              .complexity("O(N), N = count")
-              .summary("Returns random elements of a vector set.")
-              .run(VectorSetCommands::randomMembers));
+  static List<CommandDefinition> table(QueryRunner queries) {
+    return List.of(
+        row("VADD", WRITE | DENYOOM, "RW ACCESS UPDATE")
+            .syntax(
+                "key [REDUCE dimensions:integer] <"
+                    + VECTOR
+                    + "> element [CAS] [NOQUANT | Q8 | BIN] [EF candidates:integer]"
+                    + " [SETATTR attribute] [M links:integer]")
+            .complexity("O(log N), N = elements")
+            .summary("Adds an element to a vector set, or changes its vector.")
+            .run(VectorSetCommands::add),
+        row("VREM", WRITE, "RW ACCESS UPDATE")
+            .syntax("key element")
+            .complexity("O(M * M), M = links of the element")
+            .summary("Removes an element from a vector set.")
+            .run(VectorSetCommands::remove),
+        row("VSETATTR", WRITE | FAST, "RW ACCESS UPDATE")
+            .syntax("key element attribute")
+            .complexity("O(1)")
+            .summary("Sets the attribute of an element of a vector set; an empty one removes it.")
+            .run(VectorSetCommands::setAttribute),
+        row("VSIM", READONLY, "RO ACCESS")
+            .trait(CommandTrait.QUERY)
+            .syntax(
+                "key <ELE element | "
+                    + VECTOR
+                    + "> [WITHSCORES] [WITHATTRIBS] [COUNT count] [EPSILON delta:double]"
+                    + " [EF candidates:integer] [FILTER expression] [FILTER-EF effort:integer]"
+                    + " [TRUTH] [NOTHREAD]")
+            .complexity("O(log N), N = elements; O(N) with TRUTH or a filter that few pass")
+            .summary("Returns the elements of a vector set that are most similar to a vector.")
+            .run((request, out) -> similar(queries, request, out)),
+        row("VDIM", READONLY | FAST, "RO")
+            .syntax("key")
+            .complexity("O(1)")
+            .summary("Returns the dimensions of the vectors that a vector set stores.")
+            .run(VectorSetCommands::dimensions),
+        row("VCARD", READONLY | FAST, "RO")
+            .syntax("key")
+            .complexity("O(1)")
+            .summary("Counts the elements of a vector set.")
+            .run(VectorSetCommands::size),
+        row("VINFO", READONLY | FAST, "RO")
+            .syntax("key")
+            .complexity("O(1)")
+            .summary("Describes a vector set.")
+            .run(VectorSetCommands::info),
+        row("VISMEMBER", READONLY, "RO")
+            .syntax("key element")
+            .complexity("O(1)")
+            .summary("Tells whether a vector set has an element.")
+            .run(VectorSetCommands::isMember),
+        row("VGETATTR", READONLY | FAST, "RO ACCESS")
+            .syntax("key element")
+            .complexity("O(1)")
+            .summary("Returns the attribute of an element of a vector set.")
+            .run(VectorSetCommands::attribute),
+        row("VEMB", READONLY | FAST, "RO ACCESS")
+            .syntax("key element [RAW]")
+            .complexity("O(D), D = dimensions")
+            .summary("Returns the vector of an element, as exactly as it is stored.")
+            .run(VectorSetCommands::embedding),
+        row("VLINKS", READONLY | FAST, "RO ACCESS")
+            .syntax("key element [WITHSCORES]")
+            .complexity("O(M), M = links of the element")
+            .summary("Returns the neighbours of an element in each layer of a vector set's graph.")
+            .run(VectorSetCommands::links),
+        row("VRANDMEMBER", READONLY, "RO ACCESS")
+            .syntax("key [count]")
+            .tips("nondeterministic_output")
+            .complexity("O(N), N = count")
+            .summary("Returns random elements of a vector set.")
+            .run(VectorSetCommands::randomMembers));
+  }
 
   private VectorSetCommands() {}
 
@@ -173,10 +176,10 @@ final class VectorSetCommands {
     out.bool(element != null);
   }
 
-  private static void similar(Request request, RespWriter out) {
+  private static void similar(QueryRunner queries, Request request, RespWriter out) {
     requireArity(request, request.argc() >= 4);
     if (read(request) instanceof VectorSetValue set) {
-      new SimilaritySearch(request, set).run(request, out);
+      new SimilaritySearch(request, set).run(queries, request, out);
     } else {
       out.array(0);
     }
@@ -301,7 +304,7 @@ final class VectorSetCommands {
 
   /** The first steps of a Fisher-Yates shuffle, which keep only the places that they change. */
   private static void drawDistinct(Request request, VectorSetValue set, int count, RespWriter out) {
-    request.memory().reserve(32L * count);
+    request.budget().reserve(32L * count);
     Int2IntOpenHashMap moved = new Int2IntOpenHashMap(count);
     out.array(count);
     for (int i = 0; i < count; i++) {

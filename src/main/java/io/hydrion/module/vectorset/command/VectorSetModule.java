@@ -20,6 +20,6 @@ public final class VectorSetModule implements ServerModule {
 
   @Override
   public void load(ModuleContext context) {
-    context.addCommands(VectorSetCommands.TABLE);
+    context.addCommands(VectorSetCommands.table(context.queries()));
   }
 }

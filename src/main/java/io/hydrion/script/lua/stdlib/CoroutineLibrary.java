@@ -9,7 +9,7 @@ import io.hydrion.script.lua.LuaState;
 import io.hydrion.script.lua.LuaString;
 import io.hydrion.script.lua.LuaTable;
 import io.hydrion.script.lua.Values;
-import java.util.Locale;
+import io.hydrion.util.Bytes;
 import org.jspecify.annotations.Nullable;
 
 /** The table {@code coroutine}. */
@@ -33,8 +33,7 @@ public final class CoroutineLibrary {
   private static final LuaFunction RESUME = LuaFunction.of(CoroutineLibrary::resume);
   private static final LuaFunction RUNNING = LuaFunction.of((state, args) -> state.running);
   private static final LuaFunction STATUS =
-      LuaFunction.of(
-          (state, args) -> LuaString.of(coroutine(args).status().name().toLowerCase(Locale.ROOT)));
+      LuaFunction.of((state, args) -> LuaString.of(Bytes.lower(coroutine(args).status().name())));
   private static final LuaFunction WRAP = LuaFunction.of(CoroutineLibrary::wrap);
   private static final LuaFunction YIELD = LuaFunction.of(Coroutine::suspendRunning);
 

@@ -2,10 +2,10 @@ package io.hydrion.server.http.routes;
 
 import io.hydrion.execution.metrics.MetricFamily;
 import io.hydrion.execution.metrics.MetricSink;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 
@@ -29,7 +29,7 @@ final class PrometheusText implements MetricSink {
 
   private static StringBuilder head(String name, MetricFamily metric) {
     return new StringBuilder("# HELP " + name + " " + metric.help() + "\n")
-        .append("# TYPE " + name + " " + metric.type().name().toLowerCase(Locale.ROOT) + "\n");
+        .append("# TYPE " + name + " " + Bytes.lower(metric.type().name()) + "\n");
   }
 
   private void add(MetricFamily metric, String suffix, Object value, String... labels) {

@@ -10,7 +10,6 @@ import io.hydrion.util.Bytes;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
-import java.util.Locale;
 import java.util.Set;
 
 /**
@@ -58,7 +57,7 @@ final class SafeMethods {
     }
     if (!command.subcommands().isEmpty()) {
       String second = words.length < 2 ? "" : Bytes.string(PathCommand.decode(words[1], false));
-      command = command.subcommands().get(second.toLowerCase(Locale.ROOT));
+      command = command.subcommands().get(Bytes.lower(second));
     }
     return command != null
         && command.has(CommandFlags.READONLY)

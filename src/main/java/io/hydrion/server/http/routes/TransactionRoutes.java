@@ -20,7 +20,6 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -95,7 +94,7 @@ public final class TransactionRoutes implements Routes {
 
   private static Operation parse(JsonNode command, OutputBuffer values) {
     byte[] key = Bytes.utf8(text(command, "key"));
-    return switch (command.path("cmd_type").asText().toUpperCase(Locale.ROOT)) {
+    return switch (Bytes.upper(command.path("cmd_type").asText())) {
       case "GET" -> new Operation(key, false);
       case "SET" -> {
         addValue(command, values);

@@ -3,6 +3,9 @@ package io.hydrion.module.search.aggregate;
 import static io.hydrion.module.search.aggregate.Datum.None.MISSING;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.BudgetException;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.search.aggregate.AggregatePlan.Attribute;
 import io.hydrion.module.search.aggregate.AggregatePlan.Load;
 import io.hydrion.protocol.CommandError;
@@ -22,7 +25,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** Hashes in a list, in place of an index, and a budget that counts. */
-final class AggregateFixture implements AggregateBudget {
+final class AggregateFixture {
   static final Map<String, Attribute> SCHEMA =
       Map.of(
           "n", new Attribute(true, true, false, (char) 0),
@@ -35,9 +38,9 @@ final class AggregateFixture implements AggregateBudget {
 
   private final List<Map<String, Datum>> documents = new ArrayList<>();
   int pulled;
-  long reserved;
+  Budget budget = Budget.NONE;
   long reservedMax = 64 << 20;
-  long checksLeft = 100_000;
+  long checksMax = 100_000;
 
   /** Adds a document, given as names and values. A value is a {@link Datum}, or becomes a text. */
   AggregateFixture add(Object... fields) {
@@ -83,7 +86,7 @@ final class AggregateFixture implements AggregateBudget {
           Datum[] row = loads.stream().map(this::load).toArray(Datum[]::new);
           return RowCodec.decode(ByteBuffer.wrap(RowCodec.encode(row)), row.length);
         };
-    return plan.start(source, this, new SplittableRandom(TestSeed.get()));
+    return plan.start(source, newBudget(), new SplittableRandom(TestSeed.get()));
   }
 
   private Datum load(Load load) {
@@ -110,8 +113,12 @@ final class AggregateFixture implements AggregateBudget {
       return reply(run.read(Long.MAX_VALUE)::writeTo);
     } catch (CommandError e) {
       return "-" + e.getMessage();
+    } catch (NoMemoryException e) {
+      return "-OOM";
+    } catch (BudgetException e) {
+      return "-timeout";
     } finally {
-      assertThat(reserved).isZero();
+      assertThat(budget.bytes()).isZero();
     }
   }
 
@@ -124,23 +131,9 @@ final class AggregateFixture implements AggregateBudget {
     return reply;
   }
 
-  @Override
-  public void reserve(long bytes) {
-    if (reserved + bytes > reservedMax) {
-      throw new CommandError("OOM");
-    }
-    reserved += bytes;
-  }
-
-  @Override
-  public void release(long bytes) {
-    reserved -= bytes;
-  }
-
-  @Override
-  public void check() {
-    if (--checksLeft < 0) {
-      throw new CommandError("timeout");
-    }
+  private Budget newBudget() {
+    budget = new Budget(reservedMax);
+    budget.limitSteps(checksMax * Budget.STEPS_PER_CHECK);
+    return budget;
   }
 }

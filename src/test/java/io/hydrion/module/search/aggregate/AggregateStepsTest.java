@@ -217,14 +217,14 @@ class AggregateStepsTest {
         run.read(400);
       }
     }
-    assertThat(index.reserved).isZero();
+    assertThat(index.budget.bytes()).isZero();
   }
 
   @Test
   void longWork_onOneRow_timesOut() {
-    index.add("name", "a".repeat(100_000), "tags", "a;b;".repeat(500)).checksLeft = 100;
+    index.add("name", "a".repeat(100_000), "tags", "a;b;".repeat(500)).checksMax = 100;
     assertThat(index.run("FILTER contains(@name,substr(@name,0,50000))")).isEqualTo("-timeout");
-    index.checksLeft = 100;
+
     assertThat(index.run("LOAD 7 tags tags AS b tags AS c GROUPBY 3 @tags @b @c"))
         .isEqualTo("-timeout");
   }

@@ -3,6 +3,7 @@ package io.hydrion.module.search.aggregate;
 import static io.hydrion.module.search.aggregate.Datum.None.MISSING;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.util.Bytes;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -108,7 +109,7 @@ class FormulaTest {
   @Test
   void filterOfAnIndex_isFalseForWhatIsMissingOrFails() {
     Formula filter = Formula.parse("@age < 16 || startswith(@__key, 'kid')");
-    AggregateFixture budget = new AggregateFixture();
+    Budget budget = new Budget();
     assertThat(filter.properties()).containsExactly("age", "__key");
     assertThat(filter.test(new Datum[] {Datum.of("9"), Datum.of("k")}, budget)).isTrue();
     assertThat(filter.test(new Datum[] {Datum.of("19"), Datum.of("k")}, budget)).isFalse();

@@ -3,17 +3,14 @@ package io.hydrion.module.search.query;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
-import io.hydrion.memory.MemoryBudget;
-import io.hydrion.memory.SlabAllocator;
+import io.hydrion.memory.Budget;
 import io.hydrion.module.json.Json;
-import io.hydrion.module.json.JsonBudget;
 import io.hydrion.module.json.JsonTextReader;
 import io.hydrion.module.search.index.SearchIndex;
 import io.hydrion.module.search.schema.DocumentContent;
 import io.hydrion.module.search.schema.IndexDefinition;
 import io.hydrion.module.search.schema.JsonContent;
 import io.hydrion.protocol.CommandError;
-import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
@@ -43,8 +40,6 @@ class QueryFuzzTest {
               + " e]=>{$ef_runtime: 3}");
 
   private static final SearchIndex INDEX = new SearchIndex(DEFINITION, bytes -> {});
-  private static final MemoryBudget BUDGET =
-      new MemoryBudget(new SlabAllocator(null), new ManualClock());
 
   static {
     for (int i = 0; i < 3; i++) {
@@ -52,7 +47,7 @@ class QueryFuzzTest {
           Bytes.of(
               "{\"t\":\"run in a b\",\"g\":[\"a b\"],\"n\":[%d,7],\"p\":\"1,2\",\"v\":[49,5%1$d]}"
                   .formatted(i));
-      Json json = JsonTextReader.read(text, 0, text.length, JsonBudget.unlimited());
+      Json json = JsonTextReader.read(text, 0, text.length, Budget.NONE);
       INDEX.update(Bytes.of("k" + i), new JsonContent(json, DocumentContent.NEVER, DEFINITION));
     }
   }
@@ -61,12 +56,12 @@ class QueryFuzzTest {
   private static String run(String text, int dialect) {
     QueryOptions options = new QueryOptions(dialect, 2, 200);
     options.parameters.put("x", "12");
-    try (QueryWork work =
-        new QueryWork(BUDGET.work().reservation(MemoryBudget.Part.QUERIES), units -> {})) {
-      SearchQuery query = QueryParser.parse(text, DEFINITION, options, work);
-      assertThat(QueryExplainer.explain(query, DEFINITION, work)).isNotEmpty();
+    Budget budget = new Budget();
+    try {
+      SearchQuery query = QueryParser.parse(text, DEFINITION, options, budget);
+      assertThat(QueryExplainer.explain(query, DEFINITION, budget)).isNotEmpty();
       Searcher.Matches matches =
-          new Searcher(INDEX.snapshot(), DEFINITION, query, options, work)
+          new Searcher(INDEX.snapshot(), DEFINITION, query, options, budget)
               .matches(Searcher.Scope.ALL);
       while (matches.next()) {
         assertThat(matches.score()).isNotNegative();

@@ -3,12 +3,13 @@ package io.hydrion.module.table.cpu;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.memory.BudgetException;
+import io.hydrion.memory.BudgetException.Reason;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
-import io.hydrion.module.table.data.TableException;
-import io.hydrion.module.table.data.TableException.Reason;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.ExpressionParser;
 import io.hydrion.module.table.expression.Expressions;
@@ -62,7 +63,7 @@ class CpuEngineTest {
     try {
       CpuEngine.execute(plan, query);
       throw new AssertionError("the query did not fail");
-    } catch (TableException e) {
+    } catch (BudgetException e) {
       return e.reason();
     }
   }
@@ -82,8 +83,9 @@ class CpuEngineTest {
             new Sort(scan(), List.of(SortKey.ascending(scan().column("id")))),
             Join.on(scan(), scan(), JoinKind.ANTI, List.of("id"), List.of("id")));
     for (Plan plan : plans) {
-      assertThat(reasonOf(plan, query(1 << 20, Long.MAX_VALUE, Clock.system())))
-          .isEqualTo(Reason.MEMORY);
+      assertThatThrownBy(
+              () -> CpuEngine.execute(plan, query(1 << 20, Long.MAX_VALUE, Clock.system())))
+          .isInstanceOf(NoMemoryException.class);
     }
   }
 
@@ -128,7 +130,7 @@ class CpuEngineTest {
   @Test
   void cancelledQuery_fails() {
     Query query = query(1L << 30, Long.MAX_VALUE, Clock.system());
-    query.cancel();
+    query.budget().cancel();
     assertThat(reasonOf(scan(), query)).isEqualTo(Reason.CANCELLED);
   }
 

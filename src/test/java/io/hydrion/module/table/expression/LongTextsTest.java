@@ -3,8 +3,8 @@ package io.hydrion.module.table.expression;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
@@ -23,7 +23,7 @@ class LongTextsTest {
   private static final int LENGTH = 1 << 20;
 
   private static Vector evaluate(String expression, Scratch scratch) {
-    ColumnBuilder texts = new ColumnBuilder(Type.TEXT, MemoryTracker.unlimited());
+    ColumnBuilder texts = new ColumnBuilder(Type.TEXT, Budget.NONE);
     for (int row = 0; row < ROWS; row++) {
       texts.appendValue(Bytes.utf8("x".repeat(LENGTH)));
     }
@@ -50,7 +50,7 @@ class LongTextsTest {
         () -> {
           throw new CancellationException();
         };
-    Scratch scratch = new Scratch(MemoryTracker.unlimited(), ROWS, cancelled);
+    Scratch scratch = new Scratch(Budget.NONE, ROWS, cancelled);
     assertThatThrownBy(() -> evaluate(expression, scratch))
         .isInstanceOf(CancellationException.class);
   }
@@ -58,7 +58,7 @@ class LongTextsTest {
   @ParameterizedTest
   @ValueSource(strings = {"ä", "€", "𐐨"})
   void pieces_endBetweenCharacters(String letter) {
-    Scratch scratch = new Scratch(MemoryTracker.unlimited(), ROWS, () -> {});
+    Scratch scratch = new Scratch(Budget.NONE, ROWS, () -> {});
     String text = "x" + letter.repeat(TextCall.PIECE_LENGTH);
     assertThat(evaluate("UPPER(CONCAT(LEFT(s, 0), '" + text + "'))", scratch).get(0))
         .isEqualTo(Bytes.utf8(text.toUpperCase(Locale.ROOT)));
@@ -77,7 +77,7 @@ class LongTextsTest {
       })
   @Integration
   void results_countAsMemory(String expression) {
-    Scratch scratch = new Scratch(new MemoryTracker((ROWS - 1L) * LENGTH), ROWS, () -> {});
+    Scratch scratch = new Scratch(new Budget((ROWS - 1L) * LENGTH), ROWS, () -> {});
     assertThatThrownBy(() -> evaluate(expression, scratch)).hasMessageContaining("bytes of memory");
   }
 }

@@ -3,7 +3,7 @@ package io.hydrion.module.table.format;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
@@ -23,7 +23,7 @@ public class CodecTest {
   private static final long MAX = 1 << 20;
 
   private static byte[] decode(Codec codec, byte[] data) {
-    return codec.decode(data, MAX, MemoryTracker.unlimited(), () -> {});
+    return codec.decode(data, MAX, Budget.NONE, () -> {});
   }
 
   public static byte[] longs(int n, java.util.function.IntToLongFunction value) {

@@ -3,7 +3,7 @@ package io.hydrion.module.table.format;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.memory.Budget;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -37,7 +37,7 @@ class CompressionTest {
   void block_mustHaveTheSizeThatItAnnounces(Compression codec) throws IOException {
     byte[] data = new byte[1 << 20];
     ByteBuffer block = ByteBuffer.wrap(compress(codec, data));
-    MemoryTracker memory = new MemoryTracker(8 << 20);
+    Budget memory = new Budget(8 << 20);
 
     for (long lie : new long[] {-2, 0, 10, data.length - 1, data.length + 1, 1 << 30, 1L << 40}) {
       assertThatThrownBy(() -> codec.decompress(block, lie, memory, () -> {}))
@@ -45,6 +45,6 @@ class CompressionTest {
           .hasMessageContaining("announces");
     }
     assertThat(codec.decompress(block, data.length, memory, () -> {})).isEqualTo(data);
-    assertThat(memory.used()).isEqualTo(data.length);
+    assertThat(memory.bytes()).isEqualTo(data.length);
   }
 }

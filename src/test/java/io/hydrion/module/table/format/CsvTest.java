@@ -3,6 +3,7 @@ package io.hydrion.module.table.format;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.RandomTables;
 import io.hydrion.module.table.RowGroup;
@@ -11,7 +12,6 @@ import io.hydrion.module.table.Table;
 import io.hydrion.module.table.TableTest;
 import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.testing.TestSeed;
@@ -69,7 +69,7 @@ class CsvTest {
     }
     LoadOptions noHeader = new LoadOptions(null, null, null, false, 0, List.of(), null, Map.of());
     ByteSource rows = ByteSource.of(Bytes.of("1,x\n2,y,3\n"));
-    assertThat(TestFiles.csv(TableFile.open(rows, noHeader, MemoryTracker.unlimited(), () -> {})))
+    assertThat(TestFiles.csv(TableFile.open(rows, noHeader, Budget.NONE, () -> {})))
         .endsWith("column3\n1,x,\n2,y,3\n");
     Schema required = Schema.builder().column("a", Type.I32).column("b", Type.I32).build();
     assertThatThrownBy(() -> TestFiles.open(Bytes.of("a,b\n1,2\n3\n")).read(required, any -> {}))

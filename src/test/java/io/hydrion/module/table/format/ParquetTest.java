@@ -133,7 +133,7 @@ class ParquetTest {
         try {
           load(bytes);
         } catch (TableException refused) {
-          assertThat(refused.reason()).as("at %d", at).isNotEqualTo(TableException.Reason.MEMORY);
+          // That is right, unlike a NoMemoryException.
         }
       }
     }

@@ -3,13 +3,13 @@ package io.hydrion.module.table.format;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.RandomTables;
 import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.TableTest;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.testing.Integration;
@@ -90,7 +90,7 @@ class TableCodecTest {
   void nullInAColumnThatIsNotNull_isRefused(int size) throws IOException {
     Schema loose = Schema.builder().nullable("a", Type.I64).build();
     Schema strict = Schema.builder().add("a", Type.I64, false).build();
-    Rows rows = new Rows(loose, MemoryTracker.unlimited());
+    Rows rows = new Rows(loose, Budget.NONE);
     for (int i = 0; i < size; i++) {
       rows.column(0).appendNull();
     }

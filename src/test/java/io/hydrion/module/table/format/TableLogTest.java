@@ -3,6 +3,7 @@ package io.hydrion.module.table.format;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Rows;
@@ -10,7 +11,6 @@ import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.TableSnapshot;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -117,8 +117,7 @@ class TableLogTest {
         next(read(log(RowGroup.ROWS, 5000)), TableLog.change(new long[] {3000}, rows(0, 0)));
     for (int first : new int[] {0, 2999, 3001, RowGroup.ROWS, RowGroup.ROWS + 2049}) {
       List<byte[]> parts = log();
-      parts.addAll(
-          TableLog.insertions(table.snapshot(), first, MemoryTracker.unlimited(), () -> {}));
+      parts.addAll(TableLog.insertions(table.snapshot(), first, Budget.NONE, () -> {}));
       assertThat(read(parts).snapshot().rows())
           .isEqualTo(table.nextRow() - first - (first <= 3000 ? 1 : 0));
     }
@@ -155,7 +154,7 @@ class TableLogTest {
             i < saved.length
                 ? TableCodec.load(new ByteArrayInputStream(damaged), size -> {})
                 : next(table, damaged);
-        TableLog.insertions(read.snapshot(), 0, MemoryTracker.unlimited(), () -> {});
+        TableLog.insertions(read.snapshot(), 0, Budget.NONE, () -> {});
       } catch (TableException refused) { // any other exception fails the test
       }
     }
@@ -166,7 +165,7 @@ class TableLogTest {
   }
 
   private static @Nullable Object value(RowGroup group, Column column, int row, Scratch scratch) {
-    ColumnBuilder one = new ColumnBuilder(column.type(), MemoryTracker.unlimited());
+    ColumnBuilder one = new ColumnBuilder(column.type(), Budget.NONE);
     group.copy(column, row, scratch, one);
     return one.view().get(0);
   }

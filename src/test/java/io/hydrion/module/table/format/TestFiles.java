@@ -18,7 +18,7 @@ public final class TestFiles {
   }
 
   static TableFile open(byte[] file, Query query) {
-    return TableFile.open(ByteSource.of(file), LoadOptions.NONE, query.memory(), query::check);
+    return TableFile.open(ByteSource.of(file), LoadOptions.NONE, query.budget(), query::check);
   }
 
   /** The table that a file becomes, as CSV. */

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Interpreter;
 import io.hydrion.module.table.RandomPlans;
 import io.hydrion.module.table.RandomTables;
@@ -276,8 +277,7 @@ class GpuEngineTest {
     try {
       Query query = new Query(Runnable::run, 1, bytes, Long.MAX_VALUE, Clock.system());
       return engine.execute(plan, query, choice).rows() > 0;
-    } catch (TableException e) {
-      assertThat(e.reason()).isEqualTo(TableException.Reason.MEMORY);
+    } catch (NoMemoryException e) {
       return false;
     }
   }

@@ -4,8 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.HydrionClient;
+import io.hydrion.execution.query.QueryRunner;
 import io.hydrion.server.http.HttpServerFixture;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -96,14 +98,17 @@ class RunningQueriesTest extends CommandTest {
   }
 
   private void occupyAllThreads() throws IOException {
-    for (int i = 0; i < Runtime.getRuntime().availableProcessors(); i++) {
-      start("TABLE.QUERY 1 t" + ENDLESS);
+    for (int i = 0; i < QueryRunner.PARALLEL_QUERIES_MAX; i++) {
+      sockets.add(new RawSocket(server.port()));
+      sockets.getLast().send(("TABLE.QUERY 1 t" + ENDLESS).split(" "));
     }
-    awaitUntil(() -> !queries().toString().contains("queued"));
+    awaitQueries(sockets.size());
+    awaitUntil(() -> !queries().toString().contains("bytes, 0,"));
   }
 
   /** As in a FAILOVER, after which the change would be lost. */
   @Test
+  @Integration
   void change_waitsForAPause_andIsRefusedOnAReplica() throws IOException {
     occupyAllThreads();
     RawSocket change = start("TABLE.DELETE t WHERE a=1");
@@ -117,6 +122,7 @@ class RunningQueriesTest extends CommandTest {
   }
 
   @Test
+  @Integration
   void timeout_includesTheQueue() throws IOException {
     occupyAllThreads();
     RawSocket late = start("TABLE.QUERY 1 t DISTINCT TIMEOUT 2000");

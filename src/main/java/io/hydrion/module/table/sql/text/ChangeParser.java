@@ -9,11 +9,11 @@ import io.hydrion.module.table.sql.text.SqlChange.Constant;
 import io.hydrion.module.table.sql.text.SqlChange.Fragment;
 import io.hydrion.module.table.sql.text.SqlChange.IfExists;
 import io.hydrion.module.table.sql.text.SqlChange.Operand;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Supplier;
@@ -159,7 +159,7 @@ final class ChangeParser {
   }
 
   private Type type() {
-    String name = accept("DOUBLE", "PRECISION") ? "F64" : name().toUpperCase(Locale.ROOT);
+    String name = accept("DOUBLE", "PRECISION") ? "F64" : Bytes.upper(name());
     String digits = isAt("(") ? String.join(",", bracketed(this::next)) : "";
     if (!digits.isEmpty() && !SIZED_TYPE.matcher(name + " " + digits).matches()) {
       throw TableException.invalid(

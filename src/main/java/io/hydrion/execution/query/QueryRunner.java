@@ -1,0 +1,452 @@
+package io.hydrion.execution.query;
+
+import static io.hydrion.config.Directives.ATOMIC_QUERY_TIMEOUT;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
+import io.hydrion.execution.CommandHandler;
+import io.hydrion.execution.Request;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.query.RunningQuery.Place;
+import io.hydrion.execution.session.Session;
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.BudgetException;
+import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.store.Keyspace;
+import io.hydrion.util.Uninterruptibles;
+import io.hydrion.util.time.Clock;
+import java.util.Collection;
+import java.util.Map;
+import java.util.StringJoiner;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
+
+/**
+ * Runs the commands that may compute for long: searches, aggregations, vector and time series
+ * queries, and SQL. A query has a {@link Budget}, and ends when that is used up, or when its client
+ * leaves or is killed. Thread-safe.
+ */
+public final class QueryRunner implements AutoCloseable {
+  /** A query may use this much memory before it asks for work-memory. */
+  private static final int UNRESERVED_MAX = 32 * 1024;
+
+  /** How many parallel queries have a thread; further ones wait for one. */
+  public static final int PARALLEL_QUERIES_MAX = 256;
+
+  private static final int HELPERS_QUEUED_MAX = 1024;
+  private static final int IDLE_SECONDS = 10;
+
+  /** About how much of a command is listed. */
+  private static final int TEXT_MAX = 1024;
+
+  /** Computes a reply, and writes it row by row. It changes no key. */
+  @FunctionalInterface
+  public interface Task {
+    void run(RunningQuery query, RespWriter out);
+  }
+
+  /** Completes a command, under the locks of its keys, with what its task has computed. */
+  @FunctionalInterface
+  public interface Finish<T> {
+    void run(Request request, RespWriter out, T result);
+  }
+
+  /** A task throws it to let a handler run the command again, as when its index was replaced. */
+  public static final class Restart extends RuntimeException {
+    private static final long serialVersionUID = 1;
+
+    private final transient CommandHandler handler;
+
+    public Restart(CommandHandler handler) {
+      super(null, null, false, false);
+      this.handler = handler;
+    }
+  }
+
+  /** How a query runs in the background. */
+  public enum Mode {
+    /** On a virtual thread, so that any number can wait for other nodes. */
+    SERIAL,
+    /** On a platform thread, from which it may use {@link #helpers} and native code. */
+    PARALLEL,
+    /** As {@link #PARALLEL}, for a write, which is completed even if its client leaves. */
+    PARALLEL_WRITE
+  }
+
+  private final ServerContext server;
+  private final int cores = Runtime.getRuntime().availableProcessors();
+  private final QueryScheduler scheduler;
+  private final Cursors cursors;
+  private final Semaphore parallelPermits = new Semaphore(PARALLEL_QUERIES_MAX, true);
+  private final ExecutorService parallelThreads;
+  private final ThreadPoolExecutor helpers;
+  private final AtomicLong lastId = new AtomicLong();
+  private final Map<Long, BackgroundQuery> background = new ConcurrentSkipListMap<>();
+
+  public QueryRunner(ServerContext server) {
+    this.server = server;
+    // Time slices divide the real processors, so they are measured in real time.
+    scheduler =
+        new QueryScheduler(
+            Math.max(2, cores), Clock.system(), server.budget().work(), this::holdsLocks);
+    cursors = new Cursors(server.clock(), server.timers(), server.budget().work());
+    ThreadFactory threads = Thread.ofPlatform().daemon().name("hydrion-query-", 0).factory();
+    parallelThreads = Executors.newCachedThreadPool(threads);
+    helpers =
+        new ThreadPoolExecutor(
+            cores,
+            cores,
+            IDLE_SECONDS,
+            TimeUnit.SECONDS,
+            new LinkedBlockingQueue<>(HELPERS_QUEUED_MAX),
+            threads);
+    helpers.allowCoreThreadTimeOut(true);
+  }
+
+  private boolean holdsLocks() {
+    Keyspace keyspace = server.keyspace();
+    for (int i = 0; i < keyspace.shardCount(); i++) {
+      if (keyspace.shard(i).isHeld()) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Creates the budget of a query. Its clock runs from now, and it has no timeout yet. */
+  public Budget newBudget() {
+    Budget budget =
+        new Budget(
+            server.budget().work().reservation(Part.QUERIES), UNRESERVED_MAX, server.clock());
+    budget.startClock();
+    return budget;
+  }
+
+  public Cursors cursors() {
+    return cursors;
+  }
+
+  /** Runs the further threads of a parallel query. It may reject a task, or begin it late. */
+  public Executor helpers() {
+    return task -> helpers.execute(() -> scheduler.run(task));
+  }
+
+  /** The queries that run in the background, the oldest first. */
+  public Collection<BackgroundQuery> inBackground() {
+    return background.values();
+  }
+
+  // ---- queries that only read
+
+  /** As below, with a new budget and nothing to clean up. */
+  public void reply(Request request, RespWriter out, long inlineSteps, Task task) {
+    reply(request, out, newBudget(), inlineSteps, task, () -> {});
+  }
+
+  /**
+   * Runs a query and replies. It begins on the calling thread, since most take less time than a
+   * change of threads. If it turns out to be long, it begins again in the background.
+   *
+   * @param inlineSteps how much it may {@linkplain Budget#spend spend} on the calling thread; with
+   *     0 it runs only once
+   * @param last runs in any case, when the query has ended
+   */
+  public void reply(
+      Request request, RespWriter out, Budget budget, long inlineSteps, Task task, Runnable last) {
+    assert request.command().has(CommandTrait.QUERY);
+    boolean isHandedOver = false;
+    try {
+      if (!request.mayBlock()) {
+        runNested(request, out, budget, task);
+      } else if (inlineSteps == 0 || !tryInline(request, out, budget, inlineSteps, task)) {
+        replyLater(request, out, budget, Mode.SERIAL, task, last);
+        isHandedOver = true;
+      }
+    } catch (Restart restart) {
+      restart.handler.handle(request, out);
+    } finally {
+      if (!isHandedOver) {
+        last.run();
+      }
+    }
+  }
+
+  private boolean tryInline(Request request, RespWriter out, Budget budget, long steps, Task task) {
+    budget.limitSteps(steps);
+    try {
+      runHere(new RunningQuery(budget, Place.EVENT_LOOP, request.session()), out, task);
+      return true;
+    } catch (BudgetException e) {
+      if (e.reason() != BudgetException.Reason.STEPS) {
+        throw e;
+      }
+      budget.limitSteps(Long.MAX_VALUE);
+      return false;
+    }
+  }
+
+  private static void runHere(RunningQuery query, RespWriter out, Task task) {
+    try {
+      query.run(task, out);
+    } finally {
+      query.release();
+    }
+  }
+
+  /** Other clients wait for the locks meanwhile, so the queries of one command share a limit. */
+  private void runNested(Request request, RespWriter out, Budget budget, Task task) {
+    long limitMillis = server.settings().get(ATOMIC_QUERY_TIMEOUT);
+    long leftNanos = MILLISECONDS.toNanos(limitMillis) - request.worker().nestedQueryNanos();
+    long began = server.clock().nanos();
+    Session session = request.session(); // a script has one of its own, and is never cut short
+    budget.setSupervisor(
+        () -> {
+          if (session.isClosing()) {
+            budget.cancel();
+          } else if (server.clock().nanos() - began > leftNanos) {
+            throw new CommandError(
+                "TIMEOUT the queries of a transaction or script may take "
+                    + limitMillis
+                    + " ms in all; see 'atomic-query-timeout'");
+          }
+        });
+    try {
+      runHere(new RunningQuery(budget, Place.NESTED, session), out, task);
+    } finally {
+      request.worker().addNestedQueryNanos(server.clock().nanos() - began);
+    }
+  }
+
+  /** Runs a query in the background while its client waits, and replies. */
+  public void replyLater(
+      Request request, RespWriter out, Budget budget, Mode mode, Task task, Runnable last) {
+    RespWriter reply = new RespWriter();
+    reply.setResp3(out.isResp3());
+    await(
+        request,
+        budget,
+        mode,
+        query -> {
+          query.run(task, reply);
+          return reply;
+        },
+        (again, to, written) -> to.moveFrom(written),
+        last);
+  }
+
+  // ---- in the background
+
+  /**
+   * Lets the client wait while a task runs without locks, and then completes its command. The
+   * budget's memory is released in between. The handler must not reply.
+   *
+   * @param last runs in any case, when the command has been completed or refused
+   */
+  public <T> void await(
+      Request request,
+      Budget budget,
+      Mode mode,
+      Function<RunningQuery, T> task,
+      Finish<T> finish,
+      Runnable last) {
+    RunningQuery query = new RunningQuery(budget, Place.BACKGROUND, request.session());
+    try {
+      request.memory().reserveToWait();
+    } catch (NoMemoryException e) {
+      query.release();
+      throw e;
+    }
+    BackgroundQuery listed = new BackgroundQuery(request, budget, mode);
+    CompletableFuture<T> result = new CompletableFuture<>();
+    Runnable compute =
+        () -> {
+          try {
+            result.complete(task.apply(query));
+          } catch (RuntimeException | Error e) {
+            result.completeExceptionally(e);
+          }
+        };
+    budget.setSupervisor(listed);
+    request
+        .suspension()
+        .awaitToWrite(
+            () -> listed.run(compute, result),
+            (again, out) -> {
+              query.release();
+              complete(again, out, result, finish);
+            },
+            () -> {
+              query.release();
+              scheduler.end(listed.usage);
+              last.run();
+            });
+  }
+
+  private static <T> void complete(
+      Request request, RespWriter out, Future<T> result, Finish<T> finish) {
+    if (result.state() == Future.State.SUCCESS) {
+      finish.run(request, out, result.resultNow());
+      return;
+    }
+    switch (result.exceptionNow()) {
+      case Restart restart -> restart.handler.handle(request, out);
+      case RuntimeException failure -> throw failure;
+      case OutOfMemoryError full -> throw NoMemoryException.forWork(0); // in an embedded server
+      case Throwable failure -> throw new IllegalStateException(failure);
+    }
+  }
+
+  /** A query that a client waits for. */
+  public final class BackgroundQuery implements Budget.Supervisor {
+    private final long id = lastId.incrementAndGet();
+    private final QueryScheduler.Usage usage = new QueryScheduler.Usage();
+    private final Budget budget;
+    private final Mode mode;
+    private final Session session;
+    private final String user;
+    private final int database;
+    private final String command;
+    private volatile boolean hasThread;
+
+    private BackgroundQuery(Request request, Budget budget, Mode mode) {
+      this.budget = budget;
+      this.mode = mode;
+      session = request.session();
+      user = session.user();
+      database = request.db().index();
+      StringJoiner text = new StringJoiner(" ");
+      for (int i = 0; i < request.argc() && text.length() < TEXT_MAX; i++) {
+        text.add(request.text(i, TEXT_MAX - text.length()));
+      }
+      command = text.toString();
+    }
+
+    /** Runs a task that throws nothing. If it cannot be run, the result gets the reason. */
+    private void run(Runnable task, CompletableFuture<?> result) {
+      background.put(id, this);
+      try {
+        if (mode == Mode.SERIAL) {
+          hasThread = true;
+          scheduler.run(task);
+        } else {
+          runOnPlatformThread(task);
+        }
+      } catch (BudgetException e) {
+        result.completeExceptionally(e);
+      } finally {
+        background.remove(id);
+      }
+    }
+
+    private void runOnPlatformThread(Runnable task) {
+      try {
+        while (!parallelPermits.tryAcquire(QueryScheduler.POLL_NANOS, NANOSECONDS)) {
+          checkWanted();
+        }
+        hasThread = true;
+        CountDownLatch done = new CountDownLatch(1);
+        try {
+          parallelThreads.execute(
+              () -> {
+                scheduler.run(task);
+                done.countDown();
+              });
+          awaitEnd(done);
+        } finally {
+          parallelPermits.release();
+        }
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        throw BudgetException.cancelled();
+      }
+    }
+
+    /** An interrupt cancels the task, which uses its memory until it has noticed that. */
+    private void awaitEnd(CountDownLatch done) throws InterruptedException {
+      try {
+        done.await();
+      } catch (InterruptedException e) {
+        budget.cancel();
+        Uninterruptibles.run(done::await);
+        throw e;
+      }
+    }
+
+    private void cancelIfUnwanted() {
+      if (Thread.currentThread().isInterrupted()
+          || (session.isClosing() && mode != Mode.PARALLEL_WRITE)) {
+        budget.cancel();
+      }
+    }
+
+    private void checkWanted() {
+      cancelIfUnwanted();
+      budget.checkDeadline();
+    }
+
+    @Override
+    public void check() {
+      cancelIfUnwanted();
+      scheduler.yieldIfDue(usage, this::checkWanted);
+    }
+
+    @Override
+    public void beforeGrowth(long bytes) {
+      scheduler.awaitMemory(usage, budget.bytes(), bytes, this::checkWanted);
+    }
+
+    public long id() {
+      return id;
+    }
+
+    public Budget budget() {
+      return budget;
+    }
+
+    public long clientId() {
+      return session.id();
+    }
+
+    public String user() {
+      return user;
+    }
+
+    public int database() {
+      return database;
+    }
+
+    /** The beginning of its command. */
+    public String command() {
+      return command;
+    }
+
+    /** Whether it waits for a thread, a time slice or memory. */
+    public boolean isQueued() {
+      return !hasThread || usage.isQueued();
+    }
+  }
+
+  /** Ends the threads. The queries have been cancelled before, with the commands that wait. */
+  @Override
+  public void close() {
+    parallelThreads.shutdown();
+    helpers.shutdownNow();
+    cursors.closeAll();
+  }
+}

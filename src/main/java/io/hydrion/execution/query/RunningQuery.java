@@ -1,0 +1,62 @@
+package io.hydrion.execution.query;
+
+import io.hydrion.execution.session.Session;
+import io.hydrion.memory.Budget;
+import io.hydrion.protocol.RespWriter;
+
+/** One run of a query, as its task sees it. A {@link QueryRunner} creates it. */
+public final class RunningQuery {
+  /** Where a query runs. */
+  public enum Place {
+    /** On its client's event loop, where it gives up rather than wait or work for long. */
+    EVENT_LOOP,
+    /** On a thread of its own, while only its client waits. */
+    BACKGROUND,
+    /** In a transaction or script, which holds locks and cannot wait. */
+    NESTED
+  }
+
+  private final Budget budget;
+  private final Place place;
+  private final Session session;
+  private final Budget replyBudget;
+  private volatile boolean isKept;
+
+  RunningQuery(Budget budget, Place place, Session session) {
+    this.budget = budget;
+    this.place = place;
+    this.session = session;
+    replyBudget = budget.child();
+  }
+
+  public Budget budget() {
+    return budget;
+  }
+
+  public Place place() {
+    return place;
+  }
+
+  public Session session() {
+    return session;
+  }
+
+  /** Runs a task, whose reply counts as the query's memory. */
+  void run(QueryRunner.Task task, RespWriter out) {
+    out.collect(replyBudget, () -> task.run(this, out));
+  }
+
+  /** Hands the budget over to a cursor. */
+  void keep() {
+    replyBudget.releaseAll();
+    isKept = true;
+    budget.suspend();
+  }
+
+  /** Releases the memory, unless a cursor has taken it over. */
+  void release() {
+    if (!isKept) {
+      budget.releaseAll();
+    }
+  }
+}

@@ -1,0 +1,205 @@
+package io.hydrion.module.search.service;
+
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.FanOut;
+import io.hydrion.execution.CommandHandler;
+import io.hydrion.execution.Request;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.query.Cursors;
+import io.hydrion.execution.query.QueryRunner;
+import io.hydrion.memory.BudgetException;
+import io.hydrion.module.ModuleContext;
+import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.RowCodec;
+import io.hydrion.module.search.service.QueryJob.Reply;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.RespReader;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.function.Function;
+import java.util.function.LongConsumer;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Passes the commands that read an index to the {@link QueryRunner}. Thread-safe. */
+final class IndexQueries {
+  /** What a word takes as a string besides its bytes. */
+  private static final int WORD_BYTES = 48;
+
+  /** How much an event loop works on a query: about half a millisecond. */
+  private static final long INLINE_STEPS = 50_000;
+
+  private final ModuleContext context;
+  private final ServerContext server;
+  private final Indexes indexes;
+
+  IndexQueries(ModuleContext context, Indexes indexes) {
+    this.context = context;
+    this.indexes = indexes;
+    server = context.server();
+  }
+
+  /** The first so many arguments, which are reserved until the command ends. */
+  static List<String> words(Request request, int count) {
+    request.budget().reserve(wordBytes(request));
+    List<String> words = new ArrayList<>(count);
+    for (int i = 0; i < count; i++) {
+      words.add(request.text(i));
+    }
+    return words;
+  }
+
+  private static long wordBytes(Request request) {
+    return request.byteCount() + (long) WORD_BYTES * request.argc();
+  }
+
+  /** The index that the first argument names, if the user may read it. */
+  LiveIndex index(Request request) {
+    String name = request.text(1);
+    if (indexes.find(request, name, false) instanceof Indexes.Registration found) {
+      return found.require();
+    }
+    throw request.command().name().equals("ft.info")
+        ? IndexCatalog.noSuchIndex(name)
+        : new CommandError("No such index " + Printable.abbreviate(name, 200));
+  }
+
+  /** The handler of a command that covers all shards of a cluster. */
+  CommandHandler onAllShards(Function<QueryCall, QueryJob> parser) {
+    return (request, out) -> {
+      Cluster cluster = context.cluster();
+      FanOut.Part part = cluster == null ? null : FanOut.part(request, cluster);
+      LiveIndex live = index(request);
+      live.uses().add(request.isRetry() ? 0 : 1);
+      FanOut fanOut =
+          cluster == null || part != null || FanOut.isNeedless(request, cluster)
+              ? null
+              : new FanOut(cluster, request);
+      Function<QueryCall, Reply> task =
+          call -> {
+            QueryJob job = parser.apply(call);
+            if (part != null) {
+              return answer(job.part(), part, call);
+            }
+            return fanOut == null ? job.whole() : job.finish(gather(job, fanOut, call));
+          };
+      run(request, out, live, part, fanOut == null, task, onAllShards(parser));
+    };
+  }
+
+  /** The handler of one that needs only the definition. */
+  CommandHandler onThisNode(Function<QueryCall, Reply> task) {
+    return (request, out) -> run(request, out, index(request), null, true, task, onThisNode(task));
+  }
+
+  private void run(
+      Request request,
+      RespWriter out,
+      LiveIndex live,
+      FanOut.@Nullable Part part,
+      boolean mayBeShort,
+      Function<QueryCall, Reply> task,
+      CommandHandler again) {
+    List<String> words = words(request, part == null ? request.argc() : part.argc());
+    long wordBytes = wordBytes(request);
+    long now = request.now();
+    context
+        .queries()
+        .reply(
+            request,
+            out,
+            mayBeShort ? INLINE_STEPS : 0,
+            (query, to) -> {
+              QueryCall call = new QueryCall(server, live, words, query, part, again);
+              call.begin(query, request, now, again);
+              reply(() -> task.apply(call), call, wordBytes, to);
+            });
+  }
+
+  /** Replies the next page of a cursor. It runs only once, since a read cannot begin again. */
+  void read(
+      Request request,
+      RespWriter out,
+      Cursors.Taken<SearchCursor> taken,
+      long count,
+      CommandHandler again) {
+    SearchCursor cursor = taken.cursor();
+    long now = request.now();
+    QueryRunner.Task task =
+        (query, to) -> {
+          cursor.call.begin(query, request, now, again);
+          reply(() -> cursor.read(count), cursor.call, 0, to);
+        };
+    context.queries().reply(request, out, taken.budget(), 0, task, () -> {});
+  }
+
+  /**
+   * @param parsedBytes about what the query makes of its words, and a cursor may keep
+   */
+  private static void reply(
+      Supplier<Reply> compute, QueryCall call, long parsedBytes, RespWriter out) {
+    try {
+      call.budget.reserve(parsedBytes);
+      compute.get().writeTo(out);
+    } catch (BudgetException e) {
+      throw e.reason() == BudgetException.Reason.TIMEOUT
+          ? new CommandError("Timeout limit was reached")
+          : e;
+    }
+  }
+
+  // ---- clusters
+
+  /** The rows of a part: for each, its width and its bytes. */
+  private static Reply answer(List<Datum[]> rows, FanOut.Part part, QueryCall call) {
+    part.confirm();
+    return out -> {
+      out.array(2L * rows.size());
+      for (Datum[] row : rows) {
+        call.budget.spend(10L * row.length);
+        out.integer(row.length);
+        out.bulk(RowCodec.encode(row));
+      }
+    };
+  }
+
+  private List<List<Datum[]>> gather(QueryJob job, FanOut fanOut, QueryCall call) {
+    List<byte[]> command =
+        Stream.concat(call.words.stream(), job.defaults().stream()).map(Bytes::of).toList();
+    List<List<Datum[]>> parts = new ArrayList<>();
+    List<byte[]> replies = new ArrayList<>();
+    call.prepare(() -> replies.addAll(fanOut.run(command, call.budget)));
+    while (!replies.isEmpty()) {
+      byte[] reply = replies.removeFirst();
+      call.budget.reserve(4L * reply.length);
+      parts.add(rows(reply, call.budget::reserve));
+      call.budget.release(5L * reply.length);
+    }
+    return parts;
+  }
+
+  /**
+   * Reads what {@link #answer} has written.
+   *
+   * @param memory is told the size of each row
+   */
+  static List<Datum[]> rows(byte[] reply, LongConsumer memory) {
+    List<?> items = (List<?>) requireNonNull(new RespReader(reply, reply.length).next());
+    List<Datum[]> rows = new ArrayList<>();
+    for (int i = 0; i < items.size(); i += 2) {
+      rows.add(
+          RowCodec.decode(
+              ByteBuffer.wrap((byte[]) items.get(i + 1)), ((Long) items.get(i)).intValue()));
+      memory.accept(Datum.heapBytes(Arrays.asList(rows.getLast())));
+    }
+    return rows;
+  }
+}

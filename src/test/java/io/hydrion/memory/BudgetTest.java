@@ -1,0 +1,76 @@
+package io.hydrion.memory;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.testing.ManualClock;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+class BudgetTest {
+  private static final int MB = 1 << 20;
+
+  private final ManualClock clock = new ManualClock();
+  private final MemoryBudget server = new MemoryBudget(new SlabAllocator(null), clock, 100L * MB);
+  private final WorkMemory work = server.work();
+  private final Budget budget = new Budget(work.reservation(Part.QUERIES), 1000, clock);
+
+  /** Leaves 7 MB for large work. */
+  @BeforeEach
+  void fill() {
+    server.register(Part.KEYS, () -> MB);
+    server.setLimits(MB, 8 * MB);
+  }
+
+  @Test
+  void smallNeeds_areNotReserved_untilTheyAddUp() {
+    budget.reserve(1000);
+    assertThat(work.used()).isZero();
+    budget.reserve(1);
+    assertThat(work.used()).isEqualTo(1001);
+    budget.release(1001);
+    assertThat(work.used()).isZero();
+  }
+
+  @Test
+  void refusal_changesNothing_unlessTheWorkIsMandatory() {
+    Budget child = budget.child();
+    child.reserve(5 * MB);
+    assertThatThrownBy(() -> child.reserve(3 * MB)).isInstanceOf(NoMemoryException.class);
+    assertThat(child.bytes()).isEqualTo(budget.bytes()).isEqualTo(work.used()).isEqualTo(5 * MB);
+    budget.setMandatory(true);
+    budget.reserve(3 * MB);
+    child.releaseAll();
+    assertThat(work.used()).isEqualTo(3 * MB);
+    budget.releaseAll();
+    assertThat(work.used()).isZero();
+  }
+
+  @Test
+  void steps_haveAnExactLimit() {
+    budget.limitSteps(20_000);
+    budget.spend(19_000);
+    budget.allowSteps(5);
+    budget.spend(1005);
+    assertThatThrownBy(() -> budget.spend(1)).hasMessageContaining("too much work");
+  }
+
+  @Test
+  void timeoutAndCancellation_endChildrenToo_butNotOneWithoutADeadline() {
+    budget.startClock();
+    budget.setTimeoutNanos(5_000_000);
+    clock.advanceMillis(5);
+    budget.child().check();
+    clock.advanceMillis(1);
+    assertThatThrownBy(() -> budget.child().spend(Budget.STEPS_PER_CHECK))
+        .hasMessage("TIMEOUT the query took longer than its 5 ms");
+    budget.cancel();
+    assertThatThrownBy(budget::check).hasMessage("ERR the query was cancelled");
+
+    Budget untimed = budget.childWithoutDeadline();
+    untimed.reserve(MB);
+    untimed.check();
+    assertThat(work.used()).isEqualTo(MB);
+  }
+}
