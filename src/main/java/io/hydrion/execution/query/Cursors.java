@@ -112,7 +112,7 @@ public final class Cursors {
   }
 
   private boolean hasTimedOut(Idle entry) {
-    return idleMillis(entry) > entry.timeoutMillis;
+    return idleMillis(entry) >= entry.timeoutMillis;
   }
 
   @GuardedBy("this")

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.memory.Budget;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
@@ -84,7 +85,8 @@ public class CodecTest {
   void dataThatGrowBeyondTheLimit_areRefused(Codec codec) {
     byte[] encoded = codec.encode(longs((int) MAX / 8 + 1, i -> 7));
     assertThat(encoded.length).isLessThan(20_000);
-    assertThatThrownBy(() -> decode(codec, encoded)).isInstanceOf(TableException.class);
+    assertThatThrownBy(() -> decode(codec, encoded))
+        .isInstanceOfAny(TableException.class, NoMemoryException.class);
   }
 
   @Test

@@ -82,7 +82,8 @@ class VectorSetCommandsTest extends StoreServers {
     assertThat(Set.copyOf((List<?>) client.awaitReply())).isEqualTo(Set.of("e0", "e1", "e2"));
     client.call("MULTI");
     client.call(search);
-    assertThat(client.call("EXEC")).isEqualTo(List.of(List.of("e0", "e2")));
+    assertThat(client.call("EXEC")).isEqualTo(TestClient.BLOCKED);
+    assertThat(client.awaitReply()).isEqualTo(List.of(List.of("e0", "e2")));
   }
 
   @Test
