@@ -36,7 +36,8 @@ import org.junit.jupiter.api.TestFactory;
 /**
  * Walks the command table, and inflates each argument of each command in turn, on a small heap with
  * large keys and many definitions. The server has to stay alive and release all memory, and four
- * times the input may cost it at most eight times the CPU.
+ * times the input may cost it at most eight times the CPU. {@code -Dhydrion.commands} selects
+ * commands by a regular expression.
  */
 @Integration
 class InflatedCommandsTest extends HostilePeersFixture {
@@ -227,8 +228,6 @@ class InflatedCommandsTest extends HostilePeersFixture {
     try {
       List<String> large = bySize.apply(BYTES);
       Outcome first = run(command, large, InflatedCommandsTest::wallMillis);
-      if (System.getProperty("hydrion.slow") != null && first.millis > 400)
-        System.err.println("SLOW " + first + " " + name);
       if (first.millis < NOISE_MILLIS || large.equals(bySize.apply(BYTES / 4))) {
         return;
       }

@@ -24,8 +24,11 @@ public final class Budget {
   /** Filling this many bytes of memory counts as a step. */
   private static final int BYTES_PER_STEP = 64;
 
-  /** A thread allocates about a megabyte at most in this time. */
-  private static final long HEAP_CHECK_NANOS = 250_000;
+  /**
+   * The heap is looked at this often. Its margin covers what a thread allocates meanwhile, so work
+   * that ends sooner never waits for a collection.
+   */
+  private static final long HEAP_CHECK_NANOS = 1_000_000;
 
   private static final long NO_LIMIT = Long.MAX_VALUE / 2;
 
@@ -51,6 +54,7 @@ public final class Budget {
   private long stepsMax = NO_LIMIT;
   private long nextCheckSteps = STEPS_PER_CHECK;
 
+  private boolean hasChecked;
   private long heapCheckedNanos;
   private volatile long beganNanos;
   private volatile long timeoutNanos = Long.MAX_VALUE;
@@ -230,8 +234,9 @@ public final class Budget {
     check();
   }
 
-  /** Makes {@link #spend} fail after this many steps from now on. */
+  /** Begins a new piece of work, for which {@link #spend} fails after this many steps. */
   public void limitSteps(long count) {
+    hasChecked = false;
     steps = 0;
     stepsMax = Math.min(count, NO_LIMIT);
     nextCheckSteps = Math.min(STEPS_PER_CHECK, stepsMax + 1);
@@ -262,7 +267,10 @@ public final class Budget {
       }
       long now = clock.nanos();
       checkDeadline(now);
-      if (Math.abs(now - heapCheckedNanos) >= HEAP_CHECK_NANOS) {
+      if (!hasChecked) {
+        hasChecked = true;
+        heapCheckedNanos = now;
+      } else if (now - heapCheckedNanos >= HEAP_CHECK_NANOS) {
         heapCheckedNanos = now;
         if (Heap.isExhausted()) {
           throw NoMemoryException.forWork(0);

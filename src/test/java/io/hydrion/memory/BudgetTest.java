@@ -4,7 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
+import io.hydrion.util.time.Clock;
+import java.util.ArrayList;
+import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -72,5 +76,46 @@ class BudgetTest {
     untimed.reserve(MB);
     untimed.check();
     assertThat(work.used()).isEqualTo(MB);
+  }
+
+  /** Keeps memory that it has not reserved, until its budget ends that. */
+  static final class Leak {
+    static void main() {
+      MemoryBudget server = new MemoryBudget(new SlabAllocator(null), Clock.system());
+      server.open();
+      HeapTrimmer.start();
+      while (!HeapTrimmer.isRunning()) {
+        Thread.onSpinWait();
+      }
+      Budget budget = new Budget();
+      List<byte[]> rows = new ArrayList<>();
+      try {
+        while (true) {
+          rows.add(new byte[1000]);
+          budget.spend(100);
+        }
+      } catch (NoMemoryException e) {
+        rows.clear();
+        System.out.print("ended; memory is short: " + server.work().isShort());
+      }
+    }
+  }
+
+  /** During a shortage the server closes stalled clients, which may be what fills the heap. */
+  @Test
+  @Integration
+  void forgottenReservation_endsTheWorkBeforeTheHeapIsFull_andCountsAsAShortage() throws Exception {
+    Process process =
+        new ProcessBuilder(
+                ProcessHandle.current().info().command().orElse("java"),
+                "-Xmx128m",
+                "-XX:+UseG1GC",
+                "-XX:+ExplicitGCInvokesConcurrent",
+                "-XX:+ExitOnOutOfMemoryError",
+                "-cp",
+                System.getProperty("java.class.path"),
+                Leak.class.getName())
+            .start();
+    assertThat(process.getInputStream()).hasContent("ended; memory is short: true");
   }
 }

@@ -1,0 +1,55 @@
+package io.hydrion;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.testing.CommandTest;
+import org.junit.jupiter.api.Test;
+
+/** The limits that keep the work under a shard's lock proportional to its input. */
+class LinearWorkTest extends CommandTest {
+  private String play(String command) {
+    return String.valueOf(run(command.split(" ")));
+  }
+
+  @Test
+  void key_isInAtMost32Indexes() {
+    for (int i = 0; i < 31; i++) {
+      assertThat(play("FT.CREATE a" + i + " PREFIX 2 a: a:b: SCHEMA t TAG")).isEqualTo("OK");
+    }
+    assertThat(play("FT.CREATE inner PREFIX 1 a:b:c SCHEMA t TAG")).isEqualTo("OK");
+    assertThat(play("FT.CREATE beside PREFIX 1 a:c SCHEMA t TAG")).isEqualTo("OK");
+    for (String prefix : new String[] {"", "PREFIX 1 a ", "PREFIX 2 b a:b:cd "}) {
+      assertThat(play("FT.CREATE more " + prefix + "SCHEMA t TAG")).contains("at most 32 indexes");
+    }
+    assertThat(play("FT.CREATE more PREFIX 1 b SCHEMA t TAG")).isEqualTo("OK");
+  }
+
+  @Test
+  void documentWithACostlyFilter_isLeftOutAndCounted() {
+    play("FT.CREATE i FILTER !contains(@a,@b) SCHEMA t TAG");
+    play("HSET cheap t x a " + "a".repeat(200_000) + " b b");
+    play("HSET costly t x a " + "a".repeat(200_000) + " b " + "a".repeat(100_000) + "b");
+    assertThat(play("FT.SEARCH i * NOCONTENT")).isEqualTo("[1, cheap]");
+    assertThat(play("FT.INFO i")).contains("The FILTER is too costly");
+  }
+
+  @Test
+  void series_hasAtMost64Rules_and16Percentiles() {
+    play("TS.CREATE source");
+    for (int i = 0; i <= 64; i++) {
+      play("TS.CREATE rule" + i);
+      String create = "TS.CREATERULE source rule" + i + " AGGREGATION ";
+      if (i == 16) {
+        assertThat(play(create + "p50 10")).endsWith("at most 16 rules with a percentile");
+      }
+      assertThat(play(create + (i < 16 ? "p50 10" : "max 10")))
+          .endsWith(i < 64 ? "OK" : "at most 64 rules");
+    }
+  }
+
+  @Test
+  void cuckooFilter_growsByAtMost128TablesInOneCommand() {
+    assertThat(play("CF.INSERT f ITEMS" + " a".repeat(1000)))
+        .endsWith("Maximum expansions reached]");
+  }
+}
