@@ -25,6 +25,17 @@ class LinearWorkTest extends CommandTest {
   }
 
   @Test
+  void indexesOfAKey_shareTheLimitOfTerms() {
+    for (int i = 0; i < 32; i++) {
+      play("FT.CREATE i" + i + " SCHEMA t TAG");
+    }
+    play("HSET fits t " + "a,".repeat(600_000 / 32));
+    play("HSET large t " + "a,".repeat(600_000 / 32 + 1));
+    assertThat(play("FT.SEARCH i0 * NOCONTENT")).isEqualTo("[1, fits]");
+    assertThat(play("FT.INFO i0")).contains("divided by 16 because its key is in many indexes");
+  }
+
+  @Test
   void documentWithACostlyFilter_isLeftOutAndCounted() {
     play("FT.CREATE i FILTER !contains(@a,@b) SCHEMA t TAG");
     play("HSET cheap t x a " + "a".repeat(200_000) + " b b");

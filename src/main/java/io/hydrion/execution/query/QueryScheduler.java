@@ -27,7 +27,8 @@ final class QueryScheduler {
    * not starve.
    *
    * A thread that is blocked, on a lock, the network or its helpers, does not occupy its slot. So a
-   * query may wait for anything without telling the scheduler, and nothing can deadlock here.
+   * query may wait for anything without telling the scheduler, and nothing can deadlock here. Nor does
+   * a thread that has run far beyond its slice, in code that has no checks.
    *
    * Queries that advance together need their memory together, and could all fail although each would
    * fit alone. So once queries hold a quarter of what they could have, one at a time gets a head
@@ -36,6 +37,7 @@ final class QueryScheduler {
    */
   static final long SLICE_NANOS = 2_000_000;
 
+  private static final long OVERDUE_NANOS = 10 * SLICE_NANOS;
   private static final long PENALTY_NANOS_MAX = 200_000_000;
 
   private static final long HEAD_START_NANOS = 2_000_000_000;
@@ -60,13 +62,18 @@ final class QueryScheduler {
   /** A thread that works for queries. */
   private static final class Participant {
     final Thread thread = Thread.currentThread();
-    long sliceBeganNanos;
+    volatile long sliceBeganNanos;
     long priority;
     long sequence;
     boolean hasQueued;
 
     /** Set when it gets a slot, until it has woken up. */
     volatile boolean isWaking;
+
+    boolean occupiesSlot(long now) {
+      return isWaking
+          || (thread.getState() == Thread.State.RUNNABLE && now - sliceBeganNanos < OVERDUE_NANOS);
+    }
   }
 
   private final int slots;
@@ -146,9 +153,9 @@ final class QueryScheduler {
     } finally {
       usage.isQueued = false;
     }
-    self.isWaking = false;
     Thread.yield();
     self.sliceBeganNanos = clock.nanos();
+    self.isWaking = false;
   }
 
   private void pause(Usage usage, Runnable check) {
@@ -176,8 +183,9 @@ final class QueryScheduler {
 
   private synchronized void dispatch() {
     int free = slots;
+    long now = clock.nanos();
     for (Participant each : running) {
-      free -= each.isWaking || each.thread.getState() == Thread.State.RUNNABLE ? 1 : 0;
+      free -= each.occupiesSlot(now) ? 1 : 0;
     }
     for (; free > 0 && !queue.isEmpty(); free--) {
       Participant next = queue.removeFirst();

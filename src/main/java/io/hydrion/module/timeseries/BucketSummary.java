@@ -5,6 +5,7 @@ import io.hydrion.memory.Copies;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ModuleOutput;
+import io.hydrion.util.Quickselect;
 import java.io.IOException;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
@@ -14,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * of time; "first" and "last" mean the order in which they have come.
  */
 final class BucketSummary {
-  private static final double[] NO_VALUES = {};
+  private static final long[] NO_VALUES = {};
 
   private final Aggregator aggregator;
   private final Budget budget;
@@ -38,8 +39,8 @@ final class BucketSummary {
   /** For TWA: whether the first time is the edge of the bucket. */
   private boolean hasEdge;
 
-  /** For a percentile: all values. */
-  private double[] values = NO_VALUES;
+  /** For a percentile: all values, as {@linkplain #flip integers in the same order}. */
+  private long[] values = NO_VALUES;
 
   BucketSummary(Aggregator aggregator, Budget budget) {
     this.aggregator = aggregator;
@@ -146,7 +147,12 @@ final class BucketSummary {
       budget.reserve(8 * (length - count));
       values = Copies.make(8 * length, () -> Arrays.copyOf(values, (int) length));
     }
-    values[(int) count] = value;
+    values[(int) count] = flip(Double.doubleToLongBits(value));
+  }
+
+  /** Turns the bits of a double into an integer that sorts like it, and back. */
+  private static long flip(long bits) {
+    return bits ^ ((bits >> 63) & Long.MAX_VALUE);
   }
 
   /** The aggregate. Without samples, that is 0 for a sum and a count, and else NaN. */
@@ -178,12 +184,15 @@ final class BucketSummary {
   }
 
   private double percentile() {
-    Arrays.sort(values, 0, (int) count);
     double rank = (double) (count - 1) * aggregator.percent() / 100;
     int below = (int) rank;
-    return rank == below
-        ? values[below]
-        : values[below] + (values[below + 1] - values[below]) * (rank - below);
+    Quickselect.select(values, 0, (int) count, below, budget::check);
+    double lower = Double.longBitsToDouble(flip(values[below]));
+    if (rank == below) {
+      return lower;
+    }
+    long next = Arrays.stream(values, below + 1, (int) count).min().orElseThrow();
+    return lower + (Double.longBitsToDouble(flip(next)) - lower) * (rank - below);
   }
 
   // ---- as the state of a rule in Redis's files

@@ -23,7 +23,7 @@ public final class TimeSeries implements ObjectValue {
   /** A late sample makes each rule read its bucket again, under the lock of the series. */
   public static final int RULES_MAX = 64;
 
-  /** A percentile also has to sort that bucket. */
+  /** A percentile reads it even for a sample that only begins the next bucket. */
   public static final int PERCENTILE_RULES_MAX = 16;
 
   private static final int OWN_BYTES = 32;

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.function.LongConsumer;
+import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -57,6 +58,7 @@ public final class SearchIndex {
       IndexDefinition definition, int version, Map<Integer, VectorIndex> vectors) {}
 
   private final LongConsumer memory;
+  private final ToIntFunction<byte[]> indexesOfKey;
   private volatile Schema schema;
   private volatile @Nullable IndexSnapshot latest;
   private volatile boolean isClosed;
@@ -93,8 +95,11 @@ public final class SearchIndex {
    * An empty index.
    *
    * @param memory is told by how many bytes it grows or shrinks
+   * @param indexesOfKey counts the indexes that cover a key, with this one
    */
-  public SearchIndex(IndexDefinition definition, LongConsumer memory) {
+  public SearchIndex(
+      IndexDefinition definition, LongConsumer memory, ToIntFunction<byte[]> indexesOfKey) {
+    this.indexesOfKey = indexesOfKey;
     this.memory = memory;
     schema = new Schema(definition, 0, vectors(definition, Map.of()));
     synchronized (this) {
@@ -144,7 +149,13 @@ public final class SearchIndex {
     DocumentAnalysis document = null;
     try {
       if (content != null) {
-        document = DocumentAnalysis.read(current.definition, current.version, key, content);
+        document =
+            DocumentAnalysis.read(
+                current.definition,
+                current.version,
+                key,
+                content,
+                () -> indexesOfKey.applyAsInt(key));
       }
       if (document != null) {
         if (before.equals(OptionalLong.of(document.fingerprint()))) {
@@ -302,7 +313,7 @@ public final class SearchIndex {
     Schema current = schema;
     List<SegmentView> one = List.of();
     if (contains(key)
-        && DocumentAnalysis.read(current.definition, current.version, key, content)
+        && DocumentAnalysis.read(current.definition, current.version, key, content, () -> 1)
             instanceof DocumentAnalysis document) {
       document.analyze();
       one = List.of(SegmentBuilder.seal(List.of(document), current.definition).view());

@@ -21,6 +21,7 @@ import it.unimi.dsi.fastutil.ints.IntArrayList;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -49,6 +50,7 @@ public final class DocumentAnalysis {
   /** The steps that a FILTER may take, besides one for each byte that it reads. */
   private static final int FILTER_STEPS = 1 << 19;
 
+  private static final int DIVISOR_MAX = 16;
   private static final int BYTES_PER_CHECK = 256 * 1024;
 
   /** Building a segment takes up to this many times the size of its documents. */
@@ -67,12 +69,17 @@ public final class DocumentAnalysis {
   private static final int TERM_BYTES = 64;
 
   private final IndexDefinition definition;
+  private final IntSupplier indexCount;
   private final byte[] key;
   private final long label;
   private long fingerprint;
   private long readBytes;
   private long bytes;
   private long checkedBytes;
+
+  /** By what the limits are divided; 0 until that has been needed. */
+  private int divisor;
+
   private StemLanguage language;
 
   /** By field, until they have been analyzed. */
@@ -89,7 +96,8 @@ public final class DocumentAnalysis {
   private int position;
   private float length;
 
-  private DocumentAnalysis(IndexDefinition definition, byte[] key) {
+  private DocumentAnalysis(IndexDefinition definition, byte[] key, IntSupplier indexCount) {
+    this.indexCount = indexCount;
     this.definition = definition;
     this.key = key;
     label = labelOf(key);
@@ -107,12 +115,17 @@ public final class DocumentAnalysis {
    * Reads a document.
    *
    * @param version goes into the fingerprint, which thus differs once the synonyms have changed
+   * @param indexCount how many indexes cover the key; it is asked only for a large document
    * @return null if it does not pass the index's FILTER
    * @throws CommandError when it is too large
    */
   public static @Nullable DocumentAnalysis read(
-      IndexDefinition definition, int version, byte[] key, DocumentContent content) {
-    DocumentAnalysis document = new DocumentAnalysis(definition, key);
+      IndexDefinition definition,
+      int version,
+      byte[] key,
+      DocumentContent content,
+      IntSupplier indexCount) {
+    DocumentAnalysis document = new DocumentAnalysis(definition, key, indexCount);
     document.take(key.length);
     document.mix(version);
     if (definition.options().filter() instanceof Formula filter
@@ -128,10 +141,26 @@ public final class DocumentAnalysis {
 
   private void take(long more) {
     readBytes += more;
-    if (readBytes > BYTES_MAX) {
-      throw new CommandError("The indexed values of a document may have at most 8 MB");
+    if (exceeds(readBytes, BYTES_MAX)) {
+      throw new CommandError(
+          "The indexed values of a document may have at most 8 MB" + divisorNote());
     }
     checkHeap(readBytes);
+  }
+
+  /**
+   * Two indexes of a key each have the full limits. More share twice these, since one write pays
+   * for all.
+   */
+  private boolean exceeds(long amount, int limit) {
+    if (divisor == 0 && amount > limit / DIVISOR_MAX) {
+      divisor = Math.clamp(Math.ceilDiv(indexCount.getAsInt(), 2), 1, DIVISOR_MAX);
+    }
+    return divisor > 0 && amount > limit / divisor;
+  }
+
+  private String divisorNote() {
+    return divisor == 1 ? "" : ", divided by " + divisor + " because its key is in many indexes";
   }
 
   /** A large document is left out if the heap could not hold it while its segment is built. */
@@ -280,8 +309,9 @@ public final class DocumentAnalysis {
   }
 
   private void addTerm(String term, int field) {
-    if (terms.size() == TERMS_MAX) {
-      throw new CommandError("A document may have at most " + TERMS_MAX + " words, stems and tags");
+    if (exceeds(terms.size() + 1, TERMS_MAX)) {
+      throw new CommandError(
+          "A document may have at most " + TERMS_MAX + " words, stems and tags" + divisorNote());
     }
     terms.add(term);
     places.add(field);

@@ -17,26 +17,17 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongConsumer;
 
-/**
- * A JSON document as the content of a key.
- *
- * @param budget limits the steps of all paths together, since they run under the key's lock
- */
-public record JsonContent(Json document, long expiresAt, IndexDefinition definition, Budget budget)
+/** A JSON document as the content of a key. */
+public record JsonContent(Json document, long expiresAt, IndexDefinition definition)
     implements DocumentContent {
-  private static final long STEPS_FREE = 1 << 22;
-  private static final long STEPS_PER_BYTE = 256;
+  /** Far fewer than for a command: an index has many paths, and runs them for each document. */
+  private static final long STEPS_FREE = 1 << 17;
 
   /** What a value takes besides its text, in bytes. */
   private static final int VALUE_BYTES = 16;
 
   /** Larger integers lose digits as doubles. */
   private static final double EXACT_MAX = 0x1p53;
-
-  public JsonContent(Json document, long expiresAt, IndexDefinition definition) {
-    this(document, expiresAt, definition, new Budget());
-    budget.limitSteps(STEPS_FREE + STEPS_PER_BYTE * document.length());
-  }
 
   static JsonPath parse(String path) {
     return JsonPath.parse(TextTokenizer.decode(path));
@@ -116,6 +107,8 @@ public record JsonContent(Json document, long expiresAt, IndexDefinition definit
       return List.of();
     }
     List<Json> matches = new ArrayList<>(1);
+    Budget budget = new Budget();
+    budget.limitSteps(STEPS_FREE + Json.STEPS_PER_BYTE * document.length());
     try {
       (path == null ? parse(text) : path)
           .forEach(

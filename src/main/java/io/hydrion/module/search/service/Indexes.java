@@ -201,7 +201,9 @@ final class Indexes implements KeyListener {
   private Registration open(CatalogEntry entry, boolean isNew) {
     try {
       IndexDefinition definition = IndexDefinition.of(entry.commands());
-      LiveIndex live = new LiveIndex(server, entry, definition, this::fail);
+      LiveIndex live =
+          new LiveIndex(
+              server, entry, definition, key -> countCovering(entry.database(), key), this::fail);
       if (!isNew || !definition.options().flags().contains(IndexOptions.Flag.SKIPINITIALSCAN)) {
         live.rescan();
       }
@@ -212,6 +214,14 @@ final class Indexes implements KeyListener {
       return new Registration(
           entry, List.of(""), null, "ERR The index cannot be built: " + e.getMessage(), NEVER);
     }
+  }
+
+  private int countCovering(int database, byte[] key) {
+    ByteBuffer name = ByteBuffer.wrap(key);
+    return (int)
+        all.stream()
+            .filter(live -> live.database() == database && live.covers(name, 0, key.length))
+            .count();
   }
 
   private Registration change(Registration before, CatalogEntry entry) {

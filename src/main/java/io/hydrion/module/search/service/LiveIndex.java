@@ -20,6 +20,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
 /** An index with the keys that it follows, and how far it has been built. Thread-safe. */
@@ -72,13 +73,14 @@ final class LiveIndex {
       ServerContext server,
       CatalogEntry entry,
       IndexDefinition definition,
+      ToIntFunction<byte[]> indexesOfKey,
       BiConsumer<LiveIndex, Throwable> onFailure) {
     this.definition = definition;
     this.onFailure = cause -> onFailure.accept(this, cause);
     keyspace = server.keyspace();
     database = entry.database();
     name = entry.name();
-    index = new SearchIndex(definition, server.budget()::addIndexBytes);
+    index = new SearchIndex(definition, server.budget()::addIndexBytes, indexesOfKey);
   }
 
   int database() {

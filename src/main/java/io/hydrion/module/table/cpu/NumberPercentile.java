@@ -11,13 +11,13 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.SortKey;
+import io.hydrion.util.Quickselect;
 import java.math.BigDecimal;
 import java.math.RoundingMode;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
 /** A percentile of numbers or times. It selects the values that it needs, and sorts nothing. */
@@ -185,7 +185,7 @@ final class NumberPercentile extends Accumulator {
   private void percentile(long[] keys, int start, int end, ColumnBuilder to) {
     Place place = Place.of(call, end - start);
     int at = start + place.rank;
-    select(keys, start, end, at);
+    Quickselect.select(keys, start, end, at, query::check);
     long key = keys[at] ^ inversion;
     if (!call.type().isFloat()) {
       to.append(key);
@@ -198,44 +198,6 @@ final class NumberPercentile extends Accumulator {
       }
       to.append(place.between(Doubles.value(key), Doubles.value(next ^ inversion)));
     }
-  }
-
-  /**
-   * Quickselect: puts the key that belongs at a position there, and no smaller one behind it. The
-   * pivots are random, so no input is slow; the result does not depend on them.
-   */
-  private void select(long[] keys, int from, int to, int wanted) {
-    int start = from;
-    int end = to;
-    while (end - start > 1) {
-      if (end - start > Scratch.ROWS) {
-        query.check();
-      }
-      long pivot = keys[ThreadLocalRandom.current().nextInt(start, end)];
-      int below = partition(keys, start, end, pivot);
-      if (wanted < below) {
-        end = below;
-      } else if (below > start) {
-        start = below;
-      } else { // the pivot is the smallest key, and there may be many like it
-        start = pivot == Long.MAX_VALUE ? end : partition(keys, start, end, pivot + 1);
-        if (wanted < start) {
-          return;
-        }
-      }
-    }
-  }
-
-  /** Moves the keys below a pivot to the front, without branches, and returns where they end. */
-  private static int partition(long[] keys, int start, int end, long pivot) {
-    int below = start;
-    for (int i = start; i < end; i++) {
-      long key = keys[i];
-      keys[i] = keys[below];
-      keys[below] = key;
-      below += key < pivot ? 1 : 0;
-    }
-    return below;
   }
 
   @Override

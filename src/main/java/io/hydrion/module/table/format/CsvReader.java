@@ -344,6 +344,7 @@ final class CsvReader implements TableFile {
         for (int column : missing) {
           rows.column(column).appendNull();
         }
+        memory.spend(schema.columns().size()); // a short line may stand for many values
         isThere = next(in);
         if (!isThere || rows.size() == RowGroup.ROWS || in.offset() - batchStart > BATCH_BYTES) {
           to.accept(rows);

@@ -39,7 +39,7 @@ final class SeriesWriteCommands {
   private static final String NOT_A_SERIES = "the key is not a TSDB key";
 
   /** How many samples the late ones of a TS.MADD may make rules read: about a second's worth. */
-  private static final long READS_FREE = 1 << 26;
+  private static final long READS_FREE = 1 << 24;
 
   private static final long READS_PER_SAMPLE = 8192;
 

@@ -39,7 +39,7 @@ class QueryFuzzTest {
           "(@p:[1 2 3 km] | @v:[VECTOR_RANGE 9 $x]=>{$yield_distance_as: d})=>[KNN 2 @v $x AS"
               + " e]=>{$ef_runtime: 3}");
 
-  private static final SearchIndex INDEX = new SearchIndex(DEFINITION, bytes -> {});
+  private static final SearchIndex INDEX = new SearchIndex(DEFINITION, bytes -> {}, key -> 1);
 
   static {
     for (int i = 0; i < 3; i++) {
