@@ -3,6 +3,7 @@ package io.hydrion;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import org.junit.jupiter.api.Test;
 
 /** The limits that keep the work under a shard's lock proportional to its input. */
@@ -56,6 +57,24 @@ class LinearWorkTest extends CommandTest {
       assertThat(play(create + (i < 16 ? "p50 10" : "max 10")))
           .endsWith(i < 64 ? "OK" : "at most 64 rules");
     }
+  }
+
+  @Test
+  @Integration
+  void lateSample_isRefused_ifManyRulesWouldReadALargeBucket() {
+    play("TS.CREATE source");
+    for (int i = 0; i < 64; i++) {
+      play("TS.CREATE rule" + i);
+      play("TS.CREATERULE source rule" + i + " AGGREGATION sum 100000");
+    }
+    run("EVAL", "for i = 1, 40000 do redis.call('ts.add', 'source', 2 * i, 1) end", "0");
+    assertThat(play("TS.ADD source 3 1")).contains("too many samples again");
+    assertThat(play("TS.DEL source 2 2")).contains("too many samples again");
+    assertThat(play("TS.RANGE source 0 3")).isEqualTo("[[2, 1]]");
+    for (int i = 4; i < 64; i++) {
+      play("TS.DELETERULE source rule" + i);
+    }
+    assertThat(play("TS.ADD source 3 1")).isEqualTo("3");
   }
 
   @Test

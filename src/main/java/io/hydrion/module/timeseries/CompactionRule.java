@@ -34,7 +34,6 @@ public final class CompactionRule {
   private BucketSummary summary;
 
   private @Nullable Checkpoint checkpoint;
-  private long samplesRead;
 
   /**
    * The beginning of the bucket that was read last.
@@ -114,10 +113,7 @@ public final class CompactionRule {
 
   /** The memory that it needs to compute the bucket of a time. */
   long workBytes(TimeSeries source, long time) {
-    long bucket = buckets.of(time);
-    return isPercentile()
-        ? 3L * Double.BYTES * source.view(buckets.start(bucket), buckets.last(bucket)).countMax()
-        : 0;
+    return isPercentile() ? 3L * Double.BYTES * samplesIn(source, time) : 0;
   }
 
   /** Whether the retention has left all samples of the bucket of a time. */
@@ -147,13 +143,31 @@ public final class CompactionRule {
     }
   }
 
-  /**
-   * Follows a sample that has been added before the source's last, or has replaced any.
-   *
-   * @return how many samples it has read again
-   */
-  long changed(TimeSeries source, long time, @Nullable TimeSeries target) {
-    long before = samplesRead;
+  /** At most how many samples it reads when the bucket of a time is computed again. */
+  long samplesIn(TimeSeries source, long time) {
+    long bucket = buckets.of(time);
+    return source.view(buckets.start(bucket), buckets.last(bucket)).countMax();
+  }
+
+  /** At most how many samples {@link #changed} reads. */
+  long samplesToFollow(TimeSeries source, long time) {
+    long bucket = buckets.of(time);
+    if (isPercentile() && bucket == buckets.of(source.lastTime())) {
+      return 0;
+    }
+    return usableCheckpoint(source, bucket) instanceof Checkpoint begun && time > begun.to
+        ? source.view(begun.to + 1, buckets.last(bucket)).countMax()
+        : samplesIn(source, time);
+  }
+
+  private @Nullable Checkpoint usableCheckpoint(TimeSeries source, long bucket) {
+    return checkpoint != null && checkpoint.bucket == bucket && checkpoint.from >= source.horizon()
+        ? checkpoint
+        : null;
+  }
+
+  /** Follows a sample that has been added before the source's last, or has replaced any. */
+  void changed(TimeSeries source, long time, @Nullable TimeSeries target) {
     if (checkpoint != null && time <= checkpoint.to) {
       checkpoint = null;
     }
@@ -162,7 +176,6 @@ public final class CompactionRule {
     } else {
       rewrite(source, time, target);
     }
-    return samplesRead - before;
   }
 
   /** Follows the deletion of the samples from one time to another, which is not after the last. */
@@ -224,8 +237,8 @@ public final class CompactionRule {
   private BucketSummary summarize(TimeSeries source, long time) {
     long bucket = buckets.of(time);
     Checkpoint begun =
-        checkpoint != null && checkpoint.bucket == bucket && checkpoint.from >= source.horizon()
-            ? checkpoint
+        usableCheckpoint(source, bucket) instanceof Checkpoint known
+            ? known
             : begin(source, bucket);
     long safe = source.view(time, time).chunks().getFirst().firstTime() - 1;
     if (!isPercentile() && safe > begun.to && safe < time) {
@@ -253,8 +266,8 @@ public final class CompactionRule {
     return new Checkpoint(bucket, start, start - 1, empty);
   }
 
-  private void read(SampleView view, BucketSummary into) {
-    for (SampleView.Cursor sample = view.cursor(); sample.next(); samplesRead++) {
+  private static void read(SampleView view, BucketSummary into) {
+    for (SampleView.Cursor sample = view.cursor(); sample.next(); ) {
       into.add(sample.time(), sample.value());
     }
   }

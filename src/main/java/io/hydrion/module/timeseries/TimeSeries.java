@@ -8,6 +8,7 @@ import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.LongSummaryStatistics;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -45,8 +46,8 @@ public final class TimeSeries implements ObjectValue {
     /** Checks that this many bytes are free for a moment. */
     void reserve(long bytes);
 
-    /** Counts the samples that a rule has read again. It must not throw. */
-    void countRead(long samples);
+    /** Checks that the rules may read samples again. The statistics have a count for each rule. */
+    void checkReads(LongSummaryStatistics samples);
 
     /** The destination of a rule, which is about to change; null if it is gone. */
     @Nullable TimeSeries open(CompactionRule rule);
@@ -168,12 +169,15 @@ public final class TimeSeries implements ObjectValue {
       }
       samples.append(time, value);
       samples.dropChunksBefore(horizon());
-    } else if (samples.put(time, value, policy)) {
-      for (int i = 0; i < targets.length; i++) {
-        destinations.countRead(rules.get(i).changed(this, time, targets[i]));
-      }
-    } else {
+      return Outcome.ADDED;
+    }
+    destinations.checkReads(
+        rules.stream().mapToLong(rule -> rule.samplesToFollow(this, time)).summaryStatistics());
+    if (!samples.put(time, value, policy)) {
       return Outcome.BLOCKED;
+    }
+    for (int i = 0; i < targets.length; i++) {
+      rules.get(i).changed(this, time, targets[i]);
     }
     return Outcome.ADDED;
   }
@@ -194,6 +198,10 @@ public final class TimeSeries implements ObjectValue {
         return -1;
       }
     }
+    destinations.checkReads(
+        rules.stream()
+            .mapToLong(rule -> rule.samplesIn(this, from) + rule.samplesIn(this, end))
+            .summaryStatistics());
     long deleted = deleteSamples(from, to);
     for (int i = 0; i < targets.length && deleted > 0; i++) {
       rules.get(i).deleted(this, from, end, targets[i]);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
+import java.util.LongSummaryStatistics;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -45,8 +46,8 @@ class CompactionRuleTest {
     public void reserve(long bytes) {}
 
     @Override
-    public void countRead(long samples) {
-      samplesRead += samples;
+    public void checkReads(LongSummaryStatistics samples) {
+      samplesRead += samples.getSum();
     }
   }
 

@@ -16,12 +16,18 @@ import io.hydrion.store.ValueType;
 import io.hydrion.util.ByteKey;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.LongSummaryStatistics;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The series that rules link to one key of a running command. They are locked when they are met.
  */
 final class SeriesLinks implements TimeSeries.Destinations {
+  /** For one change, the rules may read this many samples, and the largest bucket a few times. */
+  private static final long READS_FREE = 2_000_000;
+
+  private static final long FULL_READS_MAX = 4;
+
   private final ModuleContext context;
   private final Request request;
   private final int argument;
@@ -140,8 +146,13 @@ final class SeriesLinks implements TimeSeries.Destinations {
   }
 
   @Override
-  public void countRead(long samples) {
-    samplesRead += samples;
+  public void checkReads(LongSummaryStatistics samples) {
+    long most = READS_FREE + FULL_READS_MAX * Math.max(0, samples.getMax());
+    SeriesArguments.require(
+        samples.getSum() <= most || request.isCopying(),
+        "the rules of the series would have to read too many samples again; use fewer rules or"
+            + " shorter buckets");
+    samplesRead += samples.getSum();
   }
 
   /** Signals the change of the opened destinations, and then that of the key. */
