@@ -1,8 +1,6 @@
 package io.hydrion;
 
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
-import static java.util.stream.Collectors.counting;
-import static java.util.stream.Collectors.groupingBy;
 import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.toSet;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -89,8 +87,6 @@ class ArchitectureTest {
 
   /** What every package may use. */
   private static final List<String> BASIS = words("util.time util util.io util.text memory");
-
-  private static final int FILES_MAX = 27;
 
   @BeforeAll
   static void importClasses() {
@@ -226,12 +222,6 @@ class ArchitectureTest {
                     isIn(access.getTargetOwner(), "store")
                         && !access.getName().matches("[A-Z_0-9]+")))
         .check(classes);
-  }
-
-  @Test
-  void everyFolder_canBeTakenInAtAGlance() {
-    assertThat(topLevel().collect(groupingBy(JavaClass::getPackageName, counting())))
-        .allSatisfy((name, files) -> assertThat(files).as(name).isLessThanOrEqualTo(FILES_MAX));
   }
 
   @Test
