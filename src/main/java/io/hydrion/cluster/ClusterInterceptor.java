@@ -74,6 +74,14 @@ abstract sealed class ClusterInterceptor implements CommandInterceptor
     return refusal;
   }
 
+  /** Whether this node serves all keys of a read as their primary, whether or not they exist. */
+  abstract boolean servesAll(Request request, TopologyView view);
+
+  @Override
+  public boolean allowsOptimisticRead(Request request) {
+    return request.session().cluster().forwarding() == null && servesAll(request, cluster.view());
+  }
+
   @Override
   public boolean forward(Request request, String refusal) {
     switch (refusal) {

@@ -45,6 +45,11 @@ final class GroupInterceptor extends ClusterInterceptor {
   }
 
   @Override
+  boolean servesAll(Request request, TopologyView view) {
+    return group.serves(view);
+  }
+
+  @Override
   @Nullable String check(Request request, TopologyView view) {
     Session session = request.session();
     if (session.isPrimary()) {

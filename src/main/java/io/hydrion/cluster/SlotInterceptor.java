@@ -70,6 +70,19 @@ final class SlotInterceptor extends ClusterInterceptor {
   }
 
   @Override
+  boolean servesAll(Request request, TopologyView view) {
+    int slot = request.slot(1);
+    for (int i = 2; i < request.argc(); i++) {
+      if (request.slot(i) != slot) {
+        return false;
+      }
+    }
+    return view.serves(slot)
+        && cluster.hasMajority()
+        && stores.refuse(request, view.topology()) == null;
+  }
+
+  @Override
   @Nullable String check(Request request, TopologyView view) {
     String refusal = refuseSlot(request, view);
     if (refusal != null || request.session().isPrimary()) {

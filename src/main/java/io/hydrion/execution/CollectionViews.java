@@ -26,6 +26,9 @@ public final class CollectionViews {
   private final Database db;
   private final List<ValueDraft> drafts = new ArrayList<>();
   private final HashValue.ExpiredVisitor onExpiredField = this::fieldExpires;
+
+  // Each is stored only when it is created: storing a reference for each command costs a write
+  // barrier.
   private @Nullable SetValue set;
   private @Nullable SetValue otherSet;
   private @Nullable HashValue hash;
@@ -49,7 +52,9 @@ public final class CollectionViews {
    */
   public SetValue set(Entry entry) {
     Database.require(entry, ValueType.SET);
-    set = set == null ? new SetValue(db, db.partition(entry), entry) : set;
+    if (set == null) {
+      set = new SetValue(db, db.partition(entry), entry);
+    }
     set.open(db.partition(entry), entry);
     return set;
   }
@@ -57,7 +62,9 @@ public final class CollectionViews {
   /** A second set, usable at the same time as {@link #set}. */
   public SetValue otherSet(Entry entry) {
     Database.require(entry, ValueType.SET);
-    otherSet = otherSet == null ? new SetValue(db, db.partition(entry), entry) : otherSet;
+    if (otherSet == null) {
+      otherSet = new SetValue(db, db.partition(entry), entry);
+    }
     otherSet.open(db.partition(entry), entry);
     return otherSet;
   }
@@ -75,7 +82,9 @@ public final class CollectionViews {
     Database.require(entry, ValueType.HASH);
     worker.events().expired.clear();
     worker.events().changed.clear();
-    hash = hash == null ? new HashValue(db, db.partition(entry), entry) : hash;
+    if (hash == null) {
+      hash = new HashValue(db, db.partition(entry), entry);
+    }
     hash.open(db.partition(entry), entry);
     long now = request.ignoresExpiry() ? Long.MIN_VALUE : worker.nowMillis();
     hash.setNow(now, worker.context().flags().expiresKeys(), onExpiredField);
@@ -90,7 +99,9 @@ public final class CollectionViews {
   /** As {@link #set}, for a stream. */
   public StreamValue stream(Entry entry) {
     Database.require(entry, ValueType.STREAM);
-    stream = stream == null ? new StreamValue(db, db.partition(entry), entry) : stream;
+    if (stream == null) {
+      stream = new StreamValue(db, db.partition(entry), entry);
+    }
     stream.open(db.partition(entry), entry);
     return stream;
   }
@@ -98,7 +109,9 @@ public final class CollectionViews {
   /** As {@link #set}, for an array. */
   public ArrayValue array(Entry entry) {
     Database.require(entry, ValueType.ARRAY);
-    array = array == null ? new ArrayValue(db, db.partition(entry), entry) : array;
+    if (array == null) {
+      array = new ArrayValue(db, db.partition(entry), entry);
+    }
     array.open(db.partition(entry), entry);
     return array;
   }
@@ -106,7 +119,9 @@ public final class CollectionViews {
   /** As {@link #set}, for a sorted set. */
   public SortedSetValue sortedSet(Entry entry) {
     Database.require(entry, ValueType.SORTED_SET);
-    sortedSet = sortedSet == null ? new SortedSetValue(db, db.partition(entry), entry) : sortedSet;
+    if (sortedSet == null) {
+      sortedSet = new SortedSetValue(db, db.partition(entry), entry);
+    }
     sortedSet.open(db.partition(entry), entry);
     return sortedSet;
   }
@@ -122,7 +137,9 @@ public final class CollectionViews {
   /** As {@link #set}, for a list. */
   public ListValue list(Entry entry) {
     Database.require(entry, ValueType.LIST);
-    list = list == null ? new ListValue(db, db.partition(entry), entry) : list;
+    if (list == null) {
+      list = new ListValue(db, db.partition(entry), entry);
+    }
     list.open(db.partition(entry), entry);
     return list;
   }
@@ -130,7 +147,9 @@ public final class CollectionViews {
   /** A second list, usable at the same time as {@link #list}. */
   public ListValue otherList(Entry entry) {
     Database.require(entry, ValueType.LIST);
-    otherList = otherList == null ? new ListValue(db, db.partition(entry), entry) : otherList;
+    if (otherList == null) {
+      otherList = new ListValue(db, db.partition(entry), entry);
+    }
     otherList.open(db.partition(entry), entry);
     return otherList;
   }

@@ -16,6 +16,7 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTable;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.security.audit.LogTags;
 import io.hydrion.store.Stores;
 import io.hydrion.store.tier.TierException;
@@ -47,6 +48,7 @@ public final class CommandExecutor {
    * The methods differ as follows:
    *
    *   run       a client's command. A single shard's lock is kept for the next command.
+   *             GET and MGET are first tried without locks (OptimisticReader).
    *   runNested a command nested in another (EXEC, scripts): under its locks, in its record;
    *             further locks are taken as needed. The outer command unlocks, and does the rest.
    *   serve     the command of a blocked client, run again because a key has become ready.
@@ -65,7 +67,7 @@ public final class CommandExecutor {
   public enum Outcome {
     /** It has run and replied, or its client is blocked or postponed. */
     DONE,
-    /** Other restrictions are in force now than when it was checked; it has not run. */
+    /** Other restrictions or flags are in force now than when it was checked; it has not run. */
     CHECK_AGAIN,
     /** Another thread has held its keys for too long; it has not run. */
     BUSY,
@@ -204,7 +206,10 @@ public final class CommandExecutor {
     CommandSpec command = request.command();
     HeldLocks locks = worker.locks();
     worker.timer().calling(command);
-    if (!command.hasOneKey()) {
+    if (command.has(CommandFlags.OPTIMISTIC_READ)
+        && runner.tryReadOptimistically(worker, request, restrictions)) {
+      return Outcome.DONE;
+    } else if (!command.hasOneKey()) {
       return runUnderMany(worker, request, restrictions);
     }
     if (!locks.hold(request.shardOfKey(1))) {
@@ -246,7 +251,7 @@ public final class CommandExecutor {
       return Outcome.BUSY;
     }
     try {
-      if (serverFlags.restrictions() != restrictions) {
+      if (serverFlags.restrictions() != restrictions || hasBecomeLong(request)) {
         return Outcome.CHECK_AGAIN;
       } else if (stores.isUsed() && worker.storeRules().needsDisk(request)) {
         return Outcome.NEEDS_DISK;
@@ -257,6 +262,13 @@ public final class CommandExecutor {
     }
     settle(worker);
     return Outcome.DONE;
+  }
+
+  private static boolean hasBecomeLong(Request request) {
+    CommandSpec command = request.command();
+    return command.has(CommandTrait.REPLACEABLE_CODE)
+        && request.mayOffload()
+        && (command.flags(request) & CommandFlags.LONG) != 0;
   }
 
   /**

@@ -25,6 +25,14 @@ public interface CommandInterceptor {
   @Nullable String refuse(Request request);
 
   /**
+   * Whether {@link #refuse} would certainly allow a read whose arguments are all keys. No lock is
+   * held, so this must not look them up.
+   */
+  default boolean allowsOptimisticRead(Request request) {
+    return false;
+  }
+
+  /**
    * Lets another server run a refused command of a client, which is halted until the reply has
    * come; or postpones the command. Must not block, since locks may be held.
    *

@@ -107,6 +107,15 @@ public final class Effects {
 
   private long position;
 
+  /** Whether small records are only staged in the journal, until {@link #endStaging}. */
+  private boolean isStaging;
+
+  // What the journal has returned for the last staged record, the last awaited one, and the last
+  // committed one.
+  private long staged;
+  private long stagedAwaited;
+  private long committed;
+
   /** The bytes of the primary's stream that the running command ends; empty for all others. */
   private byte[] source = Bytes.EMPTY;
 
@@ -660,7 +669,7 @@ public final class Effects {
     if (isLost) {
       long end = journal.appendGap();
       position = isAwaited ? end : position;
-    } else if (commands > 0) {
+    } else if (commands > 0 && !tryStage(isGroup, to)) {
       byte[] a = bytes;
       boolean isPooled = takePooled().length > 0;
       int len = length - Journal.HEAD;
@@ -668,6 +677,42 @@ public final class Effects {
       if (isAwaited && (to & Journal.LOG) != 0) {
         position = end;
       }
+    }
+  }
+
+  private boolean tryStage(boolean isGroup, int to) {
+    if (!isStaging || to == 0 || !inserts.isEmpty() || firstDatabase != database) {
+      return false;
+    }
+    long end = journal.tryStage(bytes, length - Journal.HEAD, isGroup, database, to, staged);
+    if (end == Journal.NOT_STAGED) {
+      return false;
+    }
+    staged = end;
+    if (isAwaited && (to & Journal.LOG) != 0) {
+      stagedAwaited = end;
+    }
+    return true;
+  }
+
+  /**
+   * Lets the records of a pipeline share one acquisition of the journal's lock, at the end of the
+   * turn.
+   */
+  public void beginStaging() {
+    isStaging = true;
+  }
+
+  void endStaging() {
+    isStaging = false;
+    commit();
+  }
+
+  private void commit() {
+    if (committed != staged) {
+      long end = journal.commit(staged);
+      position = stagedAwaited > committed ? Math.max(position, end) : position;
+      committed = staged;
     }
   }
 
@@ -694,12 +739,13 @@ public final class Effects {
    * #takePosition}.
    */
   long position() {
+    commit();
     return position;
   }
 
   /** Returns {@link #position} and resets it to 0. */
   public long takePosition() {
-    long taken = position;
+    long taken = position();
     if (taken != 0) {
       position = 0;
     }

@@ -1,8 +1,10 @@
 package io.hydrion.execution;
 
+import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.metrics.Telemetry;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.state.ServerFlags;
+import io.hydrion.execution.tracking.Tracker;
 import io.hydrion.execution.tracking.Tracking;
 import io.hydrion.execution.worker.CommandTimer;
 import io.hydrion.memory.BudgetException;
@@ -90,11 +92,47 @@ final class HandlerRunner {
     if (failed) {
       worker.stats().failed[command.id()]++;
     }
-    long replied = Math.max(0, out.drained() + out.length() - written);
-    long elapsed = worker.timer().called(command, request.byteCount() + replied, began, isRetry);
+    time(worker, request, began, Math.max(0, out.drained() + out.length() - written));
+  }
+
+  private void time(Worker worker, Request request, long began, long replied) {
+    long elapsed =
+        worker
+            .timer()
+            .called(request.command(), request.byteCount() + replied, began, request.isRetry());
     if (elapsed != CommandTimer.IN_RUN) {
       observe(worker, request, elapsed, replied);
     }
+  }
+
+  /**
+   * Runs a read of strings without locks, counts and times it.
+   *
+   * @return false if it has not run, and needs its locks and its handler
+   */
+  boolean tryReadOptimistically(Worker worker, Request request, int restrictions) {
+    RespWriter out = worker.out();
+    int length = out.length();
+    worker.locks().release();
+    if (!worker.optimisticReader().begin(request)
+        || serverFlags.restrictions() != restrictions
+        || !isPlainRead(request)
+        || !worker.optimisticReader().read(request, out)) {
+      return false;
+    }
+    worker.stats().commands++;
+    time(worker, request, worker.timer().lastNanos(), out.length() - length);
+    return true;
+  }
+
+  /** Whether no feature has to see a read under its locks. */
+  private boolean isPlainRead(Request request) {
+    CommandInterceptor interceptor = executor.interceptor();
+    return !serverFlags.mayHold(false)
+        && !stores.isUsed()
+        && (serverFlags.notifiedClasses() & KeyspaceEvents.KEY_MISS) == 0
+        && Tracker.of(request.session()) == null
+        && (interceptor == null || interceptor.allowsOptimisticRead(request));
   }
 
   /** Records the keys that the client may cache from the reply. */

@@ -166,7 +166,7 @@ public final class Request extends RequestArguments {
    * @return the command to run; null when there is no such subcommand
    */
   public @Nullable CommandSpec resolve(CommandSpec row) {
-    if (row.subcommands().isEmpty() || argc == 1) {
+    if (!row.hasSubcommands() || argc == 1) {
       return row;
     }
     CommandSpec subcommand =

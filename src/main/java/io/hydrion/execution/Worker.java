@@ -44,6 +44,7 @@ public final class Worker implements MessageSender {
   private final WorkerStats stats;
   private final CommandTimer timer;
   private final HeldLocks locks;
+  private final OptimisticReader optimisticReader;
   private final PostCommandTasks changes;
   private final PendingChanges keyChanges;
   private final KeyspaceEventCollector events;
@@ -106,6 +107,7 @@ public final class Worker implements MessageSender {
     events = new KeyspaceEventCollector(context.flags(), changes, context.budget().work());
     locks = new HeldLocks(context.keyspace(), context.settings(), keyChanges);
     effects = new Effects(context, replaying);
+    optimisticReader = new OptimisticReader(context.keyspace(), stats);
     prefetch = new Prefetch(context.commands(), context.keyspace());
     request = new Request(this);
     nowMillis = context.clock().millis();
@@ -171,6 +173,10 @@ public final class Worker implements MessageSender {
 
   public HeldLocks locks() {
     return locks;
+  }
+
+  OptimisticReader optimisticReader() {
+    return optimisticReader;
   }
 
   public PostCommandTasks changes() {
@@ -274,6 +280,7 @@ public final class Worker implements MessageSender {
         forgetValues();
       }
       current = null;
+      effects.endStaging();
     }
   }
 

@@ -17,8 +17,11 @@ public final class Heap {
   /** Shorter arrays need no check: each thread has only a few at a time. */
   public static final int UNCHECKED_MAX = 1 << 20;
 
-  /** What an empty server keeps on the heap, with the young generation. */
-  private static final long BASE_BYTES = 32L << 20;
+  /** The young generation, which the launcher sizes by the number of cores. */
+  static final long YOUNG_BYTES = Long.getLong("hydrion.youngMb", 16) << 20;
+
+  /** What an empty server keeps on the heap. */
+  private static final long BASE_BYTES = YOUNG_BYTES + (16L << 20);
 
   private static final List<MemoryBudget> BUDGETS = new CopyOnWriteArrayList<>();
 

@@ -23,7 +23,7 @@ public final class HeapTrimmer {
   private static final long SLACK_BYTES = 16L << 20;
 
   /** What the heap of a busy server takes besides what it holds. */
-  private static final long USUAL_BYTES = 48L << 20;
+  private static final long USUAL_BYTES = Heap.YOUNG_BYTES + (32L << 20);
 
   /** Cycles take at most this share (one nth) of the time, unless the excess is a multiple. */
   private static final int TIME_SHARE = 20;

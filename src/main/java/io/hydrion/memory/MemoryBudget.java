@@ -1,12 +1,12 @@
 package io.hydrion.memory;
 
+import io.hydrion.util.PaddedLong;
 import io.hydrion.util.time.Clock;
 import io.netty.util.internal.PlatformDependent;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.LongSupplier;
@@ -94,6 +94,9 @@ public final class MemoryBudget implements AutoCloseable {
 
   private static final long WORK_MIN = 4L << 20;
 
+  /** A lower limit is kept exactly, because the credits could take more than 1 % of it. */
+  private static final long CREDITS_FROM_BYTES = 12_800L << 10;
+
   /**
    * An empty server counts as this much, so that {@code maxmemory 1} refuses writes, as in Redis.
    */
@@ -114,7 +117,7 @@ public final class MemoryBudget implements AutoCloseable {
   private final AtomicReferenceArray<@Nullable LongSupplier> sources =
       new AtomicReferenceArray<>(PARTS.length);
   private final AtomicLongArray sampled = new AtomicLongArray(PARTS.length);
-  private final AtomicLong indexBytes = new AtomicLong();
+  private final PaddedLong indexBytes = new PaddedLong();
   private final Set<Long> restorers = ConcurrentHashMap.newKeySet();
   private volatile long maxmemory;
   private volatile long workLimit;
@@ -233,7 +236,7 @@ public final class MemoryBudget implements AutoCloseable {
 
   /** How much of {@link #used} counts towards the {@link #limit}. */
   public long data() {
-    return read(Part.KEYS) + indexBytes.get() + read(Part.SCRIPTS) + sampledData;
+    return read(Part.KEYS) + dataBesideKeys();
   }
 
   /** The work that its holders report, instead of having a reservation. */
@@ -303,8 +306,29 @@ public final class MemoryBudget implements AutoCloseable {
   }
 
   public boolean isWithinLimit() {
+    return hasHeadroom() || fits(data());
+  }
+
+  /**
+   * Whether the data is within the limit together with the shards' credits. A cache evicts until
+   * this holds, so that writes need not add up the shards.
+   */
+  public boolean hasHeadroom() {
     return slabs.activeBytes() + slabs.objectBytes() + collectorBytes() < safeBytes
-        || Math.max(EMPTY_BYTES, data()) <= limit() + restoreMargin();
+        || fits(chargedData());
+  }
+
+  private boolean fits(long dataBytes) {
+    return Math.max(EMPTY_BYTES, dataBytes) <= limit() + restoreMargin();
+  }
+
+  /** An upper bound of {@link #data} that is cheaper to read. */
+  public long chargedData() {
+    return limit() < CREDITS_FROM_BYTES ? data() : slabs.keyBytes() + dataBesideKeys();
+  }
+
+  private long dataBesideKeys() {
+    return indexBytes.get() + read(Part.SCRIPTS) + sampledData;
   }
 
   /**

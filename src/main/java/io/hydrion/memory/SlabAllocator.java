@@ -1,6 +1,7 @@
 package io.hydrion.memory;
 
 import io.hydrion.util.Buffers;
+import io.hydrion.util.PaddedLong;
 import java.nio.ByteBuffer;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -36,7 +37,8 @@ public final class SlabAllocator {
   private final @Nullable PageHeap pages;
   private final AtomicLong activeBytes = new AtomicLong();
   private final AtomicLong spanBytes = new AtomicLong();
-  private final AtomicLong objectBytes = new AtomicLong();
+  private final PaddedLong objectBytes = new PaddedLong();
+  private final PaddedLong keyBytes = new PaddedLong();
   private final AtomicLong paddingBytes = new AtomicLong();
   private final AtomicLong receivingBytes = new AtomicLong();
   private final AtomicLong retainedBytes = new AtomicLong();
@@ -128,7 +130,16 @@ public final class SlabAllocator {
     return paddingBytes.get();
   }
 
-  /** What the values take that are Java objects. */
+  /** What all keys and values take, with the {@linkplain CreditAccount credits} of the shards. */
+  long keyBytes() {
+    return keyBytes.get();
+  }
+
+  public void addKeyBytes(long delta) {
+    keyBytes.addAndGet(delta);
+  }
+
+  /** What the values take that are Java objects, with the credits of the shards. */
   public long objectBytes() {
     return objectBytes.get();
   }

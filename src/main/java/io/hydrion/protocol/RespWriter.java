@@ -630,6 +630,9 @@ public final class RespWriter {
     if (resp3) {
       b[length] = ',';
       length = DoubleText.put(b, length + 1, value);
+    } else if (value >= 1 && value == (int) value) {
+      Bytes.putDecimal(b, frame(Bytes.decimalLength((int) value)), (int) value);
+      return;
     } else {
       int body =
           length + 5; // leaves space for "$", two digits and a line break; often one digit too many

@@ -1,5 +1,6 @@
 package io.hydrion.replication;
 
+import io.hydrion.persistence.log.Journal;
 import io.hydrion.replication.Backlog.Position;
 import java.io.Closeable;
 import java.io.IOException;
@@ -10,11 +11,13 @@ import org.jspecify.annotations.Nullable;
  * replicas' backlog, so a slow reader costs no more than a slow replica. Confined to one thread.
  */
 public final class BacklogReader implements Closeable {
+  private final Journal journal;
   private final Backlog backlog;
   private final Position position;
   private final Runnable onClose;
 
-  BacklogReader(Backlog backlog, Position position, Runnable onClose) {
+  BacklogReader(Journal journal, Backlog backlog, Position position, Runnable onClose) {
+    this.journal = journal;
     this.backlog = backlog;
     this.position = position;
     this.onClose = onClose;
@@ -35,6 +38,7 @@ public final class BacklogReader implements Closeable {
 
   /** How many bytes have not been read. */
   public long behind() {
+    journal.flush();
     return backlog.behind(position);
   }
 

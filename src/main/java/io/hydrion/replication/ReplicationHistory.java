@@ -306,7 +306,7 @@ public final class ReplicationHistory {
     Backlog.Position position = current.open(journal.offset());
     assert position != null;
     tails.incrementAndGet();
-    return new BacklogReader(current, position, tails::decrementAndGet);
+    return new BacklogReader(journal, current, position, tails::decrementAndGet);
   }
 
   /** Whether any {@link #tail} is open. */

@@ -52,6 +52,12 @@ final class DeclaredKeys {
         && command.has(CommandTrait.QUERY);
   }
 
+  /** Whether the arguments name a command that may follow a value's links to other keys. */
+  static boolean followsLinks(CommandTable commands, List<AbstractValue> arguments) {
+    CommandSpec command = command(commands, arguments);
+    return command != null && command.has(CommandFlags.FOLLOWS_LINKS);
+  }
+
   private static @Nullable CommandSpec command(
       CommandTable commands, List<AbstractValue> arguments) {
     LuaString name = text(arguments, 0);

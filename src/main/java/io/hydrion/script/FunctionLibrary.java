@@ -13,7 +13,15 @@ import org.jspecify.annotations.Nullable;
  */
 public record FunctionLibrary(
     String name, byte[] code, Map<String, Function> functions, long memory) {
-  /** A function that FCALL runs. */
+  /**
+   * A function that FCALL runs.
+   *
+   * @param isBrief whether its whole library {@linkplain ScriptTraits#isBrief is brief}
+   */
   public record Function(
-      String name, LuaFunction callback, @Nullable String description, Set<ScriptFlag> flags) {}
+      String name,
+      LuaFunction callback,
+      @Nullable String description,
+      Set<ScriptFlag> flags,
+      boolean isBrief) {}
 }

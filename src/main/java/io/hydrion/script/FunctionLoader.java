@@ -1,5 +1,6 @@
 package io.hydrion.script;
 
+import io.hydrion.protocol.spec.CommandTable;
 import io.hydrion.script.FunctionLibrary.Function;
 import io.hydrion.script.lua.LuaError;
 import io.hydrion.script.lua.LuaFunction;
@@ -32,6 +33,8 @@ final class FunctionLoader {
 
   private final LuaState lua;
   private long loadedBytes;
+  private boolean isLoadedBrief;
+  private final CommandTable commands;
   private final Scheduler timers;
   private final LuaTable lookup;
   private final LuaTable whileRunning;
@@ -40,7 +43,8 @@ final class FunctionLoader {
   /** The functions registered by the library being loaded, or null if none is loading. */
   private @Nullable Map<String, Function> registered;
 
-  FunctionLoader(LuaHost host, Scheduler timers) {
+  FunctionLoader(LuaHost host, Scheduler timers, CommandTable commands) {
+    this.commands = commands;
     this.timers = timers;
     lua = host.lua();
     LuaTable globals = lua.globals();
@@ -78,6 +82,7 @@ final class FunctionLoader {
     try {
       Chunk chunk = Chunk.parse(code, "@user_function");
       loadedBytes = chunk.bytes();
+      isLoadedBrief = ScriptTraits.of(chunk, commands).isBrief();
       main = chunk.load(lua);
     } catch (LuaError e) {
       throw new InvalidScriptException("Error compiling function: " + e.getMessage());
@@ -160,7 +165,7 @@ final class FunctionLoader {
     if (!(callback instanceof LuaFunction function)) {
       throw error("second argument to redis.register_function must be a function");
     }
-    return new Function(text.toString(), function, null, Set.of());
+    return new Function(text.toString(), function, null, Set.of(), isLoadedBrief);
   }
 
   private Function named(@Nullable Object arguments) {
@@ -205,7 +210,7 @@ final class FunctionLoader {
     if (callback == null) {
       throw error("redis.register_function must get a callback argument");
     }
-    return new Function(name, callback, description, flags);
+    return new Function(name, callback, description, flags, isLoadedBrief);
   }
 
   private String text(@Nullable Object value, String argument) {

@@ -4,6 +4,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.Arguments;
 import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandTable;
 import io.hydrion.script.FunctionLibrary.Function;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
@@ -44,6 +45,7 @@ public final class Functions {
 
   private final Scripts scripts;
   private final Scheduler timers;
+  private final CommandTable commands;
   private volatile State state = new State();
 
   /** The state that FUNCTION FLUSH discards. */
@@ -101,7 +103,8 @@ public final class Functions {
     }
   }
 
-  Functions(Scripts scripts, Scheduler timers) {
+  Functions(Scripts scripts, Scheduler timers, CommandTable commands) {
+    this.commands = commands;
     this.scripts = scripts;
     this.timers = timers;
   }
@@ -177,7 +180,7 @@ public final class Functions {
     FunctionLoader loader = target.loader;
     if (loader == null) {
       LuaHost host = scripts.newHost();
-      loader = new FunctionLoader(host, timers);
+      loader = new FunctionLoader(host, timers, commands);
       target.loader = loader;
       target.host = host;
     }
@@ -221,8 +224,14 @@ public final class Functions {
    */
   public int flags(Arguments arguments, int base) {
     Function function = find(arguments);
-    // A missing function may have been loaded by the time the call runs.
-    return Scripts.flags(base | CommandFlags.LONG, function == null ? null : function.flags());
+    // A function may be loaded or replaced by the time the call runs, even by the same transaction.
+    boolean isBrief =
+        function != null
+            && function.isBrief()
+            && arguments instanceof Request request
+            && !request.session().isInTransaction();
+    return Scripts.flags(
+        isBrief ? base : base | CommandFlags.LONG, function == null ? null : function.flags());
   }
 
   private @Nullable Function find(Arguments arguments) {
@@ -246,6 +255,10 @@ public final class Functions {
     int keys = Scripts.keys(request, "ERR Bad number of keys provided");
     scripts.checkRunnable(request, function.flags(), isReadOnly);
     ScriptRun run = scripts.newRun(function.name(), true, request, function.flags(), isReadOnly);
+    if (function.isBrief()) {
+      host.call(run, function.callback(), keys, out); // too brief to need tracking
+      return;
+    }
     scripts.running().begin(run);
     try {
       host.call(run, function.callback(), keys, out);

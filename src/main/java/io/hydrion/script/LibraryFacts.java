@@ -42,6 +42,7 @@ final class LibraryFacts {
       Set.of(
           "error_reply",
           "log",
+          "register_function",
           "replicate_commands",
           "set_repl",
           "setresp",

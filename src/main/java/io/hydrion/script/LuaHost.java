@@ -144,7 +144,7 @@ final class LuaHost {
   }
 
   private void write(@Nullable Object result, RespWriter out) {
-    new LuaToResp(out, caller.isResp3(), lua.heldBytes()).write(result, budget.work().max());
+    new LuaToResp(out, caller.isResp3(), lua.heldBytes()).write(result, budget.work());
   }
 
   /** Kills the running program after its current step. */

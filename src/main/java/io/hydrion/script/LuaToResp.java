@@ -2,6 +2,7 @@ package io.hydrion.script;
 
 import static io.hydrion.script.RespToLua.*;
 
+import io.hydrion.memory.WorkMemory;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.script.lua.LuaString;
@@ -83,12 +84,17 @@ final class LuaToResp {
     this.isResp3 = isResp3;
   }
 
-  /** Writes the reply, or throws {@link ReplyTooLargeException} beyond about this many bytes. */
-  void write(@Nullable Object value, long bytesMax) {
-    long end = out.drained() + out.length() + Math.min(bytesMax, REPLY_MAX);
+  /** Writes the reply, or throws {@link ReplyTooLargeException} if it outgrows the work memory. */
+  void write(@Nullable Object value, WorkMemory work) {
+    long start = out.drained() + out.length();
+    long bytesMax = WorkMemory.LARGE_BYTES;
     writeOne(value);
     while (!open.isEmpty()) {
-      if (elementsLeft < 0 || out.drained() + out.length() > end) {
+      long bytes = out.drained() + out.length() - start;
+      if (bytes > bytesMax) {
+        bytesMax = Math.min(work.max(), REPLY_MAX); // this adds up all shards
+      }
+      if (elementsLeft < 0 || bytes > bytesMax) {
         throw new ReplyTooLargeException();
       }
       Open last = open.getLast();

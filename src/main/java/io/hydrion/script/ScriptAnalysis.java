@@ -44,6 +44,7 @@ final class ScriptAnalysis {
   private final Map<Variable, AbstractValue> values = new HashMap<>();
   private boolean keepsToKeys = true;
   private boolean isBrief = true;
+  private boolean followsLinks;
   private int depth;
   private FunctionCost current;
 
@@ -54,7 +55,10 @@ final class ScriptAnalysis {
   }
 
   ScriptTraits traits() {
-    return new ScriptTraits(keepsToKeys, isBrief && current.steps() <= FunctionCost.STEPS_MAX);
+    return new ScriptTraits(
+        keepsToKeys,
+        isBrief && current.steps() <= FunctionCost.STEPS_MAX,
+        keepsToKeys && !followsLinks);
   }
 
   private void abandon() {
@@ -425,7 +429,38 @@ final class ScriptAnalysis {
     cost.isComplete = true;
   }
 
+  /**
+   * Reads an argument of {@code redis.register_function}. Only FCALL can run the function that it
+   * is given.
+   */
+  private void register(Expression argument) {
+    AbstractValue value = value(argument);
+    if (value instanceof AbstractValue.Defined function) {
+      isBrief &= function.cost().isComplete && function.cost().steps() <= FunctionCost.STEPS_MAX;
+    } else {
+      release(value);
+    }
+  }
+
+  private void registerAll(List<Expression> arguments) {
+    if (arguments.size() == 1 && arguments.getFirst() instanceof Syntax.Constructor named) {
+      for (Item item : named.items()) {
+        if (item.key() != null) {
+          release(item.key());
+        }
+        register(item.value());
+      }
+    } else {
+      arguments.forEach(this::register);
+    }
+  }
+
   private AbstractValue call(AbstractValue function, List<Expression> arguments) {
+    if (function instanceof AbstractValue.LibraryFunction f
+        && f.name().equals("redis.register_function")) {
+      registerAll(arguments);
+      return Kind.ANY;
+    }
     List<AbstractValue> given = values(arguments);
     switch (function) {
       case AbstractValue.LibraryFunction f -> {
@@ -440,6 +475,7 @@ final class ScriptAnalysis {
         given.forEach(this::release);
         keepsToKeys = keepsToKeys && DeclaredKeys.areAllOf(commands, given, isOpen(arguments));
         isBrief = isBrief && !DeclaredKeys.isQuery(commands, given);
+        followsLinks |= DeclaredKeys.followsLinks(commands, given);
         return Kind.NEW_TABLE;
       }
       case AbstractValue v -> {

@@ -17,9 +17,7 @@ import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.script.lua.LuaMemory;
 import io.hydrion.script.lua.stdlib.Rand48;
 import io.hydrion.util.Bytes;
-import java.util.Deque;
 import java.util.Set;
-import java.util.concurrent.ConcurrentLinkedDeque;
 import org.jspecify.annotations.Nullable;
 
 /** Stores and runs EVAL scripts. Thread-safe. */
@@ -44,7 +42,7 @@ public final class Scripts {
   private final RunningScripts running;
   private final Rand48 random = new Rand48();
   private final Functions functions;
-  private volatile Deque<LuaHost> idle = new ConcurrentLinkedDeque<>();
+  private volatile IdleHosts idle = new IdleHosts();
 
   public Scripts(ServerContext context, CommandExecutor executor, Eviction eviction) {
     this.context = context;
@@ -53,7 +51,7 @@ public final class Scripts {
     this.eviction = eviction;
     cache = new ScriptCache(context.commands(), context.budget()::limit);
     running = new RunningScripts(context);
-    functions = new Functions(this, context.timers());
+    functions = new Functions(this, context.timers(), context.commands());
     context.budget().register(Part.SCRIPTS, () -> cache.codeBytes() + functions.codeBytes());
     context.budget().register(Part.LUA, functions::keptBytes);
   }
@@ -93,6 +91,7 @@ public final class Scripts {
       return base | CommandFlags.LONG; // it may be loaded by then
     }
     int flags = script.traits.keepsToKeys() ? base & ~CommandFlags.UNDECLARED_KEYS : base;
+    flags &= script.traits.avoidsLinks() ? ~CommandFlags.FOLLOWS_LINKS : ~0;
     flags |= script.traits.isBrief() ? 0 : CommandFlags.LONG;
     return flags(flags, script.flags);
   }
@@ -154,13 +153,13 @@ public final class Scripts {
   }
 
   private void eval(ScriptRun run, Script script, int keys, RespWriter out) {
-    Deque<LuaHost> hosts = idle;
-    LuaHost free = hosts.pollFirst();
+    IdleHosts hosts = idle;
+    LuaHost free = hosts.take();
     LuaHost host = free == null ? newScriptHost() : free;
     try {
       host.eval(run, script, keys, out);
     } finally {
-      hosts.addFirst(host);
+      hosts.release(host);
     }
   }
 
@@ -250,7 +249,7 @@ public final class Scripts {
   /** Forgets all scripts, and the Lua states that have run them. */
   public void flush() {
     cache.clear();
-    idle = new ConcurrentLinkedDeque<>();
+    idle = new IdleHosts();
   }
 
   /**
@@ -299,6 +298,6 @@ public final class Scripts {
 
   /** The size of the idle Lua states, in bytes. */
   public long dataBytes() {
-    return idle.stream().mapToLong(LuaHost::preparedBytes).sum();
+    return idle.bytes();
   }
 }

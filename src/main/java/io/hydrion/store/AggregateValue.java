@@ -98,7 +98,12 @@ public abstract class AggregateValue implements Value {
   /** Records that the number of elements has grown, or shrunk, by this many. */
   protected final void grew(long elements) {
     long now = size();
-    partition.sizes().change(type, now - elements, now);
+    resized(now - elements, now);
+  }
+
+  /** As {@link #grew}, for a caller that knows both numbers. */
+  protected final void resized(long from, long to) {
+    partition.sizes().change(type, from, to);
   }
 
   /** Frees all blocks outside the record. */

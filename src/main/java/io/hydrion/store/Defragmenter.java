@@ -42,6 +42,7 @@ public final class Defragmenter {
   private final DefragStep step = new DefragStep();
   private volatile Counts counts = new Counts(0, 0, 0, 0);
 
+  private volatile boolean isPatient;
   private Effort effort = Effort.NORMAL;
   private Effort nextEffort = Effort.NORMAL;
   private long hitsBeforeRound;
@@ -58,6 +59,14 @@ public final class Defragmenter {
   /** The counts since the start. */
   public Counts counts() {
     return counts;
+  }
+
+  /**
+   * Sets whether normal rounds leave out large values that are growing or shrinking fast. Those
+   * soon fill their holes, or free what would be moved.
+   */
+  public void setPatient(boolean value) {
+    isPatient = value;
   }
 
   /** Makes the next round try harder. */
@@ -89,7 +98,7 @@ public final class Defragmenter {
   private boolean moveBlocks(Shard shard) {
     Partition partition = shard.partition(database);
     if (pass == null && partition != null) {
-      pass = PartitionDefrag.begin(shard, partition, effort);
+      pass = PartitionDefrag.begin(shard, partition, effort, isPatient && effort == Effort.NORMAL);
     }
     if (pass != null && !pass.advance(step)) {
       return false;

@@ -3,6 +3,7 @@ package io.hydrion.store;
 import io.hydrion.memory.Copies;
 import io.hydrion.memory.Heap;
 import io.hydrion.store.arena.Arena;
+import io.hydrion.util.Blocks;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
@@ -185,7 +186,7 @@ public final class Entry {
   }
 
   int handle() {
-    return Buffers.getInt(chunk, valueOffset);
+    return Blocks.getInt(chunk, valueOffset);
   }
 
   /** The type as clients see it. */
@@ -232,7 +233,7 @@ public final class Entry {
 
   /** When the key expires, in ms since the epoch; {@link Partition#NEVER} when it does not. */
   public long expireAt() {
-    return hasExpiry() ? Buffers.getLong(chunk, base + (isWide(header) ? 16 : 8)) : Partition.NEVER;
+    return hasExpiry() ? Blocks.getLong(chunk, base + (isWide(header) ? 16 : 8)) : Partition.NEVER;
   }
 
   /** Whether the value is a hash that has fields with an expiry. */
@@ -251,7 +252,7 @@ public final class Entry {
    */
   public long fieldsExpireAt() {
     return exists() && hasFieldExpiry()
-        ? Buffers.getLong(chunk, fieldsExpiryOffset())
+        ? Blocks.getLong(chunk, fieldsExpiryOffset())
         : Partition.NEVER;
   }
 
@@ -270,7 +271,7 @@ public final class Entry {
     header =
         header & ~((long) ACCESS_MASK << ACCESS_SHIFT)
             | (long) (bits & ACCESS_MASK) << ACCESS_SHIFT;
-    Buffers.putLong(chunk, base, header);
+    Blocks.putLong(chunk, base, header);
   }
 
   /** The record's address in its partition's arena, which stays the same until the record moves. */
@@ -294,7 +295,7 @@ public final class Entry {
 
   private int trailerLength() {
     return (header >>> 4 & 0xf) == Encoding.TYPED.id()
-        ? Short.BYTES + Buffers.getShort(chunk, valueOffset + valueLength)
+        ? Short.BYTES + Blocks.getShort(chunk, valueOffset + valueLength)
         : 0;
   }
 
@@ -332,7 +333,7 @@ public final class Entry {
    * Whether the record at a position in a chunk has this entry's key; if so, points at the record.
    */
   boolean matches(ByteBuffer inChunk, int at, int atAddress) {
-    long h = Buffers.getLong(inChunk, at);
+    long h = Blocks.getLong(inChunk, at);
     int n = keyLength(inChunk, at, h);
     int body = at + headBytes(h);
     if (n != keyLength || !Buffers.equal(inChunk, body, keyBytes(), keyOffset, n)) {
@@ -352,7 +353,7 @@ public final class Entry {
    * record, else -1; for readers without the lock.
    */
   static int linkedValue(ByteBuffer inChunk, int at) {
-    long h = Buffers.getLong(inChunk, at);
+    long h = Blocks.getLong(inChunk, at);
     if ((h >>> 4 & 0xf) != Encoding.LINKED.id()) {
       return -1;
     }
@@ -366,12 +367,12 @@ public final class Entry {
 
   private static int keyLength(ByteBuffer chunk, int at, long header) {
     return isWide(header)
-        ? Buffers.getInt(chunk, at + 8)
+        ? Blocks.getInt(chunk, at + 8)
         : (int) (header >>> KEY_LENGTH_SHIFT) & 0xff;
   }
 
   private static int valueLength(ByteBuffer chunk, int at, long header) {
-    return isWide(header) ? Buffers.getInt(chunk, at + 12) : (int) (header >>> VALUE_LENGTH_SHIFT);
+    return isWide(header) ? Blocks.getInt(chunk, at + 12) : (int) (header >>> VALUE_LENGTH_SHIFT);
   }
 
   /** Storing a reference costs a write barrier. */
@@ -383,7 +384,7 @@ public final class Entry {
 
   /** Points at the record of an index element, and its key. */
   void load(ByteBuffer inChunk, int at, long element) {
-    long h = Buffers.getLong(inChunk, at);
+    long h = Blocks.getLong(inChunk, at);
     pointInto(inChunk);
     base = at;
     address = KeyIndex.address(element);
@@ -415,21 +416,21 @@ public final class Entry {
             | (long) (access & ACCESS_MASK) << ACCESS_SHIFT;
     int body = at + 8;
     if (wide) {
-      Buffers.putInt(inChunk, body, keyLength);
-      Buffers.putInt(inChunk, body + 4, n);
+      Blocks.putInt(inChunk, body, keyLength);
+      Blocks.putInt(inChunk, body + 4, n);
       body += 8;
     } else {
       h |= (long) keyLength << KEY_LENGTH_SHIFT | (long) n << VALUE_LENGTH_SHIFT;
     }
     if ((flags & TTL) != 0) {
-      Buffers.putLong(inChunk, body, expireAt);
+      Blocks.putLong(inChunk, body, expireAt);
       body += 8;
     }
     if ((flags & FIELD_TTL) != 0) {
-      Buffers.putLong(inChunk, body, fieldsExpireAt);
+      Blocks.putLong(inChunk, body, fieldsExpireAt);
       body += 8;
     }
-    Buffers.putLong(inChunk, at, h);
+    Blocks.putLong(inChunk, at, h);
     Buffers.copy(keyBytes(), keyOffset, inChunk, body, keyLength);
     pointInto(inChunk);
     base = at;
@@ -447,7 +448,7 @@ public final class Entry {
   /** Flips one of the bits of {@link #EPOCHS}, or {@link #NEWER}. */
   void flipFlag(int flag) {
     header ^= (long) flag << FLAGS_SHIFT;
-    Buffers.putLong(chunk, base, header);
+    Blocks.putLong(chunk, base, header);
   }
 
   /**
@@ -456,19 +457,19 @@ public final class Entry {
   void reshape(int typeAndEncoding, int n) {
     header = header & ~0xffL | typeAndEncoding & 0xffL;
     if (isWide(header)) {
-      Buffers.putInt(chunk, base + 12, n);
+      Blocks.putInt(chunk, base + 12, n);
     } else {
       header = header & (1L << VALUE_LENGTH_SHIFT) - 1 | (long) n << VALUE_LENGTH_SHIFT;
     }
     valueLength = n;
-    Buffers.putLong(chunk, base, header);
+    Blocks.putLong(chunk, base, header);
   }
 
   void storeFieldsExpireAt(long at) {
-    Buffers.putLong(chunk, fieldsExpiryOffset(), at);
+    Blocks.putLong(chunk, fieldsExpiryOffset(), at);
   }
 
   void storeExpireAt(long expireAt) {
-    Buffers.putLong(chunk, base + (isWide(header) ? 16 : 8), expireAt);
+    Blocks.putLong(chunk, base + (isWide(header) ? 16 : 8), expireAt);
   }
 }

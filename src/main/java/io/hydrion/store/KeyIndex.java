@@ -3,6 +3,7 @@ package io.hydrion.store;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragStep;
+import io.hydrion.util.Blocks;
 import io.hydrion.util.Buffers;
 import it.unimi.dsi.fastutil.HashCommon;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
@@ -44,6 +45,9 @@ final class KeyIndex {
   /** How many random places to try before taking the next one in use. */
   private static final int RANDOM_TRIES = 32;
 
+  /** A sample takes the elements of this many adjacent places at a time: one cache line. */
+  private static final int SAMPLED_PLACES = 8;
+
   private final Arena arena;
   private final long[] tables;
   private long tableBytes;
@@ -78,11 +82,11 @@ final class KeyIndex {
   }
 
   private static long get(ByteBuffer chunk, int base, int position) {
-    return Buffers.getLong(chunk, base + (position << 3));
+    return Blocks.getLong(chunk, base + (position << 3));
   }
 
   private static void put(ByteBuffer chunk, int base, int position, long element) {
-    Buffers.putLong(chunk, base + (position << 3), element);
+    Blocks.putLong(chunk, base + (position << 3), element);
   }
 
   /** How many keys a slot has. */
@@ -116,6 +120,31 @@ final class KeyIndex {
       }
     }
     entry.absent();
+    return false;
+  }
+
+  /** See {@link Partition#findOptimistically}. */
+  boolean findOptimistically(int slot, Entry entry) {
+    entry.absent();
+    long table = tables[slot];
+    int tableAddress = (int) (table >>> 32);
+    ByteBuffer chunk = arena.chunkOrNull(tableAddress);
+    if (chunk == null) {
+      return table == 0;
+    }
+    int base = arena.offsetOrAny(tableAddress);
+    int mask = mask(table);
+    int home = home(entry.hash, mask);
+    for (int i = 0; i <= mask; i++) {
+      long element = get(chunk, base, home + i & mask);
+      if (element == 0) {
+        return true;
+      } else if (hash(element) == entry.hash) {
+        int address = address(element);
+        ByteBuffer records = arena.chunkOrNull(address);
+        return records != null && entry.matches(records, arena.offsetOrAny(address), address);
+      }
+    }
     return false;
   }
 
@@ -370,19 +399,35 @@ final class KeyIndex {
   }
 
   /**
-   * Continues a scan that goes round all slots like a clock's hand, until it has added at least
-   * this many elements to a list, and their slots to another. The index must not be empty.
+   * Continues a scan that goes round all slots like a clock's hand, until it has filled a list with
+   * at least this many elements, and another with their slots. The index must not be empty.
    */
   void sample(int count, IntArrayList slots, LongArrayList elements) {
-    LongConsumer collector = elements::add;
-    while (elements.size() < count) {
-      handCursor = scan(handSlot, handCursor, collector);
-      while (slots.size() < elements.size()) {
-        slots.add(handSlot);
+    int slot = handSlot;
+    long cursor = handCursor;
+    int found = 0;
+    slots.size(count + SAMPLED_PLACES);
+    elements.size(count + SAMPLED_PLACES);
+    while (found < count) {
+      long table = tables[slot];
+      int mask = mask(table);
+      if (table != 0) {
+        ByteBuffer chunk = arena.chunk((int) (table >>> 32));
+        int base = arena.offset((int) (table >>> 32));
+        int from = (int) cursor * SAMPLED_PLACES & mask;
+        for (int at = from; at <= Math.min(from + SAMPLED_PLACES - 1, mask); at++) {
+          long element = get(chunk, base, at);
+          elements.elements()[found] = element;
+          slots.elements()[found] = slot;
+          found += Long.signum(element) & 1; // a branch would be unpredictable
+        }
       }
-      if (handCursor == 0) {
-        handSlot = handSlot + 1 & tables.length - 1;
-      }
+      cursor = next(cursor, mask / SAMPLED_PLACES);
+      slot = cursor == 0 ? slot + 1 & tables.length - 1 : slot;
     }
+    slots.size(found);
+    elements.size(found);
+    handSlot = slot;
+    handCursor = cursor;
   }
 }

@@ -1,7 +1,7 @@
 package io.hydrion.store;
 
 import io.hydrion.store.arena.Arena;
-import io.hydrion.util.Buffers;
+import io.hydrion.util.Blocks;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
@@ -79,7 +79,7 @@ public final class KeyPrefetcher {
 
   private void readBuckets(long[] elements, int count) {
     for (int i = 0; i < count; i++) {
-      elements[i] = Buffers.getLong(buffers[i], offsets[i]);
+      elements[i] = Blocks.getLong(buffers[i], offsets[i]);
     }
   }
 
@@ -88,8 +88,8 @@ public final class KeyPrefetcher {
     for (int i = 0; i < count; i++) {
       ByteBuffer buffer = buffers[i];
       read +=
-          Buffers.get(buffer, offsets[i])
-              + Buffers.get(
+          Blocks.get(buffer, offsets[i])
+              + Blocks.get(
                   buffer, Math.min(offsets[i], buffer.capacity() - 1 - CACHE_LINE) + CACHE_LINE);
     }
     sum = read;

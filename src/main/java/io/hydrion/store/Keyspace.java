@@ -35,7 +35,7 @@ public final class Keyspace {
   /** The hidden slots that have lost keys by eviction or a flush. Guarded by this. */
   private final BitSet incomplete = new BitSet();
 
-  private volatile boolean hasDistantLinks;
+  private final AtomicInteger distantLinks = new AtomicInteger();
   private final Map<String, Runnable> objectTasks = new ConcurrentHashMap<>();
 
   private final Stores stores;
@@ -65,7 +65,8 @@ public final class Keyspace {
     slotShift = Integer.numberOfTrailingZeros(Slots.COUNT / shardCount);
     shards = new Shard[shardCount];
     for (int i = 0; i < shardCount; i++) {
-      shards[i] = new Shard(i, shardCount, stores.capacity(), seed, types, slabs);
+      shards[i] =
+          new Shard(i, shardCount, stores.capacity(), seed, types, slabs, slabs::addKeyBytes);
       shards[i].objectTasks = objectTasks;
     }
     locks = new ShardLocks(shards);
@@ -99,14 +100,14 @@ public final class Keyspace {
     objectTasks.put(type.name(), task);
   }
 
-  /** Whether a value has ever {@linkplain ObjectValue#links linked} to a key of another slot. */
+  /** Whether any value {@linkplain ObjectValue#links links} to a key of another slot. */
   public boolean hasDistantLinks() {
-    return hasDistantLinks;
+    return distantLinks.get() > 0;
   }
 
-  /** Records that one does, under the lock of its key. */
-  public void markDistantLinks() {
-    hasDistantLinks = true;
+  /** Counts more or fewer such values, under the locks of their keys. */
+  public void countDistantLinks(int delta) {
+    distantLinks.addAndGet(delta);
   }
 
   public Shard shard(int index) {
@@ -451,7 +452,9 @@ public final class Keyspace {
       }
     } catch (IndexOutOfBoundsException changing) { // lookups then wait, as without prefetching
     }
-    touched[0] = sum;
+    if (sum == Integer.MIN_VALUE) { // only so that the compiler keeps the reads
+      touched[0] = sum;
+    }
   }
 
   /** Reads, without a lock, what lookups of elements will read in the index of a linked value. */

@@ -1,6 +1,6 @@
 package io.hydrion.store;
 
-import io.hydrion.memory.SlabAllocator;
+import io.hydrion.memory.CreditAccount;
 import io.hydrion.store.object.ObjectValue;
 import it.unimi.dsi.fastutil.ints.Int2ObjectOpenHashMap;
 import java.util.function.LongConsumer;
@@ -17,13 +17,13 @@ final class ObjectTable {
   private record Slot(ObjectValue value, long bytes) {}
 
   private final Int2ObjectOpenHashMap<Slot> slots = new Int2ObjectOpenHashMap<>(0);
-  private final SlabAllocator slabs;
+  private final CreditAccount heap;
   private LongConsumer account;
   private int lastHandle;
   private long bytes;
 
-  ObjectTable(SlabAllocator slabs, LongConsumer account) {
-    this.slabs = slabs;
+  ObjectTable(CreditAccount heap, LongConsumer account) {
+    this.heap = heap;
     this.account = account;
   }
 
@@ -82,6 +82,6 @@ final class ObjectTable {
   private void charge(long delta) {
     bytes += delta;
     account.accept(delta);
-    slabs.addObjectBytes(delta);
+    heap.add(delta);
   }
 }

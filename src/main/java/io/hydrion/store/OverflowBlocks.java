@@ -3,6 +3,7 @@ package io.hydrion.store;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragCursor;
+import io.hydrion.util.Blocks;
 import io.hydrion.util.Buffers;
 import java.nio.ByteBuffer;
 
@@ -113,8 +114,8 @@ public final class OverflowBlocks {
    * address.
    */
   public int relocateAt(ByteBuffer array, int at, int bytes, DefragCursor cursor) {
-    int address = relocate(Buffers.getInt(array, at), bytes, cursor);
-    Buffers.putInt(array, at, address);
+    int address = relocate(Blocks.getInt(array, at), bytes, cursor);
+    Blocks.putInt(array, at, address);
     return address;
   }
 
@@ -159,13 +160,13 @@ public final class OverflowBlocks {
   /** A field of the root, by its offset. */
   public int getInt(int field) {
     return hasRecord
-        ? Buffers.getInt(ownerEntry.chunk, ownerEntry.valueOffset + field)
+        ? Blocks.getInt(ownerEntry.chunk, ownerEntry.valueOffset + field)
         : Buffers.getInt(root, field);
   }
 
   public void putInt(int field, int value) {
     if (hasRecord) {
-      Buffers.putInt(ownerEntry.chunk, ownerEntry.valueOffset + field, value);
+      Blocks.putInt(ownerEntry.chunk, ownerEntry.valueOffset + field, value);
     } else {
       Buffers.putInt(root, field, value);
     }
@@ -173,13 +174,13 @@ public final class OverflowBlocks {
 
   public long getLong(int field) {
     return hasRecord
-        ? Buffers.getLong(ownerEntry.chunk, ownerEntry.valueOffset + field)
+        ? Blocks.getLong(ownerEntry.chunk, ownerEntry.valueOffset + field)
         : Buffers.getLong(root, field);
   }
 
   public void putLong(int field, long value) {
     if (hasRecord) {
-      Buffers.putLong(ownerEntry.chunk, ownerEntry.valueOffset + field, value);
+      Blocks.putLong(ownerEntry.chunk, ownerEntry.valueOffset + field, value);
     } else {
       Buffers.putLong(root, field, value);
     }
@@ -187,7 +188,7 @@ public final class OverflowBlocks {
 
   /** The number of the value's own arena in a root; 0: none. */
   static int ownArena(ByteBuffer chunk, int rootOffset) {
-    return Buffers.getInt(chunk, rootOffset + OWN);
+    return Blocks.getInt(chunk, rootOffset + OWN);
   }
 
   /** Sets the number of the value's own arena in a root; 0: none. */

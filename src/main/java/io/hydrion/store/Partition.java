@@ -88,7 +88,7 @@ public final class Partition {
     this.seed = seed;
     slotMask = slots - 1;
     arena = newArena();
-    objects = new ObjectTable(shard.slabs(), this::addMemory);
+    objects = new ObjectTable(shard.objectMemory, this::addMemory);
     keys = new KeyIndex(arena, slots);
     expiries = new ExpiryIndex(slots);
     fieldExpiries = new ExpiryIndex(slots);
@@ -384,6 +384,17 @@ public final class Partition {
    */
   public boolean find(Entry entry) {
     return findInMemory(entry) || (cold instanceof ColdKeys disk && disk.find(entry));
+  }
+
+  /**
+   * Points an entry at its key's record, or at none, during an {@linkplain
+   * Shard#beginOptimisticRead optimistic read}.
+   *
+   * @return false if only a lookup under the lock can tell whether the key exists
+   * @throws IndexOutOfBoundsException when a concurrent change interferes
+   */
+  public boolean findOptimistically(Entry entry) {
+    return cold == null && keys.findOptimistically(entry.slot & slotMask, entry);
   }
 
   /** The record or stub of an entry's key, only to look at; null if there is none. */

@@ -7,6 +7,7 @@ import io.hydrion.store.arena.DefragStep;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.ArrayDeque;
 import java.util.Queue;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,6 +19,10 @@ final class PartitionDefrag {
   private final Shard shard;
   private final Effort effort;
   private final boolean evacuatesShared;
+
+  /** Whether a value's own arena is left for a later round. */
+  private final Predicate<Arena> isPostponed;
+
   private final Entry entry = new Entry();
   private final LongArrayList bucket = new LongArrayList();
 
@@ -31,7 +36,13 @@ final class PartitionDefrag {
   private int slot;
   private long cursor;
 
-  private PartitionDefrag(Shard shard, Partition partition, Effort effort, boolean shared) {
+  private PartitionDefrag(
+      Shard shard,
+      Partition partition,
+      Effort effort,
+      boolean shared,
+      Predicate<Arena> isPostponed) {
+    this.isPostponed = isPostponed;
     this.shard = shard;
     this.partition = partition;
     this.effort = effort;
@@ -39,11 +50,18 @@ final class PartitionDefrag {
   }
 
   /** Begins a pass; null when the partition needs none. */
-  static @Nullable PartitionDefrag begin(Shard shard, Partition partition, Effort effort) {
+  static @Nullable PartitionDefrag begin(
+      Shard shard, Partition partition, Effort effort, boolean isPatient) {
+    partition.ownArenas().forEach(Arena::sampleSize);
+    Predicate<Arena> isPostponed = own -> isPatient && own.isResizing();
     Arena arena = partition.arena();
     boolean shared = arena.isFragmented(effort) && arena.beginEvacuation(effort);
-    return shared || partition.ownArenas().sum(own -> own.isFragmented(effort) ? 1 : 0) > 0
-        ? new PartitionDefrag(shard, partition, effort, shared)
+    return shared
+            || partition
+                    .ownArenas()
+                    .sum(own -> !isPostponed.test(own) && own.isFragmented(effort) ? 1 : 0)
+                > 0
+        ? new PartitionDefrag(shard, partition, effort, shared, isPostponed)
         : null;
   }
 
@@ -122,7 +140,8 @@ final class PartitionDefrag {
     boolean isLinked =
         partition.findInMemory(entry.key(key, 0, key.length, partition.seed())) && entry.isLinked();
     Arena blocks = isLinked ? partition.arenaOf(entry) : partition.arena();
-    boolean isMovable = blocks != partition.arena() && !blocks.isReadInPlace();
+    boolean isMovable =
+        blocks != partition.arena() && !blocks.isReadInPlace() && !isPostponed.test(blocks);
     if (large == null && isMovable && blocks.beginEvacuation(effort)) {
       large = blocks;
       largeCursor = new DefragCursor(step, true);

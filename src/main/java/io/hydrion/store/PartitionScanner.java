@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.tier.TierKey;
+import io.hydrion.util.Blocks;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.function.BooleanSupplier;
@@ -188,17 +189,15 @@ public final class PartitionScanner {
     if (available == 0) {
       return;
     }
-    sampledSlots.clear();
-    sampled.clear();
+    int sum = 0;
     (volatileOnly ? partition.expiries(false).index() : keys)
         .sample(Math.min(count, available), sampledSlots, sampled);
     for (int i = 0; i < sampled.size(); i++) {
       int address = KeyIndex.address(sampled.getLong(i));
-      entry.position +=
-          arena
-              .chunk(address)
-              .get(arena.offset(address)); // only so that the waits for memory overlap
+      sum += Blocks.get(arena.chunk(address), arena.offset(address));
     }
+    entry.position = sum; // those reads only make the waits for memory overlap
+
     for (int i = 0; i < sampled.size(); i++) {
       partition.load(entry, shard.firstSlot() + sampledSlots.getInt(i), sampled.getLong(i));
       visitor.visit(entry);

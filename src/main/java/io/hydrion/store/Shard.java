@@ -1,12 +1,13 @@
 package io.hydrion.store;
 
+import io.hydrion.memory.CreditAccount;
 import io.hydrion.memory.SlabAllocator;
-import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** A range of hash slots of all databases, under a lock that its neighbors may share. */
@@ -25,15 +26,8 @@ public final class Shard {
     boolean take(Partition partition, Entry entry);
   }
 
-  private static final VarHandle MEMORY;
-
-  static {
-    try {
-      MEMORY = MethodHandles.lookup().findVarHandle(Shard.class, "memory", long.class);
-    } catch (ReflectiveOperationException e) {
-      throw new ExceptionInInitializerError(e);
-    }
-  }
+  /** The stamp of a shard that is locked. It is never valid. */
+  public static final long NO_STAMP = -1;
 
   /** Replaced only by a thread that holds both it and its successor. */
   volatile ShardLock lock;
@@ -46,8 +40,10 @@ public final class Shard {
   private final long seed;
   private final @Nullable Partition[] partitions;
 
-  @SuppressWarnings("UnusedVariable") // accessed through MEMORY
-  private long memory;
+  private final CreditAccount memory;
+
+  /** The part of the memory that is Java objects, including those of dropped partitions. */
+  final CreditAccount objectMemory;
 
   private final AtomicInteger partitionCount = new AtomicInteger();
 
@@ -65,13 +61,27 @@ public final class Shard {
 
   private final List<Dropped> dropped = new ArrayList<>();
 
+  /** A shard outside the keyspace, whose keys do not count towards maxmemory. */
   public Shard(
       int index, int shards, int databases, long seed, TypeRegistry types, SlabAllocator slabs) {
+    this(index, shards, databases, seed, types, slabs, bytes -> {});
+  }
+
+  Shard(
+      int index,
+      int shards,
+      int databases,
+      long seed,
+      TypeRegistry types,
+      SlabAllocator slabs,
+      LongConsumer keyBytes) {
     this.types = types;
     this.slabs = slabs;
     this.seed = seed;
     this.index = index;
-    lock = new ShardLock(1L << index);
+    lock = new ShardLock(1L << index, 0);
+    memory = new CreditAccount(keyBytes);
+    objectMemory = new CreditAccount(slabs::addObjectBytes);
     slots = Partition.slotsOf(shards);
     partitions = new Partition[2 * databases];
   }
@@ -119,6 +129,41 @@ public final class Shard {
   /** Whether the calling thread holds the shard's lock. */
   public boolean isHeld() {
     return lock.isHeld();
+  }
+
+  /**
+   * Begins a read without the lock. Whatever the caller reads may be garbage until {@link
+   * #validate} has accepted the stamp that this returns.
+   */
+  public long beginOptimisticRead() {
+    ShardLock current = lock;
+    long version = current.versionWhenFree();
+    return version % 2 == 0 && current == lock ? version : NO_STAMP;
+  }
+
+  /** Whether no thread has held the lock since a stamp was issued. */
+  public boolean validate(long stamp) {
+    VarHandle.acquireFence();
+    return lock.version() == stamp;
+  }
+
+  /**
+   * Sets the access bits of a record that an optimistic read has found. Other such reads stay
+   * valid.
+   *
+   * @return false, and nothing has changed, if the stamp is no longer valid
+   */
+  public boolean trySetAccess(long stamp, Entry entry, int bits) {
+    ShardLock current = lock;
+    if (!current.tryLockAt(stamp)) {
+      return false;
+    }
+    try {
+      entry.setAccess(bits);
+      return true;
+    } finally {
+      current.unlock();
+    }
   }
 
   public int index() {
@@ -251,10 +296,10 @@ public final class Shard {
 
   /** Bytes used by the keys of all databases; for any thread. */
   public long memory() {
-    return (long) MEMORY.getOpaque(this);
+    return memory.used();
   }
 
   void addMemory(long delta) {
-    MEMORY.setOpaque(this, (long) MEMORY.getOpaque(this) + delta);
+    memory.add(delta);
   }
 }

@@ -1,37 +1,62 @@
 package io.hydrion.store;
 
+import io.hydrion.util.AdaptiveSpin;
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
 import java.util.concurrent.locks.AbstractQueuedSynchronizer;
 
-/** The reentrant lock of a stripe of adjacent shards. It stores its owner's thread ID. */
+/**
+ * The reentrant lock of a stripe of adjacent shards. It is also a sequence lock: its {@link
+ * #version} tells a reader that has not locked it whether another thread has.
+ */
 public final class ShardLock extends AbstractQueuedSynchronizer {
   /*
-   * ReentrantLock of java.util.concurrent stores a reference to its owner at each lock and clears
-   * it at each unlock, and with G1, storing a reference into an old object costs a memory fence. A
-   * shard is locked several million times a second, so this lock stores a number.
+   * The superclass only queues the waiting threads. The state lies in the middle of an array, where it
+   * shares its cache line with nothing else. The owner is a thread ID, because with G1, storing a
+   * reference into an old object costs a memory fence.
    */
-  private static final long serialVersionUID = 1;
 
-  private long holder;
+  private static final VarHandle WORDS = MethodHandles.arrayElementVarHandle(long[].class);
+
+  /** The owner's thread ID, above the number of its holds; 0: the lock is free. */
+  private static final int OWNER = 8;
+
+  private static final int VERSION = 9;
+  private static final int HOLD_BITS = 20;
+  private static final long HOLDS = (1 << HOLD_BITS) - 1;
 
   /** The shards of the stripe, one bit each. */
   final long shards;
 
-  /** Keeps the next lock out of this one's cache line. */
-  @SuppressWarnings({"UnusedVariable", "MultiVariableDeclaration"})
-  private long pad1, pad2, pad3, pad4, pad5, pad6;
+  private final long[] words = new long[VERSION + 8];
+  private final AdaptiveSpin spin = new AdaptiveSpin();
 
-  ShardLock(long shards) {
+  /**
+   * @param version even, and higher than the versions of the locks that this one replaces
+   */
+  ShardLock(long shards, long version) {
     this.shards = shards;
+    words[VERSION] = version;
+  }
+
+  private static long caller() {
+    return Thread.currentThread().threadId() << HOLD_BITS;
+  }
+
+  private long owner() {
+    return (long) WORDS.getVolatile(words, OWNER);
   }
 
   /** How often the holder has locked each shard, if it has locked all equally often. */
   int holdsPerShard() {
-    return getState() / Long.bitCount(shards);
+    return (int) (owner() & HOLDS) / Long.bitCount(shards);
   }
 
   /** Acquires the lock, waiting while another thread holds it; reentrant. */
   public void lock() {
-    acquire(1);
+    if (!trySpinning()) {
+      acquire(1);
+    }
   }
 
   /** Acquires the lock if no other thread holds it. */
@@ -39,8 +64,15 @@ public final class ShardLock extends AbstractQueuedSynchronizer {
     return tryAcquire(1);
   }
 
-  /** Waits for the lock for at most this many nanoseconds; interrupts do not end the wait. */
+  private boolean trySpinning() {
+    return tryLock() || spin.until(this, lock -> lock.owner() == 0 && lock.tryLock());
+  }
+
+  /** Waits for the lock for about this many nanoseconds at most; interrupts do not end the wait. */
   public boolean tryLock(long nanos) {
+    if (trySpinning()) {
+      return true;
+    }
     long since = System.nanoTime();
     boolean isInterrupted = false;
     try {
@@ -65,48 +97,75 @@ public final class ShardLock extends AbstractQueuedSynchronizer {
 
   /** See {@link ShardLocks#takeOver}. */
   void takeOver() {
-    assert getState() != 0;
-    holder = Thread.currentThread().threadId();
+    assert owner() != 0;
+    WORDS.setOpaque(words, OWNER, caller() | owner() & HOLDS);
   }
 
   /** Whether the calling thread holds the lock. */
   public boolean isHeld() {
-    return isHeldExclusively();
+    return (owner() & ~HOLDS) == caller();
+  }
+
+  /**
+   * A number that grows when the lock is acquired or released. It is odd while the lock is held.
+   */
+  long version() {
+    return (long) WORDS.getAcquire(words, VERSION);
+  }
+
+  /** The version, after spinning for a holder to leave. */
+  long versionWhenFree() {
+    long version = version();
+    return version % 2 != 0 && spin.until(this, lock -> lock.version() % 2 == 0)
+        ? version()
+        : version;
+  }
+
+  /**
+   * Acquires the lock without changing its version, for a change that readers need not notice.
+   *
+   * @return false if the lock is not free soon, or no longer has this version
+   */
+  boolean tryLockAt(long version) {
+    if (!tryOwn() && !spin.until(this, lock -> lock.owner() == 0 && lock.tryOwn())) {
+      return false;
+    } else if (version() != version) {
+      unlock();
+      return false;
+    }
+    return true;
+  }
+
+  private boolean tryOwn() {
+    return WORDS.compareAndSet(words, OWNER, 0L, caller() + 1);
   }
 
   @Override
   protected boolean tryAcquire(int count) {
-    long caller = Thread.currentThread().threadId();
-    int held = getState();
-    if (held == 0) {
-      if (compareAndSetState(0, count)) {
-        holder = caller;
-        return true;
-      }
+    // Reading the word first would fetch its cache line twice: to read it, and then to write it.
+    long owner = (long) WORDS.compareAndExchange(words, OWNER, 0L, caller() + count);
+    if (owner == 0) {
+      WORDS.setOpaque(words, VERSION, words[VERSION] + 1);
+      VarHandle.storeStoreFence();
+      return true;
+    } else if ((owner & ~HOLDS) != caller()) {
       return false;
     }
-    if (holder != caller) {
-      return false;
-    }
-    setState(held + count);
+    WORDS.setOpaque(words, OWNER, owner + count);
     return true;
   }
 
   @Override
   protected boolean tryRelease(int count) {
-    if (!isHeldExclusively()) {
+    long owner = owner();
+    if ((owner & ~HOLDS) != caller()) {
       throw new IllegalMonitorStateException();
+    } else if ((owner & HOLDS) > count) {
+      WORDS.setOpaque(words, OWNER, owner - count);
+      return false;
     }
-    int left = getState() - count;
-    if (left == 0) {
-      holder = 0;
-    }
-    setState(left);
-    return left == 0;
-  }
-
-  @Override
-  protected boolean isHeldExclusively() {
-    return getState() != 0 && holder == Thread.currentThread().threadId();
+    WORDS.setRelease(words, VERSION, words[VERSION] + (words[VERSION] & 1));
+    WORDS.setVolatile(words, OWNER, 0L);
+    return true;
   }
 }

@@ -1,10 +1,10 @@
 package io.hydrion.store;
 
+import io.hydrion.util.AdaptiveLock;
 import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
-import java.util.concurrent.locks.ReentrantLock;
 
 /** Locks sets of shards (one bit each) without deadlocks. Thread-safe. */
 public final class ShardLocks {
@@ -34,7 +34,7 @@ public final class ShardLocks {
   private static final long BRIEF_NANOS = 1_000_000;
 
   private final Shard[] shards;
-  private final ReentrantLock reach = new ReentrantLock();
+  private final AdaptiveLock reach = new AdaptiveLock();
 
   /** The stripe that the thread with the right to reach waits for. */
   private volatile long wanted;
@@ -70,9 +70,14 @@ public final class ShardLocks {
     for (int i = 0; i < shards.length; i++) {
       sets[stripeOf(i, count)] |= 1L << i;
     }
-    ShardLock[] next = Arrays.stream(sets).mapToObj(ShardLock::new).toArray(ShardLock[]::new);
+
     long all = -1L >>> (Long.SIZE - shards.length);
     lock(all);
+
+    long version =
+        Arrays.stream(shards).mapToLong(shard -> shard.lock.version()).max().orElseThrow() + 1;
+    ShardLock[] next =
+        Arrays.stream(sets).mapToObj(set -> new ShardLock(set, version)).toArray(ShardLock[]::new);
     int holds = shards[0].lock.holdsPerShard();
     for (ShardLock each : next) {
       each.acquire(holds * Long.bitCount(each.shards));
@@ -130,9 +135,12 @@ public final class ShardLocks {
    */
   public boolean lock(long set, long timeoutNanos) {
     long waitNanos = (stuck.get() & set) != 0 ? Math.min(timeoutNanos, BRIEF_NANOS) : timeoutNanos;
-    long since = waitNanos == Long.MAX_VALUE ? 0 : System.nanoTime();
-    while (true) {
-      long rest = set;
+    long rest = set;
+    while (rest != 0 && shards[Long.numberOfTrailingZeros(rest)].tryLock()) {
+      rest &= rest - 1;
+    }
+    long since = rest == 0 || waitNanos == Long.MAX_VALUE ? 0 : System.nanoTime();
+    for (; ; rest = set) {
       while (rest != 0 && lockNext(set ^ rest, rest, waitNanos, since)) {
         rest &= rest - 1;
       }
@@ -189,6 +197,9 @@ public final class ShardLocks {
     assert noneIsHeld();
     if (timeoutNanos == Long.MAX_VALUE) {
       reach.lock();
+      return true;
+    }
+    if (reach.trySpinning()) {
       return true;
     }
     long until = System.nanoTime() + timeoutNanos;

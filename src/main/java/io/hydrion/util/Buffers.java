@@ -19,7 +19,7 @@ public final class Buffers {
    * commands a sixth to a third slower (decision 3). Where the JVM allows it, only the bounds are
    * checked here. So the caller must keep a direct buffer alive, and writable; slabs are for good. The accessors have at most 35 bytes of code, so that the compiler inlines them anywhere.
    */
-  private static final boolean HAS_RAW_ACCESS =
+  static final boolean HAS_RAW_ACCESS =
       PlatformDependent.hasUnsafe()
           && PlatformDependent.isUnaligned()
           && ByteOrder.nativeOrder() == ByteOrder.LITTLE_ENDIAN;
@@ -192,7 +192,9 @@ public final class Buffers {
 
   /** As above, for the key of a look-up. */
   public static boolean equal(ByteBuffer a, int ao, byte[] b, int bo, int n) {
-    if (n < 8) {
+    if (n < 8 && ao <= a.limit() - 8 && bo <= b.length - 8) {
+      return Long.numberOfTrailingZeros(getLong(a, ao) ^ Bytes.getLong(b, bo)) >>> 3 >= n;
+    } else if (n < 8) {
       int i = 0;
       while (i < n && get(a, ao + i) == b[bo + i]) {
         i++;
@@ -217,6 +219,9 @@ public final class Buffers {
   private static int mismatch(ByteBuffer a, int ao, ByteBuffer b, int bo, int n) {
     if (n > SHORT_MAX) {
       return a.slice(ao, n).mismatch(b.slice(bo, n));
+    } else if (n < 8 && ao <= a.limit() - 8 && bo <= b.limit() - 8) {
+      int same = Long.numberOfTrailingZeros(getLong(a, ao) ^ getLong(b, bo)) >>> 3;
+      return same < n ? same : -1;
     } else if (n < 8) {
       int i = 0;
       while (i < n && get(a, ao + i) == get(b, bo + i)) {

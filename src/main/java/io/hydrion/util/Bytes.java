@@ -5,6 +5,7 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.stream.LongStream;
 
 /** Reads, writes, compares and formats ranges of byte arrays; all words are little-endian. */
 public final class Bytes {
@@ -22,6 +23,9 @@ public final class Bytes {
 
   /** 10 to the power of 19, which only fits into an unsigned number. */
   private static final long TEN_TO_19 = Long.parseUnsignedLong("10000000000000000000");
+
+  private static final long[] POWERS_OF_TEN =
+      LongStream.iterate(1, n -> 10 * n).limit(19).toArray();
 
   private Bytes() {}
 
@@ -190,11 +194,8 @@ public final class Bytes {
     if (value < 0) {
       return value == Long.MIN_VALUE ? 20 : 1 + decimalLength(-value);
     }
-    int digits = 1;
-    for (long bound = 10; digits < 19 && value >= bound; bound *= 10) {
-      digits++;
-    }
-    return digits;
+    int least = (Long.SIZE - Long.numberOfLeadingZeros(value)) * 1233 >>> 12; // times log10(2)
+    return (value | 1) < POWERS_OF_TEN[least] ? least : least + 1;
   }
 
   /**
@@ -203,6 +204,10 @@ public final class Bytes {
    * @return the offset after its last digit
    */
   public static int putDecimal(byte[] a, int at, long value) {
+    if (value >= 0 && value < 10) {
+      a[at] = (byte) ('0' + value);
+      return at + 1;
+    }
     int end = at + decimalLength(value);
     if (value < 0) {
       a[at] = '-';
@@ -211,8 +216,9 @@ public final class Bytes {
     }
     int i = end;
     do {
-      a[--i] = (byte) ('0' - value % 10);
-      value /= 10;
+      long rest = value / 10;
+      a[--i] = (byte) ('0' + rest * 10 - value);
+      value = rest;
     } while (value != 0);
     return end;
   }

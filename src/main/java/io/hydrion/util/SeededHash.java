@@ -70,16 +70,16 @@ public final class SeededHash {
     int i = off;
     int rest = len;
     for (; rest > 16; rest -= 16, i += 16) {
-      h = fold(Buffers.getLong(a, i) ^ secret, Buffers.getLong(a, i + 8) ^ h);
+      h = fold(Blocks.getLong(a, i) ^ secret, Blocks.getLong(a, i + 8) ^ h);
     }
     long x = 0;
     long y = 0;
     if (rest >= 8) {
-      x = Buffers.getLong(a, i);
-      y = Buffers.getLong(a, i + rest - 8);
+      x = Blocks.getLong(a, i);
+      y = Blocks.getLong(a, i + rest - 8);
     } else if (rest >= 4) {
-      x = Buffers.getInt(a, i);
-      y = Buffers.getInt(a, i + rest - 4);
+      x = Blocks.getInt(a, i);
+      y = Blocks.getInt(a, i + rest - 4);
     } else if (rest > 0) {
       x =
           (a.get(i) & 0xff) << 16

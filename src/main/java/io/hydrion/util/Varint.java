@@ -28,10 +28,12 @@ public final class Varint {
 
   /** The number at a position; {@link #size} returns how many bytes it took. */
   public static long get(ByteBuffer a, int at) {
-    int b = Buffers.get(a, at);
-    if (b >= 0) {
-      return b;
-    }
+    int first = Blocks.get(a, at);
+    return first >= 0 ? first : getLonger(a, at, first);
+  }
+
+  private static long getLonger(ByteBuffer a, int at, int first) {
+    int b = first;
     long n = b & 0x7f;
     int i = at + 1;
     for (int shift = 7; ; shift += 7) {

@@ -87,14 +87,14 @@ class StripesTest {
       assertThat(countLocks()).isEqualTo(count);
     }
     client.call("CONFIG", "SET", "shards", "0");
-    assertThat(countLocks()).isEqualTo(16);
+    assertThat(countLocks()).isEqualTo(32);
   }
 
   @Test
   void refusedChange_leavesTheLocksAndAllSettings() throws IOException {
     start("shards", "4", "appendonly", "yes", "enable-protected-configs", "yes");
-    assertThatThrownBy(() -> client.call("CONFIG", "SET", "maxclients", "77", "shards", "17"))
-        .hasMessageContaining("at most 16, unless the server is started with a higher shards-max");
+    assertThatThrownBy(() -> client.call("CONFIG", "SET", "maxclients", "77", "shards", "33"))
+        .hasMessageContaining("at most 32, unless the server is started with a higher shards-max");
     assertThatThrownBy(() -> client.call("CONFIG", "SET", "shards", "8", "dir", "/"))
         .hasMessageContaining("the append log is open");
     try (TestSocket socket = new TestSocket(server.port())) {
@@ -122,7 +122,7 @@ class StripesTest {
         held.unlock();
       }
     }
-    assertThat(countLocks()).isEqualTo(16);
+    assertThat(countLocks()).isEqualTo(32);
   }
 
   @Test
@@ -147,7 +147,7 @@ class StripesTest {
 
   @Test
   void threadThatHoldsAnotherShardOfTheStripe_givesWayToAScript() throws Exception {
-    start("shards", "2");
+    start("shards", "2", "shards-max", "16");
     ShardLocks locks = keyspace().locks();
     long others = 1L << 1 | 1L << 13;
     Thread other = new Thread(() -> lockAndUnlock(others));

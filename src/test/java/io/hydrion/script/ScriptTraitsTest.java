@@ -288,7 +288,7 @@ class ScriptTraitsTest {
   @ParameterizedTest
   @FieldSource("BOTH")
   void both_isFound(String script) {
-    assertThat(traits(script)).isEqualTo(new ScriptTraits(true, true));
+    assertThat(traits(script)).isEqualTo(new ScriptTraits(true, true, true));
   }
 
   @ParameterizedTest
@@ -318,13 +318,13 @@ class ScriptTraitsTest {
   @Test
   void deepAndLongScripts_areRead() {
     assertThat(traits("return 1" + " + 1".repeat(200_000)))
-        .isEqualTo(new ScriptTraits(false, false));
+        .isEqualTo(new ScriptTraits(false, false, false));
     assertThat(traits("return ARGV" + "[1]".repeat(200_000)))
-        .isEqualTo(new ScriptTraits(false, false));
+        .isEqualTo(new ScriptTraits(false, false, false));
     String nested = "(".repeat(90) + "1" + " + 1)".repeat(90);
-    assertThat(traits("return " + nested)).isEqualTo(new ScriptTraits(true, true));
+    assertThat(traits("return " + nested)).isEqualTo(new ScriptTraits(true, true, true));
     assertThat(traits("redis.call('get', KEYS[1])\n".repeat(40_000)))
-        .isEqualTo(new ScriptTraits(true, true));
+        .isEqualTo(new ScriptTraits(true, true, true));
   }
 
   /** Runs the scripts and asks the server for the keys of each command they send. */

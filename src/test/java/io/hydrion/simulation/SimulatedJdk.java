@@ -5,6 +5,7 @@ import static io.hydrion.simulation.Timeline.MILLI;
 
 import io.hydrion.cluster.bus.SerialExecutor;
 import io.hydrion.store.ShardLock;
+import io.hydrion.util.AdaptiveLock;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
@@ -120,7 +121,7 @@ public final class SimulatedJdk {
     return current().await(lock::tryLock, MILLI, nanos);
   }
 
-  @Replaces(ReentrantLock.class)
+  @Replaces({ReentrantLock.class, AdaptiveLock.class})
   public static boolean tryLock(ReentrantLock lock, long time, TimeUnit unit) {
     return current().await(lock::tryLock, MILLI, unit.toNanos(time));
   }

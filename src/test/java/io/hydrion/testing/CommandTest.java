@@ -44,7 +44,9 @@ public abstract class CommandTest {
   public void startServer() throws IOException {
     Config.Builder config =
         Config.builder().port(0).bind("127.0.0.1").set("shards", "" + topology.shards);
-    config.set("io-threads", "1").set("enable-debug-command", "yes");
+    config
+        .set("io-threads", System.getProperty("hydrion.test.threads", "1"))
+        .set("enable-debug-command", "yes");
     for (String line : directives()) {
       String[] words = line.split(" ");
       config.set(words[0], java.util.Arrays.copyOfRange(words, 1, words.length));

@@ -177,6 +177,7 @@ final class SlotImport {
    */
   private void settle(boolean wasSaved) throws IOException {
     if (server.context().journal().log() instanceof AppendLog log) {
+      server.context().journal().flush();
       server.durability().await(log.appendedPosition());
     } else if (wasSaved && !server.rdbSaver().saveAfterOthers()) {
       throw new IOException("the keys cannot be saved here");

@@ -9,7 +9,6 @@ import io.hydrion.store.Keyspace;
 import io.hydrion.store.PartitionScanner;
 import io.hydrion.util.NameBatch;
 import io.hydrion.util.Slots;
-import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -93,8 +92,7 @@ final class KeyFilter implements PartitionScanner.Visitor {
   public void visit(Entry entry) {
     visited++;
     if (keyspace.isHidden(entry.slot())
-        || !pattern.matches(
-            ByteBuffer.wrap(entry.keyBytes()), entry.keyOffset(), entry.keyLength())) {
+        || !pattern.matches(entry.bytes(), entry.storedKeyOffset(), entry.keyLength())) {
       return;
     }
     if (db.isExpired(entry)) {
@@ -103,12 +101,15 @@ final class KeyFilter implements PartitionScanner.Visitor {
         expired.add(entry.copyKey());
       }
     } else if (!isFull() && (!hasType || type.equalsIgnoreCase(entry.typeName()))) {
-      found.add(ByteBuffer.wrap(entry.keyBytes()), entry.keyOffset(), entry.keyLength());
+      found.add(entry.bytes(), entry.storedKeyOffset(), entry.keyLength());
     }
   }
 
   /** Removes the expired keys found; the lock of their shard is held. */
   void removeExpired() {
+    if (expired.isEmpty()) {
+      return;
+    }
     for (byte[] key : expired) {
       db.peek(expiredKey.key(key, 0, key.length, keyspace.seed()));
     }

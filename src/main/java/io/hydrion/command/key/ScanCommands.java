@@ -55,6 +55,9 @@ public final class ScanCommands {
   /** How many keys or tables to scan before the lock is released for a moment. */
   private static final int KEYS_A_LOCK = 512;
 
+  /** A slot with so few keys is scanned in one step, instead of bucket by bucket. */
+  private static final int WHOLE_SLOT_MAX = 16;
+
   /** How often RANDOMKEY draws again after an expired key. */
   private static final int RANDOM_TRIES = 100;
 
@@ -241,7 +244,13 @@ public final class ScanCommands {
                 || filter.found().bytes() > ScanOptions.REPLY_BYTES) {
               return bucket << SLOT_BITS | slot;
             }
-            bucket = partition.scanner().scan(slot, bucket, request.walker(), filter);
+            if (bucket == 0
+                && partition.slotSize(slot) <= Math.min(WHOLE_SLOT_MAX, count - filter.visited())) {
+              held += partition.slotSize(slot);
+              partition.scanner().forEach(slot, request.walker(), filter);
+            } else {
+              bucket = partition.scanner().scan(slot, bucket, request.walker(), filter);
+            }
             filter.removeExpired();
           } else {
             bucket = 0;

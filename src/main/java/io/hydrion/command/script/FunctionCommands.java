@@ -11,6 +11,7 @@ import io.hydrion.persistence.rdb.FunctionDump;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.script.FunctionLibrary;
 import io.hydrion.script.FunctionLibrary.Function;
@@ -57,6 +58,7 @@ public final class FunctionCommands {
         .keys(KeySpec.keyNum(2, keyFlags))
         .note(note)
         .flagsBy(arguments -> functions().flags(arguments, flags))
+        .trait(CommandTrait.REPLACEABLE_CODE)
         .complexity("that of the function");
   }
 

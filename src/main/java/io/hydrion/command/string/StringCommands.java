@@ -46,7 +46,7 @@ public final class StringCommands {
               .summary("Subtracts an integer from a number.")
               .event("incrby")
               .run(StringCommands::decrby),
-          row("GET", 2, "string", "1.0.0", READONLY | FAST, "key")
+          row("GET", 2, "string", "1.0.0", READONLY | FAST | OPTIMISTIC_READ, "key")
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(1)")
               .summary("Reads a string.")
@@ -99,7 +99,7 @@ public final class StringCommands {
               .complexity("O(N*M), N and M = lengths of the strings")
               .summary("Finds the longest common subsequence of two strings.")
               .run(LcsCommand::run),
-          row("MGET", -2, "string", "1.0.0", READONLY | FAST, "key [key ...]")
+          row("MGET", -2, "string", "1.0.0", READONLY | FAST | OPTIMISTIC_READ, "key [key ...]")
               .keys(1, -1, 1, "RO ACCESS")
               .tips("request_policy:multi_shard")
               .complexity("O(N), N = keys")

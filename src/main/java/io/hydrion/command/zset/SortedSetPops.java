@@ -202,26 +202,34 @@ public final class SortedSetPops {
       long count,
       boolean inPairs,
       RespWriter out) {
-    long size = set.size();
     if (count > 1 && out.collects()) {
-      set.seek(isMax ? size - count : 0);
+      set.seek(isMax ? set.size() - count : 0);
       long bytes = 0;
       for (long i = 0; i == 0 || (i < count && set.next()); i++) {
         bytes += RespWriter.bulkBytes(set.length()) + RespWriter.bulkBytes(13); // a timestamp
       }
       out.expect(bytes);
     }
-    set.seek(isMax ? size - 1 : 0);
-    long left = count;
     out.failOnOverflow();
-    do {
-      if (inPairs) {
-        out.array(2);
-      }
-      out.bulk(set.bytes(), set.offset(), set.length());
-      out.real(set.score());
-    } while (--left > 0 && (isMax ? set.previous() : set.next()));
-    set.removeRange(isMax ? size - count : 0, count);
+    SortedSetValue.PopVisitor reply =
+        (a, off, len, score) -> {
+          if (inPairs) {
+            out.array(2);
+          }
+          out.bulk(a, off, len);
+          out.real(score);
+        };
+    if (count == 1) {
+      set.pop(isMax, reply);
+    } else {
+      long size = set.size();
+      set.seek(isMax ? size - 1 : 0);
+      long left = count;
+      do {
+        reply.visit(set.bytes(), set.offset(), set.length(), set.score());
+      } while (--left > 0 && (isMax ? set.previous() : set.next()));
+      set.removeRange(isMax ? size - count : 0, count);
+    }
     request.db().changedElements(entry, set, isMax ? "zpopmax" : "zpopmin", count);
   }
 }

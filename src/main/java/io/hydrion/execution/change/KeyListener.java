@@ -1,7 +1,7 @@
 package io.hydrion.execution.change;
 
+import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,9 +27,15 @@ public interface KeyListener {
    */
   void keyChanged(KeyChange change, ChangeOrigin origin);
 
-  /** Events that it need not be told of. They are not recorded while all listeners agree. */
-  default Set<String> ignoredEvents() {
-    return Set.of();
+  /**
+   * Whether this listener has to know of a change that is being made. A change that no listener
+   * wants is not recorded; any other is told to all of them. Every write calls this, so it should
+   * allocate nothing.
+   *
+   * @param key only its name, slot and hash may be used, since the value may be half written
+   */
+  default boolean wants(int database, Entry key, String event) {
+    return true;
   }
 
   /**

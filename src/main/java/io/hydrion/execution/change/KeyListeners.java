@@ -1,10 +1,9 @@
 package io.hydrion.execution.change;
 
+import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
-import java.util.List;
-import java.util.Set;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -13,38 +12,32 @@ import org.jspecify.annotations.Nullable;
 public final class KeyListeners implements KeyListener {
   private static final Logger LOG = LogManager.getLogger(KeyListeners.class);
 
-  private final List<KeyListener> listeners = new CopyOnWriteArrayList<>();
-  private volatile boolean isActive;
-  private volatile Set<String> ignored = Set.of();
+  /** Never changed, only replaced. */
+  private volatile KeyListener[] listeners = {};
 
   /** Adds a listener. It misses no later change in a shard whose lock the caller holds. */
   public synchronized void add(KeyListener listener) {
-    listeners.add(listener);
-    update();
+    listeners =
+        Stream.concat(Stream.of(listeners), Stream.of(listener)).toArray(KeyListener[]::new);
   }
 
   public synchronized void remove(KeyListener listener) {
-    listeners.remove(listener);
-    update();
-  }
-
-  private void update() {
-    Set<String> common = listeners.isEmpty() ? Set.of() : listeners.getFirst().ignoredEvents();
-    for (KeyListener listener : listeners) {
-      common = common.equals(listener.ignoredEvents()) ? common : Set.of();
-    }
-    ignored = common;
-    isActive = !listeners.isEmpty();
-  }
-
-  /** Whether any listener may want to know of an event. */
-  boolean wants(String event) {
-    return isActive && !ignored.contains(event);
+    listeners = Stream.of(listeners).filter(each -> each != listener).toArray(KeyListener[]::new);
   }
 
   /** Whether there is any listener. */
   public boolean isActive() {
-    return isActive;
+    return listeners.length > 0;
+  }
+
+  @Override
+  public boolean wants(int database, Entry key, String event) {
+    for (KeyListener listener : listeners) {
+      if (listener.wants(database, key, event)) {
+        return true;
+      }
+    }
+    return false;
   }
 
   @Override

@@ -30,10 +30,10 @@ public final class PendingChanges {
     this.listeners = listeners;
   }
 
-  /** Records a change of an entry's key, if anybody listens. */
+  /** Records a change of an entry's key, if a listener wants it. */
   public void add(
       int database, Entry entry, KeyChange.Reason reason, String event, ChangeOrigin by) {
-    if (listeners.wants(event)) {
+    if (listeners.wants(database, entry, event)) {
       if (origin != by || (bytes > BYTES_MAX && !reason.isRequested())) {
         deliver();
       }

@@ -29,6 +29,7 @@ public final class Watches implements KeyListener {
   private final Keyspace keyspace;
   private final KeyListeners listeners;
   private final List<Map<DatabaseKey, List<Watch>>> byShard = new ArrayList<>();
+  private final List<KeyHashFilter> filters = new ArrayList<>();
   private volatile int keys;
 
   public Watches(Keyspace keyspace, KeyListeners listeners) {
@@ -36,6 +37,7 @@ public final class Watches implements KeyListener {
     this.listeners = listeners;
     for (int i = 0; i < keyspace.shardCount(); i++) {
       byShard.add(new HashMap<>());
+      filters.add(new KeyHashFilter());
     }
   }
 
@@ -69,6 +71,7 @@ public final class Watches implements KeyListener {
     }
     Watch watch = new Watch(session, key, isExpired(partition(entry, database), entry, nowMillis));
     watches.add(watch);
+    filter(entry).add(entry);
     session.watched().watches.add(watch);
     session.countName(key.key(), true);
     session.watched().watchedCount = session.watched().watches.size();
@@ -77,6 +80,10 @@ public final class Watches implements KeyListener {
 
   private Map<DatabaseKey, List<Watch>> map(Entry entry) {
     return byShard.get(keyspace.shardIndexOfSlot(entry.slot()));
+  }
+
+  private KeyHashFilter filter(Entry entry) {
+    return filters.get(keyspace.shardIndexOfSlot(entry.slot()));
   }
 
   private @Nullable Partition partition(Entry entry, int database) {
@@ -151,6 +158,7 @@ public final class Watches implements KeyListener {
         Shard shard = keyspace.shardOfSlot(entry.slot());
         shard.lock();
         try {
+          filter(entry).remove(entry);
           List<Watch> watches = map(entry).get(watch.key);
           if (watches != null && watches.remove(watch) && watches.isEmpty()) {
             map(entry).remove(watch.key);
@@ -164,6 +172,11 @@ public final class Watches implements KeyListener {
       count(-count);
     }
     session.watched().setDirty(false);
+  }
+
+  @Override
+  public boolean wants(int database, Entry key, String event) {
+    return filter(key).mayContain(key);
   }
 
   @Override

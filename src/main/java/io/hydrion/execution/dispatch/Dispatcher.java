@@ -94,6 +94,9 @@ public final class Dispatcher {
         } else if (count > 0) {
           worker.prefetch().prepare(batch, session.database(), a);
         }
+        if (count > 1) {
+          worker.effects().beginStaging();
+        }
         for (int i = 0; i < count; i++) {
           run(session, worker, a, i);
           if (worker.longTurn() != null) {

@@ -19,9 +19,9 @@ public final class Stripes {
     return rounded(most > 0 ? most : Math.max(settings.get(SHARDS), enough(settings)));
   }
 
-  /** So many that threads rarely contend: at least 16, and 8 per thread. */
+  /** So many that threads rarely contend: 16 per thread. */
   private static int enough(Settings settings) {
-    return rounded(Math.max(16, settings.ioThreads() * 8));
+    return rounded(settings.ioThreads() * 16);
   }
 
   private static int rounded(int count) {

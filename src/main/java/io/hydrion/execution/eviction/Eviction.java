@@ -95,7 +95,7 @@ public final class Eviction {
     budget = context.budget();
     shrinker = new Worker(context);
     mayEvict = flags::expiresKeys;
-    overLimit = () -> !isWithinLimit() && flags.expiresKeys();
+    overLimit = () -> !budget.hasHeadroom() && flags.expiresKeys();
   }
 
   /** How many keys have been evicted since the start. */
@@ -116,7 +116,7 @@ public final class Eviction {
   /** Whether a write of about this size into a database needs no eviction. */
   public boolean isWithinLimit(int database, long bytes) {
     NamedStore store = stores.of(database);
-    return isWithinLimit()
+    return budget.hasHeadroom()
         && (store == null
             || (store.isWithinLimit() && !store.isOverDisk() && store.canHold(bytes)));
   }
@@ -228,10 +228,11 @@ public final class Eviction {
       store.count(NamedStore.Count.REJECTED_WRITES);
       return false;
     }
-    return isWithinLimit()
+    return budget.hasHeadroom()
         || (!flags.isImporting()
             && (evictForServer(worker, database, 2 * addedBytes, overLimit)
-                || !overLimit.getAsBoolean()));
+                || !overLimit.getAsBoolean()))
+        || isWithinLimit();
   }
 
   private boolean evictFrom(Worker worker, NamedStore store, long addedBytes) {
@@ -256,7 +257,7 @@ public final class Eviction {
 
   /** Moves values of any stores to disk, which costs no key; false if there are too few. */
   private boolean demote(long bytes, @Nullable BooleanSupplier isNeeded) {
-    long owed = Math.max(bytes, isNeeded == null ? 1 : budget.data() - budget.limit());
+    long owed = Math.max(bytes, isNeeded == null ? 1 : budget.chargedData() - budget.limit());
     for (NamedStore store : stores.all()) {
       if (store.isTiered() && owed > 0) {
         owed -= store.demote(store.memory() - owed, context.clock().millis(), true);

@@ -143,6 +143,7 @@ public final class Reclaimer implements DirectReclaim {
     warnIfKeysAreDisplaced();
     boolean purges = isPurgeWanted.getAndSet(false);
     isPurging |= purges;
+    defragmenter.setPatient(!isPurging && !budget.isFragmented());
     if (++ticks % TICKS_PER_RETRY == 0 || purges) {
       defragmenter.request(Effort.RETRY);
     }

@@ -202,8 +202,8 @@ public final class ActiveExpiry {
     Entry entry = new Entry();
     for (int i = 0; i < keyspace.shardCount(); i++) {
       Shard shard = keyspace.shard(nextShard);
-      for (int db = 0; db < keyspace.databases(); db++) {
-        boolean hasMore = true;
+      for (int db = 0, databases = keyspace.databases(); db < databases; db++) {
+        boolean hasMore = shard.partition(db) != null;
         while (hasMore) {
           boolean hasMoreKeys = expireKeys(shard, db, entry);
           hasMore = expireFields(shard, db, entry) || hasMoreKeys;

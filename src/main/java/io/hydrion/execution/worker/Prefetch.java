@@ -20,6 +20,7 @@ public final class Prefetch {
   /** The most keys to prefetch; more would evict each other from the L1 cache. */
   private static final int KEYS_MAX = 1024;
 
+  private static final int FIRST_SCRIPT_KEY = 3;
   private static final int INITIAL_ARGUMENTS = 2048;
 
   private final CommandTable table;
@@ -85,6 +86,16 @@ public final class Prefetch {
       if (commands[i] != command) {
         commands[i] = command;
       }
+      if (command != null
+          && command.runsScript()
+          && batch.argc(i) > FIRST_SCRIPT_KEY
+          && keys < KEYS_MAX) {
+        int key = at + FIRST_SCRIPT_KEY;
+        if (a[offsets[key - 1]] != '0') { // the number of keys
+          touchSlots[keys] = Slots.of(a, offsets[key], lengths[key]);
+          touchHashes[keys++] = (int) (SeededHash.of(a, offsets[key], lengths[key], seed) >>> 32);
+        }
+      }
       if (command == null || command.firstKey() == 0) {
         continue;
       }
@@ -98,7 +109,7 @@ public final class Prefetch {
         int hash = (int) (SeededHash.of(a, offset, length, seed) >>> 32);
         slots[at + k] = slot;
         hashes[at + k] = hash;
-        if (keys < KEYS_MAX) {
+        if (keys == 0 || (keys < KEYS_MAX && touchHashes[keys - 1] != hash)) {
           touchSlots[keys] = slot;
           touchHashes[keys++] = hash;
         }
@@ -110,10 +121,9 @@ public final class Prefetch {
             SeededHash.of(a, offsets[at + element], lengths[at + element], seed);
       }
     }
-    if (keys > 1) {
+    if (keys > 1 || elements > 1) {
       keyPrefetcher.prefetch(database, touchSlots, touchHashes, prefetchElements, keys);
-    }
-    if (keys > 1 && elements > 0) {
+
       keyspace.prefetchElements(
           HashTable::prefetch,
           database,

@@ -446,6 +446,7 @@ public final class AppendLogService implements AutoCloseable {
     keyspace.locks().lock(keyspace.allShards());
     try {
       AppendLog current = log();
+      journal.flush();
       if (aofRewriter.isRunning() || (current != null && !current.sync())) {
         return false;
       }
@@ -644,6 +645,7 @@ public final class AppendLogService implements AutoCloseable {
   }
 
   private LogRewrite cut(AppendLog at) {
+    journal.flush();
     if (at.directory() instanceof AofDirectory aof) {
       aof.setOffset(journal.offset());
     }

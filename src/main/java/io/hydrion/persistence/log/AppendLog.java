@@ -40,8 +40,8 @@ public final class AppendLog implements Closeable {
    * the active batch by a spare one under appendLock, and writes it under fileLock only, so that
    * others can append meanwhile. Batches are taken and written under the same fileLock: their order
    * in the file is their order in the buffer. Memory is bounded: an appender that finds the active
-   * batch full writes it itself, and a record too long for a batch is written before append
-   * returns.
+   * batch full starts another, and so does a record too long for a batch. From then on, each
+   * appender writes the buffer itself before it goes on.
    *
    * A sync writes everything buffered under fileLock, notes the position, and syncs the file
    * without fileLock. syncLock makes it a group commit: callers that arrive during a sync wait for
@@ -170,9 +170,9 @@ public final class AppendLog implements Closeable {
    * @return the position to wait for
    */
   public long append(byte[] a, int off, int len, int firstDatabase, int lastDatabase) {
-    assert len > 0;
-    long end = buffer.append(a, off, len, firstDatabase, lastDatabase);
-    return end == LogBuffer.FULL ? appendToFull(a, off, len, firstDatabase, lastDatabase) : end;
+    long end = add(a, off, len, firstDatabase, lastDatabase);
+    writeIfFull();
+    return end;
   }
 
   /** Appends a record that concerns no database, or names its own. */
@@ -180,15 +180,23 @@ public final class AppendLog implements Closeable {
     return append(a, off, len, -1, -1);
   }
 
+  /** As {@link #append}, but never waits for the file. {@link #writeIfFull} must follow. */
+  long add(byte[] a, int off, int len, int first, int last) {
+    assert len > 0;
+    return buffer.fits(len)
+        ? buffer.append(a, off, len, first, last)
+        : addCopy(a, off, len, Inserts.NONE, first, last);
+  }
+
   /**
-   * As {@link #append}, with an array from {@link BufferPool} that the caller gives up. A long
-   * record is then written from where it is.
+   * As {@link #add}, with an array from {@link BufferPool} that the caller gives up. A long record
+   * is then written from where it is.
    */
-  long appendPooled(byte[] a, int off, int len, int first, int last) {
+  long addPooled(byte[] a, int off, int len, int first, int last) {
     if (!buffer.fits(len) && buffer.hasSpaceAround(a, off, len)) {
-      return appendLong(a, off, len, Inserts.NONE, first, last);
+      return buffer.appendLong(a, off, len, Inserts.NONE, first, last);
     }
-    long end = append(a, off, len, first, last);
+    long end = add(a, off, len, first, last);
     BufferPool.release(a);
     return end;
   }
@@ -199,42 +207,22 @@ public final class AppendLog implements Closeable {
     return buffer.skip();
   }
 
-  private long appendToFull(byte[] a, int off, int len, int first, int last) {
-    if (!buffer.fits(len)) {
-      return appendCopy(a, off, len, Inserts.NONE, first, last);
-    }
-    long end = LogBuffer.FULL;
-    while (end == LogBuffer.FULL) {
-      writeFull();
-      end = buffer.append(a, off, len, first, last);
-    }
-    return end;
-  }
-
-  /**
-   * As {@link #appendLong}, with a copy of the array. The inserts are written from where they are.
-   */
-  long appendCopy(byte[] a, int off, int len, Inserts inserts, int first, int last) {
+  /** Adds a copy of a record as a batch of its own. The inserts are written from where they are. */
+  long addCopy(byte[] a, int off, int len, Inserts inserts, int first, int last) {
     int at = buffer.spaceBefore();
     byte[] copy = BufferPool.tryTake(at + len + directory.paddingHead());
     if (copy == null) {
       return appendGap();
     }
     System.arraycopy(a, off, copy, at, len);
-    return appendLong(copy, at, len, inserts.retain(at - off), first, last);
+    return buffer.appendLong(copy, at, len, inserts.retain(at - off), first, last);
   }
 
-  /** Appends a record that is a batch of its own, and writes it before returning. */
-  private long appendLong(byte[] pooled, int off, int len, Inserts inserts, int first, int last) {
-    long end = buffer.appendLong(pooled, off, len, inserts, first, last);
-    if (!buffer.isDropping()) {
-      writeFull();
+  /** Backpressure for appenders: writes the buffer if it has outgrown one batch. */
+  void writeIfFull() {
+    if (!buffer.isFull()) {
+      return;
     }
-    return end;
-  }
-
-  /** Writes the buffer for an appender that found it full. */
-  private void writeFull() {
     awaitSlowSync();
     writer.write(false);
     LogFailure why = health.failure();

@@ -2,7 +2,9 @@ package io.hydrion.persistence.log;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.util.AdaptiveLock;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.PaddedLong;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -23,14 +25,23 @@ import org.jspecify.annotations.Nullable;
 public final class Journal {
   /*
    * Appenders hold the locks of a record's keys, so the records of one key are in the order of
-   * their effects; the journal's lock makes the order total. It is held while the readers take a
-   * record: they copy it, and the append log may also have to write its buffer to the file. A
-   * thread that holds a lock of the append log never waits for this one.
+   * their effects. Small records of clients' commands are staged in a ring, without a lock, and reach the
+   * readers together when their writer's turn ends. Whoever takes the lock or asks for an offset drains the
+   * ring first, so a staged record counts as appended for all purposes.
+   *
+   * The lock is held while the readers copy records, but never while a file is written: a writer that finds
+   * the log's buffer full writes it afterwards. A thread that holds a lock of the append log never waits for
+   * this one.
    */
   private static final Logger LOGGER = LogManager.getLogger(Journal.class);
   private static final byte[] SELECT = Bytes.of("*2\r\n$6\r\nSELECT\r\n$");
   private static final byte[] MULTI = Bytes.of("*1\r\n$5\r\nMULTI\r\n");
   private static final byte[] EXEC = Bytes.of("*1\r\n$4\r\nEXEC\r\n");
+
+  private static final int RING_BYTES = 32 * 1024;
+
+  /** What {@link #tryStage} returns for a record that has to be appended instead. */
+  public static final long NOT_STAGED = RecordRing.REFUSED;
 
   /** Where a record's commands begin in its array. The space before is for the log's headers. */
   public static final int HEAD = 192;
@@ -58,8 +69,8 @@ public final class Journal {
     default void begin(long offset) {}
 
     /**
-     * Takes a record; the array is valid only during the call. Must be quick: all writes wait for
-     * it.
+     * Takes one or more whole records; the array is valid only during the call. Must be quick: all
+     * writes wait for it.
      *
      * @param offset the {@link Journal#offset} after the record
      */
@@ -73,11 +84,16 @@ public final class Journal {
     }
   }
 
-  private final ReentrantLock lock = new ReentrantLock();
+  private final ReentrantLock lock = new AdaptiveLock();
+  private final RecordRing ring;
+  private final RecordRing.Sink sink = this::takeStaged;
   private final List<Reader> readers = new CopyOnWriteArrayList<>();
   private volatile @Nullable AppendLog log;
   private volatile boolean isRead;
-  private volatile long offset;
+  private final PaddedLong offset = new PaddedLong();
+
+  /** The append log's position after the last record; 0 without one. */
+  private final PaddedLong logPosition = new PaddedLong();
 
   /** Whether the readers get another server's stream in place of this one's. */
   @GuardedBy("lock")
@@ -95,6 +111,14 @@ public final class Journal {
   /** The latest commands that change no key. */
   private volatile Range told = Range.NONE;
 
+  public Journal() {
+    this(RING_BYTES);
+  }
+
+  Journal(int ringBytes) {
+    ring = new RecordRing(ringBytes);
+  }
+
   /** Whether there is a reader: otherwise nothing needs to be appended. */
   public boolean isRead() {
     return isRead;
@@ -104,6 +128,7 @@ public final class Journal {
   public boolean isLeading() {
     lock.lock();
     try {
+      drain();
       return !isFollowing;
     } finally {
       lock.unlock();
@@ -114,6 +139,7 @@ public final class Journal {
   public int database() {
     lock.lock();
     try {
+      drain();
       return Math.max(0, database);
     } finally {
       lock.unlock();
@@ -122,25 +148,24 @@ public final class Journal {
 
   /** The length of all records so far. */
   public long offset() {
-    return offset;
+    flush();
+    return offset.get();
   }
 
   /** The {@link #offset} up to which all readers have taken everything. */
   public long takenOffset() {
     lock.lock();
     try {
-      return offset;
+      drain();
+      return offset.get();
     } finally {
       lock.unlock();
     }
   }
 
-  /**
-   * The {@link #offset} after the last record that may have changed a key, or a later one. Does not
-   * wait for a record that is being written.
-   */
+  /** The {@link #offset} after the last record that may have changed a key, or a later one. */
   public long changedOffset() {
-    long end = offset;
+    long end = offset();
     Range last = told;
     return end == last.to ? last.from : end;
   }
@@ -158,9 +183,11 @@ public final class Journal {
   public long setLog(@Nullable AppendLog value) {
     lock.lock();
     try {
+      drain();
       log = value;
+      logPosition.setRelease(0);
       update();
-      return offset;
+      return offset.get();
     } finally {
       lock.unlock();
     }
@@ -170,8 +197,9 @@ public final class Journal {
   public void begin(long at) {
     lock.lock();
     try {
+      drain();
       assert readers.isEmpty();
-      offset = at;
+      offset.setRelease(at);
     } finally {
       lock.unlock();
     }
@@ -181,7 +209,8 @@ public final class Journal {
   public void add(Reader reader) {
     lock.lock();
     try {
-      reader.begin(offset);
+      drain();
+      reader.begin(offset.get());
       readers.add(reader);
       selectAgain();
       update();
@@ -194,6 +223,7 @@ public final class Journal {
   public void selectAgain() {
     lock.lock();
     try {
+      drain();
       if (!isFollowing) {
         database = -1;
       }
@@ -205,6 +235,7 @@ public final class Journal {
   public void remove(Reader reader) {
     lock.lock();
     try {
+      drain();
       readers.remove(reader);
       update();
     } finally {
@@ -222,8 +253,9 @@ public final class Journal {
   public void follow(long at, int selected) {
     lock.lock();
     try {
+      drain();
       isFollowing = true;
-      offset = at;
+      offset.setRelease(at);
       told = Range.NONE;
       database = selected;
     } finally {
@@ -235,6 +267,7 @@ public final class Journal {
   public void follow() {
     lock.lock();
     try {
+      drain();
       isFollowing = true;
     } finally {
       lock.unlock();
@@ -245,6 +278,7 @@ public final class Journal {
   public void lead() {
     lock.lock();
     try {
+      drain();
       isFollowing = false;
       database = -1;
     } finally {
@@ -264,9 +298,10 @@ public final class Journal {
   public void propagateToReplicas(byte[] command) {
     lock.lock();
     try {
+      drain();
       if (!isFollowing) {
-        told = new Range(changedOffset(), offset + (readers.isEmpty() ? 1 : command.length));
-        notifyReaders(command, 0, command.length, Inserts.NONE);
+        told = new Range(changedOffset(), offset.get() + (readers.isEmpty() ? 1 : command.length));
+        notifyReaders(command, 0, command.length, Inserts.NONE, 1);
       }
     } finally {
       lock.unlock();
@@ -280,8 +315,9 @@ public final class Journal {
   public void notifyChange(byte[] command) {
     lock.lock();
     try {
+      drain();
       if (!isFollowing) {
-        notifyReaders(command, 0, command.length, Inserts.NONE);
+        notifyReaders(command, 0, command.length, Inserts.NONE, 1);
       }
     } finally {
       lock.unlock();
@@ -292,8 +328,9 @@ public final class Journal {
   public void appendMarker(byte[] command) {
     lock.lock();
     try {
+      drain();
       if (log instanceof AppendLog current && command.length > 0) {
-        long unused = current.append(command, 0, command.length);
+        long unused = current.add(command, 0, command.length, -1, -1);
       }
     } finally {
       lock.unlock();
@@ -310,6 +347,7 @@ public final class Journal {
   public long endLog(Supplier<byte[]> last) {
     lock.lock();
     try {
+      drain();
       appendMarker(last.get());
       return setLog(null);
     } finally {
@@ -324,16 +362,17 @@ public final class Journal {
   public void pass(byte[] a, int off, int len, Inserts inserts) {
     lock.lock();
     try {
-      notifyReaders(a, off, len, inserts);
+      drain();
+      notifyReaders(a, off, len, inserts, 1);
     } finally {
       lock.unlock();
     }
   }
 
   @GuardedBy("lock")
-  private void notifyReaders(byte[] a, int off, int len, Inserts inserts) {
-    long end = offset + (readers.isEmpty() ? 1 : len + inserts.length());
-    offset = end;
+  private void notifyReaders(byte[] a, int off, int len, Inserts inserts, int records) {
+    long end = offset.get() + (readers.isEmpty() ? records : len + inserts.length());
+    offset.setRelease(end);
     for (Reader reader : readers) {
       if (inserts.isEmpty()) {
         reader.take(a, off, len, end);
@@ -370,39 +409,138 @@ public final class Journal {
       int firstDatabase,
       int lastDatabase,
       int targets) {
-    int off = HEAD;
-    int to = off + len;
-    if (isGroup) {
-      System.arraycopy(EXEC, 0, a, to, EXEC.length);
-      to += EXEC.length;
-    }
+    long position;
     lock.lock();
     try {
-      if (!isFollowing && (targets & READERS) != 0) {
-        int first = firstDatabase == database ? off : putSelect(a, off, firstDatabase);
-        int start = isGroup ? putMulti(a, first) : first;
-        database = lastDatabase;
-        notifyReaders(a, start, to - start, inserts);
-      }
-      AppendLog current = log;
-      if (current == null || (targets & LOG) == 0) {
-        BufferPool.release(isPooled ? a : Bytes.EMPTY);
-        return 0;
-      }
-      boolean isWrapped = isGroup && !current.keepsRecordsWhole();
-      int from = isWrapped ? putMulti(a, off) : off;
-      int n = isWrapped ? to - from : len;
-      if (!inserts.isEmpty()) {
-        long end = current.appendCopy(a, from, n, inserts, firstDatabase, lastDatabase);
-        BufferPool.release(isPooled ? a : Bytes.EMPTY);
-        return end;
-      }
-      return isPooled
-          ? current.appendPooled(a, from, n, firstDatabase, lastDatabase)
-          : current.append(a, from, n, firstDatabase, lastDatabase);
+      drain();
+      passToReaders(a, len, inserts, 1, isGroup, firstDatabase, lastDatabase, targets);
+      position =
+          passToLog(a, len, inserts, isPooled, isGroup, firstDatabase, lastDatabase, targets);
     } finally {
       lock.unlock();
     }
+    applyBackpressure();
+    return position;
+  }
+
+  /**
+   * As {@link #append}, without the lock, for a small record in one database. The caller has to
+   * {@link #commit} it soon.
+   *
+   * @param lastStaged what this has last returned to the caller for a staged record, or 0
+   * @return what to commit, or {@link #NOT_STAGED}
+   */
+  public long tryStage(
+      byte[] a, int len, boolean isGroup, int inDatabase, int targets, long lastStaged) {
+    return ring.offer(a, len, isGroup, inDatabase, targets, lastStaged);
+  }
+
+  /**
+   * Passes a staged record and all earlier ones to the readers. It waits for the disk if the log's
+   * buffer is full.
+   *
+   * @return as {@link #append}, or a later position
+   */
+  public long commit(long staged) {
+    flush(staged);
+    applyBackpressure();
+    return logPosition.get();
+  }
+
+  /** Passes all staged records on, for a caller that is about to look at a reader or at the log. */
+  public void flush() {
+    flush(ring.end());
+  }
+
+  private void flush(long staged) {
+    if (!ring.isDrained(staged)) {
+      lock.lock();
+      try {
+        drain(staged);
+      } finally {
+        lock.unlock();
+      }
+    }
+  }
+
+  @GuardedBy("lock")
+  private void drain() {
+    drain(ring.end());
+  }
+
+  /** Nothing may come between the steps of an outer call that holds the lock. */
+  @GuardedBy("lock")
+  private void drain(long staged) {
+    if (lock.getHoldCount() == 1) {
+      ring.drain(staged, sink);
+    }
+  }
+
+  @SuppressWarnings("GuardedBy") // only drain passes the sink to the ring
+  private void takeStaged(
+      byte[] a, int len, int records, boolean isGroup, int inDatabase, int targets) {
+    passToReaders(a, len, Inserts.NONE, records, isGroup, inDatabase, inDatabase, targets);
+    passToLog(a, len, Inserts.NONE, false, isGroup, inDatabase, inDatabase, targets);
+  }
+
+  private void applyBackpressure() {
+    AppendLog current = log;
+    if (current != null) {
+      current.writeIfFull();
+    }
+  }
+
+  @GuardedBy("lock")
+  private void passToReaders(
+      byte[] a,
+      int len,
+      Inserts inserts,
+      int records,
+      boolean isGroup,
+      int first,
+      int last,
+      int targets) {
+    if (!isFollowing && (targets & READERS) != 0) {
+      int commands = first == database ? HEAD : putSelect(a, HEAD, first);
+      int from = isGroup ? putMulti(a, commands) : commands;
+      int to = isGroup ? putExec(a, HEAD + len) : HEAD + len;
+      if (database != last) { // all writers read this cache line
+        database = last;
+      }
+      notifyReaders(a, from, to - from, inserts, records);
+    }
+  }
+
+  @GuardedBy("lock")
+  private long passToLog(
+      byte[] a,
+      int len,
+      Inserts inserts,
+      boolean isPooled,
+      boolean isGroup,
+      int first,
+      int last,
+      int targets) {
+    AppendLog current = log;
+    if (current == null || (targets & LOG) == 0) {
+      BufferPool.release(isPooled ? a : Bytes.EMPTY);
+      return 0;
+    }
+    boolean isWrapped = isGroup && !current.keepsRecordsWhole();
+    int from = isWrapped ? putMulti(a, HEAD) : HEAD;
+    int n = isWrapped ? putExec(a, HEAD + len) - from : len;
+    long end;
+    if (inserts.isEmpty()) {
+      end =
+          isPooled
+              ? current.addPooled(a, from, n, first, last)
+              : current.add(a, from, n, first, last);
+    } else {
+      end = current.addCopy(a, from, n, inserts, first, last);
+      BufferPool.release(isPooled ? a : Bytes.EMPTY);
+    }
+    logPosition.setRelease(end);
+    return end;
   }
 
   /**
@@ -418,9 +556,10 @@ public final class Journal {
             + " replicas need a full sync.");
     lock.lock();
     try {
+      drain();
       if (!isFollowing) {
-        long end = offset + 1;
-        offset = end;
+        long end = offset.get() + 1;
+        offset.setRelease(end);
         database = -1;
         readers.forEach(reader -> reader.begin(end));
       }
@@ -441,6 +580,12 @@ public final class Journal {
   private static int putMulti(byte[] a, int before) {
     System.arraycopy(MULTI, 0, a, before - MULTI.length, MULTI.length);
     return before - MULTI.length;
+  }
+
+  /** Writes an EXEC command at an index; returns where it ends. */
+  private static int putExec(byte[] a, int at) {
+    System.arraycopy(EXEC, 0, a, at, EXEC.length);
+    return at + EXEC.length;
   }
 
   /** Writes a SELECT command that ends at an index; returns where it begins. */

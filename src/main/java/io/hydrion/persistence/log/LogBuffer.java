@@ -2,6 +2,7 @@ package io.hydrion.persistence.log;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.util.AdaptiveLock;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.lang.invoke.MethodHandles;
@@ -16,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * lock decides the order of records ({@link AppendLog} explains the locks).
  */
 final class LogBuffer {
-  /** Returned for a record that the active batch has no space for. */
+  /** Returned for a mark that the active batch has no space for. */
   static final long FULL = -1;
 
   private static final VarHandle APPENDED;
@@ -30,7 +31,7 @@ final class LogBuffer {
   }
 
   /** The {@code appendLock}. */
-  final ReentrantLock lock = new ReentrantLock();
+  final ReentrantLock lock = new AdaptiveLock();
 
   private final LogDirectory directory;
   private final Clock clock;
@@ -65,6 +66,9 @@ final class LogBuffer {
 
   private volatile boolean hasTimestamps;
 
+  /** Written under the lock. */
+  private volatile boolean isFull;
+
   LogBuffer(LogDirectory directory, Clock clock, int capacity) {
     this.directory = directory;
     this.clock = clock;
@@ -89,6 +93,11 @@ final class LogBuffer {
     return (long) APPENDED.getAcquire(this);
   }
 
+  /** Whether records have outgrown a batch, and are still waiting to be written. */
+  boolean isFull() {
+    return isFull;
+  }
+
   // ---- appending
 
   /** The most bytes a record can take, including what is put before it. */
@@ -102,9 +111,9 @@ final class LogBuffer {
   }
 
   /**
-   * Adds a record to the active batch.
+   * Adds a record that {@link #fits}.
    *
-   * @return the position after it, or {@link #FULL}
+   * @return the position after it
    */
   long append(byte[] a, int off, int len, int first, int last) {
     int sum = directory.recordSum(a, off, len);
@@ -117,10 +126,11 @@ final class LogBuffer {
       if (hasTimestamps) {
         beginSecond();
       }
-      LogBatch batch = active;
-      if (batch.free() < needed) {
-        return FULL;
+      if (active.free() < needed) {
+        seal(null);
+        isFull = true;
       }
+      LogBatch batch = active;
       int before = batch.to;
       put(batch, a, off, len, sum, first, last);
       return advance(batch.to - before);
@@ -182,6 +192,7 @@ final class LogBuffer {
       database = last;
       own.end = advance(own.to - own.from + inserted);
       sealed.add(own);
+      isFull = true;
       return own.end;
     } finally {
       lock.unlock();
@@ -278,13 +289,16 @@ final class LogBuffer {
   /** Takes back a batch that has been written. */
   void recycle(LogBatch batch) {
     batch.releaseInserts();
-    if (batch.capacity() != capacity || batch.from != directory.batchHead()) {
-      BufferPool.release(batch.bytes);
-      return;
-    }
-    batch.clear();
     lock.lock();
     try {
+      if (isFull && sealed.isEmpty()) {
+        isFull = false;
+      }
+      if (batch.capacity() != capacity || batch.from != directory.batchHead()) {
+        BufferPool.release(batch.bytes);
+        return;
+      }
+      batch.clear();
       if (spare != null) {
         BufferPool.release(spare.bytes);
       }
@@ -328,15 +342,7 @@ final class LogBuffer {
   void drop() {
     isDropping = true;
     active.clear();
-  }
-
-  boolean isDropping() {
-    lock.lock();
-    try {
-      return isDropping;
-    } finally {
-      lock.unlock();
-    }
+    isFull = false;
   }
 
   /** Drops everything that has not been written. */
@@ -344,6 +350,7 @@ final class LogBuffer {
   void clear() {
     sealed.forEach(this::forget);
     sealed.clear();
+    isFull = false;
     active.clear();
   }
 

@@ -2,6 +2,7 @@ package io.hydrion.persistence.log;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.util.AdaptiveLock;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
@@ -35,7 +36,7 @@ final class LogWriter {
   private final LogHealth health;
 
   private final ReentrantLock syncLock = new ReentrantLock();
-  private final ReentrantLock fileLock = new ReentrantLock();
+  private final ReentrantLock fileLock = new AdaptiveLock();
 
   /** Batches taken from the buffer that could not be written yet. */
   @GuardedBy("fileLock")

@@ -74,10 +74,16 @@ public final class CommandFlags {
 
   /**
    * May touch the keys that the values of its keys link to, as a time series does to its
-   * compactions. Once a link of the server leaves its slot, this implies {@link #UNDECLARED_KEYS}.
+   * compactions. While a link of the server leaves its slot, this implies {@link #UNDECLARED_KEYS}.
    * Not shown by COMMAND.
    */
   public static final int FOLLOWS_LINKS = 1 << 29;
+
+  /**
+   * Its arguments are keys, and it only replies with their strings, so it is first tried without
+   * locks. Not shown by COMMAND.
+   */
+  public static final int OPTIMISTIC_READ = 1 << 30;
 
   /** Flags with an empty name are not shown, such as may_replicate, which Redis hides. */
   private static final String[] NAMES = {

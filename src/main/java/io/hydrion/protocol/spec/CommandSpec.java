@@ -61,7 +61,8 @@ public final class CommandSpec {
     flagFinder = b.flagFinder;
     syscmd = b.syscmd;
     flags = b.flags | (movable(keySpecs) ? CommandFlags.MOVABLEKEYS : 0);
-    traits = Set.copyOf(b.traits);
+    traits = EnumSet.noneOf(CommandTrait.class);
+    traits.addAll(b.traits);
     tips = List.copyOf(b.tips);
     notes = List.copyOf(b.notes);
     history = List.copyOf(b.history);
@@ -267,6 +268,10 @@ public final class CommandSpec {
 
   public boolean has(CommandTrait trait) {
     return traits.contains(trait) || (parent != null && parent.has(trait));
+  }
+
+  public boolean hasSubcommands() {
+    return !subcommands.isEmpty();
   }
 
   public List<String> tips() {

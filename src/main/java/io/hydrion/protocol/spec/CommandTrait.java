@@ -35,6 +35,9 @@ public enum CommandTrait {
    */
   QUERY,
 
+  /** The code that it runs may be replaced while it waits for its locks, and may then take long. */
+  REPLACEABLE_CODE,
+
   /** It also exists on {@code sentinel-port}. */
   SENTINEL,
 

@@ -20,8 +20,11 @@ public final class Prototype {
   /** Counts calls and loop iterations; a function that becomes hot is compiled. */
   public void countInvocations(int count) {
     int before = countInvocations;
+    if (before >= HOT) {
+      return; // threads that share it would write to one cache line
+    }
     countInvocations = before + count;
-    if (before < HOT && countInvocations >= HOT) {
+    if (before + count >= HOT) {
       code.onHot(this);
     }
   }

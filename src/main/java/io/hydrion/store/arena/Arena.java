@@ -77,6 +77,8 @@ public final class Arena {
 
   private final IntArrayList evacuating = new IntArrayList();
   private int bookmark;
+  private long sampledBytes;
+  private long earlierBytes;
 
   /**
    * @param account receives every change of {@link #usedBytes}
@@ -403,6 +405,17 @@ public final class Arena {
         && (effort == Effort.EVERYTHING || image == null || image.isClosed())
         && fragmentation.isWorthAPass(
             effort, freeBytes, usedBytes / 20 + Math.max(CHUNK_SMALL, chunkBytes(largest)));
+  }
+
+  /** Notes the size, for {@link #isResizing}. */
+  public void sampleSize() {
+    earlierBytes = sampledBytes;
+    sampledBytes = usedBytes;
+  }
+
+  /** Whether the arena has grown or shrunk by more than 1/64 since the last sample but one. */
+  public boolean isResizing() {
+    return Math.abs(usedBytes - earlierBytes) > usedBytes / 64;
   }
 
   /** Begins a pass by choosing the sparsest chunks; false when there are none. */

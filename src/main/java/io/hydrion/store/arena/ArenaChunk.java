@@ -1,6 +1,7 @@
 package io.hydrion.store.arena;
 
 import io.hydrion.memory.Span;
+import io.hydrion.util.Blocks;
 import io.hydrion.util.Buffers;
 import java.nio.ByteBuffer;
 
@@ -71,7 +72,7 @@ final class ArenaChunk {
   }
 
   private long word(int unit) {
-    return Buffers.getLong(buffer, offset(units + (unit >> 6)));
+    return Blocks.getLong(buffer, offset(units + (unit >> 6)));
   }
 
   /** Marks used units as free, or free ones as used. */
@@ -80,10 +81,10 @@ final class ArenaChunk {
     int at = offset(units + (from >> 6));
     long mask = -1L << from;
     for (int words = (last >> 6) - (from >> 6); words > 0; words--, at += Long.BYTES) {
-      Buffers.putLong(buffer, at, Buffers.getLong(buffer, at) ^ mask);
+      Blocks.putLong(buffer, at, Blocks.getLong(buffer, at) ^ mask);
       mask = -1L;
     }
-    Buffers.putLong(buffer, at, Buffers.getLong(buffer, at) ^ (mask & -1L >>> ~last));
+    Blocks.putLong(buffer, at, Blocks.getLong(buffer, at) ^ (mask & -1L >>> ~last));
   }
 
   /** The first unit from one on that is free, or used; {@link #units} when there is none. */

@@ -1,6 +1,6 @@
 package io.hydrion.store.arena;
 
-import io.hydrion.util.Buffers;
+import io.hydrion.util.Blocks;
 import java.util.Arrays;
 
 /**
@@ -24,23 +24,30 @@ final class FreeLists {
   private final int[] heads = new int[SizeClasses.COUNT];
   private final long[] nonEmpty = new long[(SizeClasses.COUNT + 63) >> 6];
 
+  // The units that were freed last are in no list yet, since a queue frees their neighbors next.
+  private int pendingAddress;
+  private int pendingUnits;
+
   FreeLists(Arena arena) {
     this.arena = arena;
   }
 
   /** Forgets all extents. */
   void clear() {
+    pendingUnits = 0;
     Arrays.fill(heads, 0);
     Arrays.fill(nonEmpty, 0);
   }
 
   /** Whether {@link #take} would succeed. */
   boolean has(int units) {
+    addPending();
     return smallestClass(units) >= 0;
   }
 
   /** Cuts a block from the end of the smallest fitting extent; returns its address, or 0. */
   int take(int units) {
+    addPending();
     int sizeClass = smallestClass(units);
     if (sizeClass < 0) {
       return 0;
@@ -49,7 +56,7 @@ final class FreeLists {
     ArenaChunk chunk = arena.chunkOf(extent);
     int start = extent - chunk.address;
     int rest =
-        (sizeClass == 1 ? 1 : Buffers.getInt(chunk.buffer, chunk.offset(start) + UNITS)) - units;
+        (sizeClass == 1 ? 1 : Blocks.getInt(chunk.buffer, chunk.offset(start) + UNITS)) - units;
     if (SizeClasses.floor(rest) == sizeClass) {
       setUnits(chunk, start, rest);
     } else {
@@ -63,8 +70,30 @@ final class FreeLists {
     return extent + rest;
   }
 
-  /** Adds units that have become free, and coalesces them with their neighbors. */
+  /**
+   * Adds units that have become free. Those of two chunks are never adjacent: a bitmap lies
+   * between.
+   */
   void add(ArenaChunk chunk, int from, int units) {
+    int address = chunk.address + from;
+    if (address + units == pendingAddress) {
+      pendingAddress = address;
+    } else if (address != pendingAddress + pendingUnits) {
+      addPending();
+      pendingAddress = address;
+    }
+    pendingUnits += units;
+  }
+
+  private void addPending() {
+    if (pendingUnits > 0) {
+      ArenaChunk chunk = arena.chunkOf(pendingAddress);
+      coalesce(chunk, pendingAddress - chunk.address, pendingUnits);
+      pendingUnits = 0;
+    }
+  }
+
+  private void coalesce(ArenaChunk chunk, int from, int units) {
     chunk.flip(from, units);
     if (chunk.isEvacuating) {
       return;
@@ -72,12 +101,12 @@ final class FreeLists {
     int start = from;
     int end = from + units;
     if (chunk.isFree(start - 1)) {
-      start -= chunk.isFree(start - 2) ? Buffers.getInt(chunk.buffer, chunk.offset(start) - 4) : 1;
+      start -= chunk.isFree(start - 2) ? Blocks.getInt(chunk.buffer, chunk.offset(start) - 4) : 1;
       unlink(chunk, start, from - start);
     }
     if (chunk.isFree(end)) {
       int after =
-          chunk.isFree(end + 1) ? Buffers.getInt(chunk.buffer, chunk.offset(end) + UNITS) : 1;
+          chunk.isFree(end + 1) ? Blocks.getInt(chunk.buffer, chunk.offset(end) + UNITS) : 1;
       unlink(chunk, end, after);
       end += after;
     }
@@ -86,6 +115,7 @@ final class FreeLists {
 
   /** Takes the extents of a chunk out of the lists, or puts them back. */
   void setEvacuating(ArenaChunk chunk, boolean value) {
+    addPending();
     if (chunk.isEvacuating == value) {
       return;
     }
@@ -120,15 +150,15 @@ final class FreeLists {
 
   private static void setUnits(ArenaChunk chunk, int start, int units) {
     if (units > 1) {
-      Buffers.putInt(chunk.buffer, chunk.offset(start) + UNITS, units);
-      Buffers.putInt(chunk.buffer, chunk.offset(start + units) - 4, units);
+      Blocks.putInt(chunk.buffer, chunk.offset(start) + UNITS, units);
+      Blocks.putInt(chunk.buffer, chunk.offset(start + units) - 4, units);
     }
   }
 
   private void link(ArenaChunk chunk, int start, int units) {
     int sizeClass = SizeClasses.floor(units);
     int next = heads[sizeClass];
-    Buffers.putInt(chunk.buffer, chunk.offset(start) + NEXT, next);
+    Blocks.putInt(chunk.buffer, chunk.offset(start) + NEXT, next);
     setUnits(chunk, start, units);
     if (next != 0) {
       put(next, PREVIOUS, chunk.address + start);
@@ -139,7 +169,7 @@ final class FreeLists {
 
   private void unlink(ArenaChunk chunk, int start, int units) {
     int sizeClass = SizeClasses.floor(units);
-    int next = Buffers.getInt(chunk.buffer, chunk.offset(start) + NEXT);
+    int next = Blocks.getInt(chunk.buffer, chunk.offset(start) + NEXT);
     if (heads[sizeClass] == chunk.address + start) {
       heads[sizeClass] = next;
       if (next == 0) {
@@ -147,7 +177,7 @@ final class FreeLists {
       }
       return;
     }
-    int previous = Buffers.getInt(chunk.buffer, chunk.offset(start) + PREVIOUS);
+    int previous = Blocks.getInt(chunk.buffer, chunk.offset(start) + PREVIOUS);
     put(previous, NEXT, next);
     if (next != 0) {
       put(next, PREVIOUS, previous);
@@ -156,6 +186,6 @@ final class FreeLists {
 
   private void put(int extent, int field, int value) {
     ArenaChunk chunk = arena.chunkOf(extent);
-    Buffers.putInt(chunk.buffer, chunk.offset(extent - chunk.address) + field, value);
+    Blocks.putInt(chunk.buffer, chunk.offset(extent - chunk.address) + field, value);
   }
 }

@@ -165,6 +165,15 @@ public abstract class CellMap extends AggregateValue {
     grew(1);
   }
 
+  /** As {@link #insertCell}, for the key that {@link #findCell} has just missed. */
+  public final void insertMissedCell(ByteBuffer key, int off, int len, int n, boolean isSmall) {
+    if (isLinked() && table.tryInsertMissed(n)) {
+      grew(1);
+    } else {
+      insertCell(key, off, len, n, isSmall);
+    }
+  }
+
   private int maxPacked() {
     return (int) Math.min(packedMax(), PACKED_CELLS_MAX);
   }

@@ -7,6 +7,7 @@ import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragCursor;
 import io.hydrion.store.arena.SizeClasses;
+import io.hydrion.util.Blocks;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Varint;
 import java.nio.ByteBuffer;
@@ -15,9 +16,8 @@ import java.util.random.RandomGenerator;
 
 /**
  * An extendible hash table of cells in the blocks of a value: pages of up to 64 cells, found by the
- * first bits of the hash through a trie of small directories. It grows and shrinks one page at a
- * time, and iterates in the order of the hash. Subclasses define the content of cells. Not
- * thread-safe.
+ * first bits of the hash through a trie of directories. It grows and shrinks one page at a time,
+ * and iterates in the order of the hash. Subclasses define the content of cells. Not thread-safe.
  *
  * <p>This class is long because lookups, splits, merges and cursors all depend on one page layout.
  */
@@ -55,7 +55,15 @@ public abstract class HashTable {
   public static final int EVEN_CELL = 4;
 
   private static final int HEAD = 8;
-  private static final int DIRECTORY_BITS = 10;
+
+  /**
+   * One directory, of at most 256 KiB, serves two million cells; each further level is a cache
+   * miss.
+   */
+  private static final int DIRECTORY_BITS = 16;
+
+  /** A table whose pages need more bits of the hash does not fit into a processor's cache. */
+  private static final int CACHED_DEPTH_MAX = 10;
 
   /** The maximum number of hash bits that distinguish pages; cursors have as many. */
   private static final int DEPTH_MAX = 48;
@@ -171,23 +179,23 @@ public abstract class HashTable {
   // ---- pages
 
   private static int cells(ByteBuffer a, int at) {
-    return Buffers.get(a, at + 2) & 0xff;
+    return Blocks.get(a, at + 2) & 0xff;
   }
 
   private static int slots(ByteBuffer a, int at) {
-    return Buffers.get(a, at + 3) & 0xff;
+    return Blocks.get(a, at + 3) & 0xff;
   }
 
   private static int bits(ByteBuffer a, int at) {
-    return Buffers.get(a, at + 1);
+    return Blocks.get(a, at + 1);
   }
 
   private static int blockBytes(ByteBuffer a, int at) {
-    return Buffers.getShort(a, at + 4) << SizeClasses.UNIT_SHIFT;
+    return Blocks.getShort(a, at + 4) << SizeClasses.UNIT_SHIFT;
   }
 
   private static int dataBytes(ByteBuffer a, int at) {
-    return Buffers.getShort(a, at + 6);
+    return Blocks.getShort(a, at + 6);
   }
 
   /** The start of a page's data, relative to the page. */
@@ -196,11 +204,11 @@ public abstract class HashTable {
   }
 
   private int cellOffset(ByteBuffer a, int at, int slots, int slot) {
-    return cellSize == 0 ? Buffers.getShort(a, at + HEAD + slots + 2 * slot) : slot * cellSize;
+    return cellSize == 0 ? Blocks.getShort(a, at + HEAD + slots + 2 * slot) : slot * cellSize;
   }
 
   private static void setCellOffset(ByteBuffer a, int at, int slots, int slot, int offset) {
-    Buffers.putShort(a, at + HEAD + slots + 2 * slot, offset);
+    Blocks.putShort(a, at + HEAD + slots + 2 * slot, offset);
   }
 
   /** The size of a cell in a page's data. */
@@ -221,7 +229,7 @@ public abstract class HashTable {
   private void payload(ByteBuffer a, int at) {
     if (cellSize != 0) {
       payloadLength = cellSize;
-      payloadChunk = a;
+      setPayloadChunk(a);
       payloadOffset = at;
       return;
     }
@@ -229,12 +237,18 @@ public abstract class HashTable {
     int behind = at + Varint.size(head);
     payloadLength = (int) (head >>> 1);
     if ((head & 1) == 0) {
-      payloadChunk = a;
+      setPayloadChunk(a);
       payloadOffset = behind;
     } else {
-      int address = Buffers.getInt(a, behind);
+      int address = Blocks.getInt(a, behind);
       payloadChunk = overflowBlocks.chunk(address);
       payloadOffset = overflowBlocks.offset(address);
+    }
+  }
+
+  private void setPayloadChunk(ByteBuffer a) {
+    if (payloadChunk != a) { // storing a reference costs a write barrier
+      payloadChunk = a;
     }
   }
 
@@ -250,12 +264,12 @@ public abstract class HashTable {
     int address = overflowBlocks.allocate(bytes);
     ByteBuffer a = overflowBlocks.chunk(address);
     int at = overflowBlocks.offset(address);
-    Buffers.put(a, at, (byte) (cellSize == 0 ? PAGE : EVEN_PAGE));
-    Buffers.put(a, at + 1, (byte) bits);
-    Buffers.put(a, at + 2, (byte) 0);
-    Buffers.put(a, at + 3, (byte) slots);
-    Buffers.putShort(a, at + 4, bytes >> SizeClasses.UNIT_SHIFT);
-    Buffers.putShort(a, at + 6, 0);
+    Blocks.put(a, at, (byte) (cellSize == 0 ? PAGE : EVEN_PAGE));
+    Blocks.put(a, at + 1, (byte) bits);
+    Blocks.put(a, at + 2, (byte) 0);
+    Blocks.put(a, at + 3, (byte) slots);
+    Blocks.putShort(a, at + 4, bytes >> SizeClasses.UNIT_SHIFT);
+    Blocks.putShort(a, at + 6, 0);
     return address;
   }
 
@@ -273,12 +287,12 @@ public abstract class HashTable {
     int cells = cells(a, at);
     int slots = slots(a, at);
     int data = dataBytes(a, at);
-    Buffers.put(a, at + HEAD + cells, (byte) tag);
+    Blocks.put(a, at + HEAD + cells, (byte) tag);
     if (cellSize == 0) {
       setCellOffset(a, at, slots, cells, data);
     }
-    Buffers.put(a, at + 2, (byte) (cells + 1));
-    Buffers.putShort(a, at + 6, data + bytes);
+    Blocks.put(a, at + 2, (byte) (cells + 1));
+    Blocks.putShort(a, at + 6, data + bytes);
     return at + dataStart(slots) + data;
   }
 
@@ -291,21 +305,25 @@ public abstract class HashTable {
     int at = overflowBlocks.offset(address);
     int consumed = 0;
     int n = 0;
-    while (Buffers.get(a, at) == DIRECTORY) {
-      int bits = Buffers.get(a, at + 1);
+    int bits = 0;
+    int head; // the kind and the number of bits
+    while (((head = Blocks.getShort(a, at)) & 0xff) == DIRECTORY) {
+      bits = head >> 8;
       int index = (int) (toHash << consumed >>> -bits);
       directories[n] = address;
       indices[n++] = index;
-      address = Buffers.getInt(a, at + HEAD + 4 * index);
+      address = Blocks.getInt(a, at + HEAD + 4 * index);
       a = overflowBlocks.chunk(address);
       at = overflowBlocks.offset(address);
       consumed += bits;
     }
     if (n > 0) {
-      consumed += Buffers.get(a, at + 1) - directoryBits(n - 1);
+      consumed += (head >> 8) - bits;
     }
     page = address;
-    chunk = a;
+    if (chunk != a) { // storing a reference costs a write barrier
+      chunk = a;
+    }
     base = at;
     levels = n;
     depth = consumed;
@@ -330,7 +348,7 @@ public abstract class HashTable {
     ByteBuffer a = overflowBlocks.chunk(directory);
     int at = overflowBlocks.offset(directory) + HEAD;
     for (int i = from; i < from + count; i++) {
-      Buffers.putInt(a, at + 4 * i, address);
+      Blocks.putInt(a, at + 4 * i, address);
     }
   }
 
@@ -339,8 +357,8 @@ public abstract class HashTable {
     int address = overflowBlocks.allocate(bytes);
     ByteBuffer a = overflowBlocks.chunk(address);
     int at = overflowBlocks.offset(address);
-    Buffers.put(a, at, (byte) DIRECTORY);
-    Buffers.put(a, at + 1, (byte) bits);
+    Blocks.put(a, at, (byte) DIRECTORY);
+    Blocks.put(a, at + 1, (byte) bits);
     return address;
   }
 
@@ -360,24 +378,70 @@ public abstract class HashTable {
    */
   public static int prefetch(
       Arena arena, int root, long[] hashes, int from, int to, long[] places) {
-    Arrays.fill(places, from, to, root & 0xffffffffL);
-    boolean isDone = false;
-    for (int level = 0; level < LEVELS_MAX && !isDone; level++) {
+    int sum = prefetchPages(arena, root, hashes, from, to, places);
+    for (int i = from; i < to; i++) {
+      places[i] = likelyCell(arena, (int) places[i], (int) hashes[i]);
+    }
+    return sum + touch(arena, places, from, to, 0, CACHE_LINE / 2);
+  }
+
+  /**
+   * Reads the first cache lines of the pages for some hashes, and leaves their addresses in {@code
+   * places}.
+   */
+  private static int prefetchPages(
+      Arena arena, int root, long[] hashes, int from, int to, long[] places) {
+    ByteBuffer top = arena.chunkOrNull(root);
+    if (top == null || !isDirectory(arena, root)) {
+      Arrays.fill(places, from, to, root);
+      return 0;
+    }
+    int at = arena.offsetOrAny(root);
+    long bits = bits(top, at);
+    for (int i = from; i < to; i++) {
+      places[i] =
+          Blocks.getInt(top, at + HEAD + 4 * (int) (hashes[i] >>> -bits)) & 0xffffffffL
+              | bits << 32;
+    }
+    boolean isDone = bits < DIRECTORY_BITS || !isDirectory(arena, (int) places[from]);
+    for (int level = 1; level < LEVELS_MAX && !isDone; level++) {
       isDone = true;
       for (int i = from; i < to; i++) {
         isDone &= !prefetchDirectory(arena, hashes[i], places, i);
       }
+      isDone = isDone || !isDirectory(arena, (int) places[from]); // the others are about as deep
     }
+    return touch(arena, places, from, to, 0, CACHE_LINE);
+  }
+
+  private static boolean isDirectory(Arena arena, int address) {
+    ByteBuffer a = arena.chunkOrNull(address);
+    return a != null && Blocks.get(a, arena.offsetOrAny(address)) == DIRECTORY;
+  }
+
+  /**
+   * Reads three bytes at each address, from an offset on and a stride apart. No branch depends on
+   * them, so the processor runs ahead.
+   */
+  private static int touch(
+      Arena arena, long[] addresses, int from, int to, int offset, int stride) {
     int sum = 0;
     for (int i = from; i < to; i++) {
-      sum += prefetchCell(arena, (int) places[i], (int) hashes[i]);
+      ByteBuffer a = arena.chunkOrNull((int) addresses[i]);
+      int at = arena.offsetOrAny((int) addresses[i]) + offset;
+      if (a != null && at < a.limit() - 2 * stride) {
+        sum += Blocks.get(a, at) + Blocks.get(a, at + stride) + Blocks.get(a, at + 2 * stride);
+      }
     }
     return sum;
   }
 
-  /** As above for the holder of the lock, in this table. */
+  /** Prefetches what {@link #removeAddress} will read, for the holder of the lock. */
   public int prefetch(long[] hashes, int count, long[] places) {
-    return prefetch(overflowBlocks.arena(), root(), hashes, 0, count, places);
+    Arena arena = overflowBlocks.arena();
+    int sum = prefetchPages(arena, root(), hashes, 0, count, places);
+    boolean arePagesLong = size() > (long) pages() * SLOTS_MAX / 2;
+    return sum + (arePagesLong ? touch(arena, places, 0, count, 3 * CACHE_LINE, CACHE_LINE) : 0);
   }
 
   /**
@@ -390,47 +454,43 @@ public abstract class HashTable {
     int address = (int) places[i];
     ByteBuffer a = arena.chunkOrNull(address);
     int at = arena.offsetOrAny(address);
-    if (a == null || address == 0 || Buffers.get(a, at) != DIRECTORY) {
+    if (a == null || address == 0 || Blocks.get(a, at) != DIRECTORY) {
       return false;
     }
     int consumed = (int) (places[i] >>> 32);
-    int bits = Buffers.get(a, at + 1);
-    int child = Buffers.getInt(a, at + HEAD + 4 * (int) (hash << consumed >>> -bits));
+    int bits = Blocks.get(a, at + 1);
+    int child = Blocks.getInt(a, at + HEAD + 4 * (int) (hash << consumed >>> -bits));
     places[i] = child & 0xffffffffL | (long) (consumed + bits) << 32;
     return true;
   }
 
-  /** Reads two cache lines of a page's first cell with a tag. */
-  private static int prefetchCell(Arena arena, int address, int tag) {
+  /**
+   * The address of a page's first cell with a tag, or of the block that this cell refers to.
+   * Without such a cell, it is where a new one would go.
+   */
+  private static int likelyCell(Arena arena, int address, int tag) {
     ByteBuffer a = arena.chunkOrNull(address);
     int at = arena.offsetOrAny(address);
-    if (a == null || address == 0 || Buffers.get(a, at) == DIRECTORY) {
+    if (a == null || address == 0 || Blocks.get(a, at) == DIRECTORY) {
       return 0;
     }
     int cells = cells(a, at);
     int slots = slots(a, at);
+    boolean isEven = Blocks.get(a, at) == EVEN_PAGE;
+    int data = HEAD + (isEven ? 1 : 3) * slots;
     long pattern = (tag & 0xff) * LOW_BITS;
     for (int i = 0; i < cells; i += 8) {
-      long word = Buffers.getLong(a, at + HEAD + i) ^ pattern;
-      long zeros = word - LOW_BITS & ~word & HIGH_BITS;
+      long zeros = matches(a, at, i, pattern);
       if (zeros != 0) {
         int slot = Math.min(i + (Long.numberOfTrailingZeros(zeros) >> 3), cells - 1);
-        if (Buffers.get(a, at) == EVEN_PAGE) {
-          int data = at + HEAD + slots;
-          return prefetchBlock(arena, Buffers.getInt(a, data + EVEN_CELL * slot))
-              + Buffers.get(a, data + EVEN_CELL * (cells - 1)); // replaces the removed one
-        }
-        int cell = at + HEAD + 3 * slots + Buffers.getShort(a, at + HEAD + slots + 2 * slot);
-        return Buffers.get(a, cell) + Buffers.get(a, Math.min(cell + CACHE_LINE, a.capacity() - 1));
+        return isEven
+            ? Blocks.getInt(a, at + data + EVEN_CELL * slot)
+            : address
+                + (data + Blocks.getShort(a, at + HEAD + slots + 2 * slot)
+                    >> SizeClasses.UNIT_SHIFT);
       }
     }
-    return 0;
-  }
-
-  /** Reads the start of the block that a fixed-size cell refers to. */
-  private static int prefetchBlock(Arena arena, int address) {
-    ByteBuffer a = arena.chunkOrNull(address);
-    return a == null ? 0 : Buffers.get(a, arena.offsetOrAny(address));
+    return address + (data + dataBytes(a, at) >> SizeClasses.UNIT_SHIFT);
   }
 
   // ---- cells
@@ -443,14 +503,13 @@ public abstract class HashTable {
     }
     descend(ofHash);
     ByteBuffer a = chunk;
-    int tags = base + HEAD;
+
     int cells = cells(a, base);
     int slots = slots(a, base);
     int data = base + dataStart(slots);
     long pattern = (ofHash & 0xff) * LOW_BITS;
     for (int i = 0; i < cells; i += 8) {
-      long word = Buffers.getLong(a, tags + i) ^ pattern;
-      for (long zeros = word - LOW_BITS & ~word & HIGH_BITS; zeros != 0; zeros &= zeros - 1) {
+      for (long zeros = matches(a, base, i, pattern); zeros != 0; zeros &= zeros - 1) {
         int at = i + (Long.numberOfTrailingZeros(zeros) >> 3);
         if (at >= cells) {
           return false;
@@ -463,6 +522,61 @@ public abstract class HashTable {
       }
     }
     return false;
+  }
+
+  /**
+   * Removes the cell with a block's address, without reading any block; false if there is none with
+   * this hash.
+   */
+  public boolean removeAddress(long ofHash, int block) {
+    // Unlike descend, this does not record the path, which only shrinking needs.
+    Arena arena = overflowBlocks.arena();
+    int address = root();
+    ByteBuffer a = arena.chunk(address);
+    int at = arena.offset(address);
+    int head;
+    for (long rest = ofHash;
+        ((head = Blocks.getInt(a, at)) & 0xff) == DIRECTORY;
+        rest <<= head >> 8) {
+      address = Blocks.getInt(a, at + HEAD + 4 * (int) (rest >>> -(head >> 8)));
+      a = arena.chunk(address);
+      at = arena.offset(address);
+    }
+    int cells = head >>> 16 & 0xff;
+    int data = at + HEAD + (head >>> 24);
+    long pattern = (ofHash & 0xff) * LOW_BITS;
+    for (int i = 0; i < cells; i += 8) {
+      for (long matches = matches(a, at, i, pattern); matches != 0; matches &= matches - 1) {
+        int found = i + (Long.numberOfTrailingZeros(matches) >> 3);
+        if (found < cells && Blocks.getInt(a, data + EVEN_CELL * found) == block) {
+          cutEven(a, at, data, found, cells - 1);
+          addSize(-1);
+          if (cells == 1 || cells == SLOTS_STEP) { // the cells are tiny beside their blocks
+            descend(ofHash);
+            shrinkIfSparse();
+          }
+          return true;
+        }
+      }
+    }
+    return false;
+  }
+
+  /** Replaces a cell of the fixed size by the last one of its page. */
+  private static void cutEven(ByteBuffer a, int at, int data, int slot, int last) {
+    byte tag = Blocks.get(a, at + HEAD + last);
+    Blocks.putInt(a, data + slot * EVEN_CELL, Blocks.getInt(a, data + last * EVEN_CELL));
+    Blocks.put(a, at + HEAD + slot, tag);
+    Blocks.put(a, at + 2, (byte) last);
+    Blocks.putShort(a, at + 6, last * EVEN_CELL);
+  }
+
+  /**
+   * Compares eight tags of a page at once. The top bit of each byte is set if its tag may match.
+   */
+  private static long matches(ByteBuffer a, int at, int firstSlot, long pattern) {
+    long word = Blocks.getLong(a, at + HEAD + firstSlot) ^ pattern;
+    return word - LOW_BITS & ~word & HIGH_BITS;
   }
 
   /**
@@ -484,6 +598,22 @@ public abstract class HashTable {
     addSize(1);
   }
 
+  /** As {@link #insert}, for the key that {@link #find} has just missed, if its page has space. */
+  boolean tryInsertMissed(int payload) {
+    if (payload > NEAR_MAX || root() == 0 || !hasSpace(cellBytes(payload))) {
+      return false;
+    }
+    put(hash, payload, 0);
+    addSize(1);
+    return true;
+  }
+
+  private boolean hasSpace(int cellBytes) {
+    int slots = slots(chunk, base);
+    return cells(chunk, base) < slots
+        && dataStart(slots) + dataBytes(chunk, base) + cellBytes <= blockBytes(chunk, base);
+  }
+
   private void put(long ofHash, int payload, int far) {
     hash = ofHash;
     slot = cells(chunk, base);
@@ -495,10 +625,10 @@ public abstract class HashTable {
     int behind = Varint.put(chunk, at, (long) payload << 1 | (far != 0 ? 1 : 0));
     payloadLength = payload;
     if (far == 0) {
-      payloadChunk = chunk;
+      setPayloadChunk(chunk);
       payloadOffset = behind;
     } else {
-      Buffers.putInt(chunk, behind, far);
+      Blocks.putInt(chunk, behind, far);
       payloadChunk = overflowBlocks.chunk(far);
       payloadOffset = overflowBlocks.offset(far);
     }
@@ -544,24 +674,20 @@ public abstract class HashTable {
     int slots = slots(a, base);
     int data = base + dataStart(slots);
     if (cellSize != 0) {
-      int last = cells(a, base) - 1;
-      Buffers.put(a, base + HEAD + slot, Buffers.get(a, base + HEAD + last));
-      Buffers.putInt(a, data + slot * EVEN_CELL, Buffers.getInt(a, data + last * EVEN_CELL));
-      Buffers.put(a, base + 2, (byte) last);
-      Buffers.putShort(a, base + 6, last * cellSize);
+      cutEven(a, base, data, slot, cells(a, base) - 1);
       return;
     }
     int from = cellOffset(a, base, slots, slot);
     int bytes = cellBytesAt(a, data + from);
     long head = Varint.get(a, data + from);
     if ((head & 1) != 0) {
-      overflowBlocks.free(Buffers.getInt(a, data + from + Varint.size(head)), (int) (head >>> 1));
+      overflowBlocks.free(Blocks.getInt(a, data + from + Varint.size(head)), (int) (head >>> 1));
     }
     int rest = dataBytes(a, base) - bytes;
     Buffers.copy(a, data + from + bytes, a, data + from, rest - from);
     overflowBlocks.wipe(page, data - base + rest, data - base + rest + bytes);
     int last = cells(a, base) - 1;
-    Buffers.put(a, base + HEAD + slot, Buffers.get(a, base + HEAD + last));
+    Blocks.put(a, base + HEAD + slot, Blocks.get(a, base + HEAD + last));
     setCellOffset(a, base, slots, slot, cellOffset(a, base, slots, last));
     for (int i = 0; i < last; i++) {
       int offset = cellOffset(a, base, slots, i);
@@ -569,8 +695,8 @@ public abstract class HashTable {
         setCellOffset(a, base, slots, i, offset - bytes);
       }
     }
-    Buffers.put(a, base + 2, (byte) last);
-    Buffers.putShort(a, base + 6, rest);
+    Blocks.put(a, base + 2, (byte) last);
+    Blocks.putShort(a, base + 6, rest);
   }
 
   // ---- growing
@@ -581,16 +707,13 @@ public abstract class HashTable {
       overflowBlocks.putInt(rootField, newPage(0, SLOTS_STEP, dataFor(1, bytes)));
       addPages(1);
     }
-    while (true) {
-      descend(toHash);
+    descend(toHash);
+    while (!hasSpace(bytes)) {
       int cells = cells(chunk, base);
-      int slots = slots(chunk, base);
       int data = dataBytes(chunk, base) + bytes;
-      if (cells < slots && dataStart(slots) + data <= blockBytes(chunk, base)) {
-        return;
-      }
       if (cells == SLOTS_MAX || (data > DATA_MAX && cells > 1) || splitsEarly(cells)) {
         split();
+        descend(toHash);
       } else {
         rebuild(roundSlots(cells + 1), dataFor(cells + 1, data));
       }
@@ -613,7 +736,15 @@ public abstract class HashTable {
 
   /** The data size of a page made for this many cells and bytes. */
   private int dataFor(int cells, int data) {
-    return cellSize == 0 ? data : roundSlots(cells) * cellSize;
+    if (cellSize != 0) {
+      return roundSlots(cells) * cellSize;
+    }
+    // A large table's pages are not in the cache, where copying is dear: small cells get space for
+    // all slots.
+    return data
+        + (levels > 0 && depth > CACHED_DEPTH_MAX
+            ? Math.min(data / cells * (roundSlots(cells) - cells), 2 * PAGE_STEP)
+            : 0);
   }
 
   /** Copies the current page, with cells in order, to a block of another size. */
@@ -625,8 +756,8 @@ public abstract class HashTable {
     int cells = cells(chunk, base);
     int oldSlots = slots(chunk, base);
     int used = dataBytes(chunk, base);
-    Buffers.put(a, at + 2, (byte) cells);
-    Buffers.putShort(a, at + 6, used);
+    Blocks.put(a, at + 2, (byte) cells);
+    Blocks.putShort(a, at + 6, used);
     Buffers.copy(chunk, base + HEAD, a, at + HEAD, cells);
     if (cellSize == 0) {
       Buffers.copy(chunk, base + HEAD + oldSlots, a, at + HEAD + slots, 2 * cells);
@@ -731,8 +862,8 @@ public abstract class HashTable {
     int toAt = overflowBlocks.offset(fresh) + HEAD;
     boolean doubles = bits > bits(from, fromAt - HEAD);
     for (int i = 0; i < 1 << bits; i++) {
-      Buffers.putInt(
-          to, toAt + 4 * i, Buffers.getInt(from, fromAt + 4 * (doubles ? i >> 1 : i << 1)));
+      Blocks.putInt(
+          to, toAt + 4 * i, Blocks.getInt(from, fromAt + 4 * (doubles ? i >> 1 : i << 1)));
     }
     linkDirectory(level, fresh);
     freeDirectory(old);
@@ -758,9 +889,28 @@ public abstract class HashTable {
       ByteBuffer a = overflowBlocks.chunk(to);
       int from = base + dataStart(slots) + cellOffset(chunk, base, slots, i);
       int bytes = cellBytesAt(chunk, from);
-      int at = append(a, overflowBlocks.offset(to), Buffers.get(chunk, base + HEAD + i), bytes);
+      int at = append(a, overflowBlocks.offset(to), Blocks.get(chunk, base + HEAD + i), bytes);
       Buffers.copy(chunk, from, a, at, bytes);
     }
+  }
+
+  /** Copies all cells of the current page to another. */
+  private void appendAllTo(int to) {
+    ByteBuffer a = overflowBlocks.chunk(to);
+    int at = overflowBlocks.offset(to);
+    int had = cells(a, at);
+    int hadData = dataBytes(a, at);
+    int slots = slots(a, at);
+    int cells = cells(chunk, base);
+    int data = dataBytes(chunk, base);
+    int fromSlots = slots(chunk, base);
+    Buffers.copy(chunk, base + HEAD, a, at + HEAD + had, cells);
+    Buffers.copy(chunk, base + dataStart(fromSlots), a, at + dataStart(slots) + hadData, data);
+    for (int i = 0; cellSize == 0 && i < cells; i++) {
+      setCellOffset(a, at, slots, had + i, hadData + cellOffset(chunk, base, fromSlots, i));
+    }
+    Blocks.put(a, at + 2, (byte) (had + cells));
+    Blocks.putShort(a, at + 6, hadData + data);
   }
 
   // ---- shrinking
@@ -806,7 +956,7 @@ public abstract class HashTable {
     int at = overflowBlocks.offset(neighbour);
     int cells = cells(chunk, base);
     int data = dataBytes(chunk, base);
-    if (Buffers.get(a, at) == DIRECTORY
+    if (Blocks.get(a, at) == DIRECTORY
         || bits(a, at) != bits
         || cells + cells(a, at) > MERGED_CELLS_MAX
         || data + dataBytes(a, at) > MERGED_DATA_MAX) {
@@ -818,7 +968,7 @@ public abstract class HashTable {
     for (int part : new int[] {page, neighbour}) {
       chunk = overflowBlocks.chunk(part);
       base = overflowBlocks.offset(part);
-      distribute(0, merged, merged);
+      appendAllTo(merged);
     }
     fill(directories[level], from & ~run, 2 * run, merged);
     freePage(page);
@@ -843,7 +993,10 @@ public abstract class HashTable {
       freeDirectory(directory);
       return;
     }
-    for (int i = 0; i < 1 << bits; i += 2) {
+    // The search begins nearby, or removals in the order of a scan would pass all merged pages each
+    // time.
+    for (int distance = 0; distance < 1 << bits; distance += 2) {
+      int i = (indices[level] & -2) ^ distance;
       if (addressAt(directory, i) != addressAt(directory, i + 1)) {
         return;
       }
@@ -852,7 +1005,7 @@ public abstract class HashTable {
   }
 
   private int addressAt(int directory, int index) {
-    return Buffers.getInt(
+    return Blocks.getInt(
         overflowBlocks.chunk(directory), overflowBlocks.offset(directory) + HEAD + 4 * index);
   }
 
@@ -869,7 +1022,7 @@ public abstract class HashTable {
   private void freeBelow(int address) {
     ByteBuffer a = overflowBlocks.chunk(address);
     int at = overflowBlocks.offset(address);
-    if (Buffers.get(a, at) == DIRECTORY) {
+    if (Blocks.get(a, at) == DIRECTORY) {
       int bits = bits(a, at);
       for (int i = 0; i < 1 << bits; ) {
         int child = addressAt(address, i);
@@ -884,7 +1037,7 @@ public abstract class HashTable {
       int cell = at + dataStart(slots) + cellOffset(a, at, slots, i);
       long head = Varint.get(a, cell);
       if ((head & 1) != 0) {
-        overflowBlocks.free(Buffers.getInt(a, cell + Varint.size(head)), (int) (head >>> 1));
+        overflowBlocks.free(Blocks.getInt(a, cell + Varint.size(head)), (int) (head >>> 1));
       }
     }
     freePage(address);
@@ -894,7 +1047,7 @@ public abstract class HashTable {
   private int runOf(int child, int bits) {
     ByteBuffer a = overflowBlocks.chunk(child);
     int at = overflowBlocks.offset(child);
-    return Buffers.get(a, at) == DIRECTORY ? 1 : 1 << bits - bits(a, at);
+    return Blocks.get(a, at) == DIRECTORY ? 1 : 1 << bits - bits(a, at);
   }
 
   // ---- defragmentation
@@ -946,7 +1099,7 @@ public abstract class HashTable {
   private void forEachBelow(int address, ElementVisitor visitor) {
     ByteBuffer a = overflowBlocks.chunk(address);
     int at = overflowBlocks.offset(address);
-    if (Buffers.get(a, at) == DIRECTORY) {
+    if (Blocks.get(a, at) == DIRECTORY) {
       int bits = bits(a, at);
       for (int i = 0; i < 1 << bits; ) {
         int child = addressAt(address, i);

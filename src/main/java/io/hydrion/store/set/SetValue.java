@@ -92,7 +92,8 @@ public final class SetValue extends CellMap {
     if (findCell(a, off, len)) {
       return false;
     }
-    addCell(a, off, len);
+    insertMissedCell(a, off, len, len, !isLinked() && isSmall(len));
+    Buffers.copy(a, off, payloadBytes(), payloadOffset(), len);
     return true;
   }
 

@@ -6,7 +6,7 @@ import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragCursor;
 import io.hydrion.store.index.HashTable;
-import io.hydrion.util.Buffers;
+import io.hydrion.util.Blocks;
 import io.hydrion.util.SeededHash;
 import java.nio.ByteBuffer;
 import java.util.random.RandomGenerator;
@@ -26,7 +26,7 @@ final class LinkedMembers {
   private static final int TABLE_FIELDS = OverflowBlocks.ROOT;
 
   /** How many members to prefetch together. */
-  private static final int AHEAD = 16;
+  private static final int AHEAD = 64;
 
   private static final int TREE_FIELDS = TABLE_FIELDS + HashTable.ROOT_BYTES;
 
@@ -66,23 +66,23 @@ final class LinkedMembers {
 
     @Override
     public boolean hasKey(ByteBuffer a, int at, int n, ByteBuffer key, int off, int len) {
-      int block = Buffers.getInt(a, at);
+      int block = Blocks.getInt(a, at);
       return ScoredMember.hasMember(
           overflowBlocks.chunk(block), overflowBlocks.offset(block), key, off, len);
     }
 
     @Override
     public long hashOf(ByteBuffer a, int at, int n) {
-      int block = Buffers.getInt(a, at);
+      int block = Blocks.getInt(a, at);
       return hashOfBlock(overflowBlocks.chunk(block), overflowBlocks.offset(block));
     }
 
     int cell() {
-      return Buffers.getInt(bytes(), offset());
+      return Blocks.getInt(bytes(), offset());
     }
 
     void setCell(int block) {
-      Buffers.putInt(bytes(), offset(), block);
+      Blocks.putInt(bytes(), offset(), block);
     }
   }
 
@@ -200,10 +200,7 @@ final class LinkedMembers {
   /** Removes the member last found by {@link #find}. */
   void removeFound() {
     tree.remove(address);
-    removeFromTable();
-  }
 
-  private void removeFromTable() {
     table.remove();
     tree.freeMember(address);
   }
@@ -211,35 +208,50 @@ final class LinkedMembers {
   /** Removes this many members, starting at a rank. */
   void removeRange(long rank, long count) {
     for (long i = 0; i < count; i++) {
-      seek(rank);
-      prefetch();
-      ByteBuffer a = bytes();
-      int at = offset();
-      int member = ScoredMember.member(a, at);
-      int length = ScoredMember.length(a, at);
-      boolean found = table.find(hash(a, member, length), a, member, length);
-      assert found;
-      tree.removeSought();
-      removeFromTable();
+      pop(rank, size(), (a, off, len, score) -> {});
     }
+  }
+
+  /** Passes the member with a rank to a visitor, and then removes it. */
+  void pop(long rank, long size, SortedSetValue.PopVisitor visitor) {
+    int block = tree.beginRemoval(rank);
+    ByteBuffer a = overflow.chunk(block);
+    int at = overflow.offset(block);
+    int member = ScoredMember.member(a, at);
+    int length = ScoredMember.length(a, at);
+    try {
+      visitor.visit(a, member, length, ScoredMember.score(a, at));
+    } catch (RuntimeException | Error e) {
+      tree.cancelRemoval();
+      throw e;
+    }
+    int ahead = (int) -size & AHEAD - 1;
+    if (ahead == 0) {
+      prefetch(rank == size - 1);
+    }
+    // A prefetched hash may be that of an earlier member at this address; then it finds nothing.
+    if (nextBlocks[ahead] != block || !table.removeAddress(nextHashes[ahead], block)) {
+      boolean found = table.removeAddress(hash(a, member, length), block);
+      assert found;
+    }
+    tree.finishRemoval();
+    overflow.free(block, member + length - at);
   }
 
   /**
    * Prefetches, once every several removals at the ends, what the table needs for the members
    * probably removed next, so that the waits for memory overlap.
    */
-  private void prefetch() {
-    int n = tree.next(nextBlocks);
+  private void prefetch(boolean isBackwards) {
+    int n = tree.listFromCurrent(nextBlocks, isBackwards);
     int sum = 0;
     for (int i = 0; i < n; i++) {
-      sum += overflow.chunk(nextBlocks[i]).get(overflow.offset(nextBlocks[i]));
+      sum += Blocks.get(overflow.chunk(nextBlocks[i]), overflow.offset(nextBlocks[i]));
     }
     for (int i = 0; i < n; i++) {
       nextHashes[i] = hashOfBlock(overflow.chunk(nextBlocks[i]), overflow.offset(nextBlocks[i]));
     }
-    if (n > 0) {
-      touched[0] = sum + table.prefetch(nextHashes, n, nextPlaces);
-    }
+    touched[0] = sum + table.prefetch(nextHashes, n, nextPlaces);
   }
 
   // ---- ranks
@@ -253,8 +265,7 @@ final class LinkedMembers {
   }
 
   void seek(long rank) {
-    tree.seek(rank);
-    address = tree.address();
+    address = tree.seek(rank);
   }
 
   boolean next() {
@@ -283,7 +294,7 @@ final class LinkedMembers {
         cursor,
         count,
         (a, at, n) -> {
-          int block = Buffers.getInt(a, at);
+          int block = Blocks.getInt(a, at);
           visitor.visit(overflow.chunk(block), overflow.offset(block));
         });
   }

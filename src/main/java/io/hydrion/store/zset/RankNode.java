@@ -1,5 +1,6 @@
 package io.hydrion.store.zset;
 
+import io.hydrion.util.Blocks;
 import io.hydrion.util.Buffers;
 import java.nio.ByteBuffer;
 
@@ -37,49 +38,49 @@ final class RankNode {
   }
 
   static void init(ByteBuffer a, int at, boolean inner, int capacity) {
-    Buffers.putLong(a, at, (inner ? 1 : 0) | capacity << 8);
-    Buffers.putLong(a, at + NEXT, 0);
+    Blocks.putLong(a, at, (inner ? 1 : 0) | capacity << 8);
+    Blocks.putLong(a, at + NEXT, 0);
   }
 
   static boolean isInner(ByteBuffer a, int at) {
-    return Buffers.get(a, at) != 0;
+    return Blocks.get(a, at) != 0;
   }
 
   static int capacity(ByteBuffer a, int at) {
-    return Buffers.get(a, at + 1);
+    return Blocks.get(a, at + 1);
   }
 
   static int count(ByteBuffer a, int at) {
-    return Buffers.get(a, at + 2);
+    return Blocks.get(a, at + 2);
   }
 
   static void setCount(ByteBuffer a, int at, int count) {
-    Buffers.put(a, at + 2, (byte) count);
+    Blocks.put(a, at + 2, (byte) count);
   }
 
   static int previous(ByteBuffer a, int at) {
-    return Buffers.getInt(a, at + PREVIOUS);
+    return Blocks.getInt(a, at + PREVIOUS);
   }
 
   static void setPrevious(ByteBuffer a, int at, int address) {
-    Buffers.putInt(a, at + PREVIOUS, address);
+    Blocks.putInt(a, at + PREVIOUS, address);
   }
 
   static int next(ByteBuffer a, int at) {
-    return Buffers.getInt(a, at + NEXT);
+    return Blocks.getInt(a, at + NEXT);
   }
 
   static void setNext(ByteBuffer a, int at, int address) {
-    Buffers.putInt(a, at + NEXT, address);
+    Blocks.putInt(a, at + NEXT, address);
   }
 
   /** A leaf's entry, or an inner node's separator. */
   static long entry(ByteBuffer a, int at, int i) {
-    return Buffers.getLong(a, at + HEAD + (i << 3));
+    return Blocks.getLong(a, at + HEAD + (i << 3));
   }
 
   static void setEntry(ByteBuffer a, int at, int i, long entry) {
-    Buffers.putLong(a, at + HEAD + (i << 3), entry);
+    Blocks.putLong(a, at + HEAD + (i << 3), entry);
   }
 
   /**
@@ -113,21 +114,21 @@ final class RankNode {
   }
 
   static int child(ByteBuffer a, int at, int i) {
-    return Buffers.getInt(a, childrenAt(a, at) + (i << 2));
+    return Blocks.getInt(a, childrenAt(a, at) + (i << 2));
   }
 
   static void setChild(ByteBuffer a, int at, int i, int address) {
-    Buffers.putInt(a, childrenAt(a, at) + (i << 2), address);
+    Blocks.putInt(a, childrenAt(a, at) + (i << 2), address);
   }
 
   /** The number of entries below a child. */
   static int size(ByteBuffer a, int at, int i) {
-    return Buffers.getInt(a, sizesAt(a, at) + (i << 2));
+    return Blocks.getInt(a, sizesAt(a, at) + (i << 2));
   }
 
   static void addSize(ByteBuffer a, int at, int i, int n) {
     int place = sizesAt(a, at) + (i << 2);
-    Buffers.putInt(a, place, Buffers.getInt(a, place) + n);
+    Blocks.putInt(a, place, Blocks.getInt(a, place) + n);
   }
 
   /** The number of entries below a range of children. */
@@ -135,7 +136,7 @@ final class RankNode {
     int first = sizesAt(a, at);
     long sum = 0;
     for (int i = first + (from << 2), end = first + (to << 2); i < end; i += 4) {
-      sum += Buffers.getInt(a, i);
+      sum += Blocks.getInt(a, i);
     }
     return sum;
   }
@@ -161,13 +162,13 @@ final class RankNode {
   /** Reserves space for one more, or closes the gap after a removal. */
   static void shift(ByteBuffer a, int at, int from, int by) {
     int count = count(a, at);
-    copy(a, at, from, a, at, from + by, count - from);
     setCount(a, at, count + by);
+    copy(a, at, from, a, at, from + by, count - from);
   }
 
   static void setSlot(ByteBuffer a, int at, int i, long separator, int child, int size) {
     setEntry(a, at, i, separator);
     setChild(a, at, i, child);
-    Buffers.putInt(a, sizesAt(a, at) + (i << 2), size);
+    Blocks.putInt(a, sizesAt(a, at) + (i << 2), size);
   }
 }

@@ -29,7 +29,8 @@ final class RankTree {
    *
    * Full nodes are split in the middle, or at the end if the new entry is the largest of all, so
    * that members added in order fill their leaves. Nodes less than a quarter full are merged with a
-   * neighbor, or take entries from it. All nodes except the top one have the maximum capacity and
+   * neighbor, or take entries from it; the first leaf only when it is empty.
+   * All nodes except the top one have the maximum capacity and
    * at least two children. Blocks for splits are allocated before anything changes.
    */
   static final int ROOT_BYTES = 8;
@@ -170,9 +171,10 @@ final class RankTree {
       ByteBuffer a = overflow.chunk(address);
       int at = overflow.offset(address);
       int i = search(a, at, 1, RankNode.count(a, at)) - 1;
+      int child = RankNode.child(a, at, i);
       path[level] = address;
       places[level] = i;
-      address = RankNode.child(a, at, i);
+      address = child;
     }
     ByteBuffer a = overflow.chunk(address);
     int at = overflow.offset(address);
@@ -228,8 +230,24 @@ final class RankTree {
 
   // ---- iterating
 
-  /** Moves to the entry with a rank, which must exist. */
-  void seek(long rank) {
+  /** Moves to the entry with a rank, which must exist, and returns its {@link #address}. */
+  int seek(long rank) {
+    return seek(rank, 0);
+  }
+
+  /**
+   * As above, and counts the entry as removed on the way. {@link #finishRemoval} or {@link
+   * #cancelRemoval} must follow.
+   */
+  int beginRemoval(long rank) {
+    return seek(rank, -1);
+  }
+
+  void cancelRemoval() {
+    addSizes(height(), 1);
+  }
+
+  private int seek(long rank, int growth) {
     long rest = rank;
     int address = top();
     int height = height();
@@ -237,17 +255,22 @@ final class RankTree {
       ByteBuffer a = overflow.chunk(address);
       int at = overflow.offset(address);
       int i = 0;
-      for (int size; rest >= (size = RankNode.size(a, at, i)); i++) {
+      for (int size; rest > 0 && rest >= (size = RankNode.size(a, at, i)); i++) {
         rest -= size;
+      }
+      int child = RankNode.child(a, at, i);
+      if (growth != 0) {
+        RankNode.addSize(a, at, i, growth);
       }
       path[level] = address;
       places[level] = i;
-      address = RankNode.child(a, at, i);
+      address = child;
     }
     path[height] = address;
     places[height] = (int) rest;
     leaf = address;
     place = (int) rest;
+    return address();
   }
 
   /** The address of the current entry's block. */
@@ -267,27 +290,20 @@ final class RankTree {
     return leaf != 0;
   }
 
-  /**
-   * Lists the blocks of the current entry and of those in its leaf that would be removed next when
-   * removing from one end; only once per {@code blocks.length} entries.
-   *
-   * @return how many: {@code blocks.length} or 0
-   */
-  int next(int[] blocks) {
-    ByteBuffer a = overflow.chunk(leaf);
-    int at = overflow.offset(leaf);
-    int count = RankNode.count(a, at);
-    int n = blocks.length;
-    int from;
-    if ((count - place) % n == 0) {
-      from = place;
-    } else if (place == count - 1 && count % n == 0) {
-      from = count - n;
-    } else {
-      return 0;
-    }
-    for (int i = 0; i < n; i++) {
-      blocks[i] = (int) RankNode.entry(a, at, from + i);
+  /** Lists the blocks of the current entry and of those after or before it; returns how many. */
+  int listFromCurrent(int[] blocks, boolean isBackwards) {
+    int n = 0;
+    for (int node = leaf; node != 0 && n < blocks.length; ) {
+      ByteBuffer a = overflow.chunk(node);
+      int at = overflow.offset(node);
+      int count = RankNode.count(a, at);
+      int first = isBackwards ? count - 1 : 0;
+      for (int i = n == 0 ? place : first;
+          i >= 0 && i < count && n < blocks.length;
+          i += isBackwards ? -1 : 1) {
+        blocks[n++] = (int) RankNode.entry(a, at, i);
+      }
+      node = isBackwards ? RankNode.previous(a, at) : RankNode.next(a, at);
     }
     return n;
   }
@@ -602,12 +618,17 @@ final class RankTree {
 
   /** Removes the entry last sought; there is no current entry then. */
   void removeSought() {
+    addSizes(height(), -1);
+    finishRemoval();
+  }
+
+  void finishRemoval() {
     int height = height();
     int node = path[height];
     int i = places[height];
     ByteBuffer a = overflow.chunk(node);
     int at = overflow.offset(node);
-    addSizes(height, -1);
+
     RankNode.shift(a, at, i + 1, -1);
     int count = RankNode.count(a, at);
     if (count == 0 && height == 0) {
@@ -615,10 +636,12 @@ final class RankTree {
       setTop(0, 0);
       return;
     }
-    if (i == 0) {
+    boolean isFirst = RankNode.previous(a, at) == 0;
+    if (i == 0 && !isFirst) { // the first leaf has no separator
       renewSeparator(a, at, count);
     }
-    if (count < LEAF_MIN) {
+    if (count < (isFirst ? 1 : LEAF_MIN)) { // a queue would soon empty the first leaf again
+
       rebalance(height);
     }
   }
@@ -653,7 +676,7 @@ final class RankTree {
     int inLeft = RankNode.count(a, at);
     int inRight = RankNode.count(b, bt);
     RankNode.setEntry(b, bt, 0, inRight == 0 ? 0 : separatorOf(p, pt, i + 1, b, bt));
-    if (inLeft + inRight > MERGED_MAX) {
+    if (inLeft > 0 && inLeft + inRight > MERGED_MAX) {
       share(p, pt, i, a, at, b, bt);
       return;
     }

@@ -1,6 +1,6 @@
 package io.hydrion.store.zset;
 
-import io.hydrion.util.Buffers;
+import io.hydrion.util.Blocks;
 import java.nio.ByteBuffer;
 
 /**
@@ -50,7 +50,7 @@ final class Score {
 
   /** The size of the score at a position. */
   static int sizeAt(ByteBuffer a, int at) {
-    int tag = Buffers.get(a, at) & 0xff;
+    int tag = Blocks.get(a, at) & 0xff;
     return tag < TAGS ? 1 : tag == UPPER ? 1 + UPPER_BYTES : tag - TAGS + 1;
   }
 
@@ -60,14 +60,14 @@ final class Score {
     if (isWhole(score, whole)) {
       int n = wholeBytes(whole);
       if (n == 0) {
-        Buffers.put(a, at, (byte) whole);
+        Blocks.put(a, at, (byte) whole);
         return at + 1;
       }
       if (n <= WHOLE_BYTES_MAX) {
-        Buffers.put(a, at, (byte) (TAGS + n));
+        Blocks.put(a, at, (byte) (TAGS + n));
         long rest = whole;
         for (int i = at + 1; i <= at + n; i++) {
-          Buffers.put(a, i, (byte) rest);
+          Blocks.put(a, i, (byte) rest);
           rest >>= 8;
         }
         return at + 1 + n;
@@ -75,34 +75,34 @@ final class Score {
     }
     long bits = Double.doubleToRawLongBits(score);
     if ((int) bits == 0) {
-      Buffers.put(a, at, (byte) UPPER);
-      Buffers.putInt(a, at + 1, (int) (bits >>> 32));
+      Blocks.put(a, at, (byte) UPPER);
+      Blocks.putInt(a, at + 1, (int) (bits >>> 32));
       return at + 1 + UPPER_BYTES;
     }
-    Buffers.put(a, at, (byte) FULL);
-    Buffers.putLong(a, at + 1, bits);
+    Blocks.put(a, at, (byte) FULL);
+    Blocks.putLong(a, at + 1, bits);
     return at + BYTES_MAX;
   }
 
   static double get(ByteBuffer a, int at) {
-    int tag = Buffers.get(a, at) & 0xff;
+    int tag = Blocks.get(a, at) & 0xff;
     if (tag < TAGS) {
       return tag;
     }
     if (tag == FULL) {
-      return Double.longBitsToDouble(Buffers.getLong(a, at + 1));
+      return Double.longBitsToDouble(Blocks.getLong(a, at + 1));
     }
     if (tag == UPPER) {
-      return Double.longBitsToDouble((long) Buffers.getInt(a, at + 1) << 32);
+      return Double.longBitsToDouble((long) Blocks.getInt(a, at + 1) << 32);
     }
     int n = tag - TAGS;
     if (at + 9 <= a.capacity()) {
       int unused = Long.SIZE - (n << 3);
-      return Buffers.getLong(a, at + 1) << unused >> unused;
+      return Blocks.getLong(a, at + 1) << unused >> unused;
     }
-    long whole = Buffers.get(a, at + n);
+    long whole = Blocks.get(a, at + n);
     for (int i = at + n - 1; i > at; i--) {
-      whole = whole << 8 | Buffers.get(a, i) & 0xff;
+      whole = whole << 8 | Blocks.get(a, i) & 0xff;
     }
     return whole;
   }

@@ -365,6 +365,27 @@ public final class SortedSetValue extends AggregateValue {
     cut(cell, to - keyEntry.valueOffset, (int) count);
   }
 
+  /** Receives a member that is about to be removed. If it throws, the member stays. */
+  @FunctionalInterface
+  public interface PopVisitor {
+    void visit(ByteBuffer a, int off, int len, double score);
+  }
+
+  /** Passes the lowest or highest member to a visitor, and then removes it. */
+  public void pop(boolean isMax, PopVisitor visitor) {
+    long size = size();
+    long rank = isMax ? size - 1 : 0;
+    if (isLinked()) {
+      linked.pop(rank, size, visitor);
+      resized(size, size - 1);
+      settle();
+    } else {
+      seek(rank);
+      visitor.visit(bytes(), offset(), length(), score());
+      removeRange(rank, 1);
+    }
+  }
+
   private void cut(int from, int to, int members) {
     ByteBuffer r = record();
     int value = keyEntry.valueOffset;

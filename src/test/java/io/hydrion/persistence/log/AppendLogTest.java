@@ -81,6 +81,31 @@ class AppendLogTest {
     }
   }
 
+  @Test
+  void journal_writesAFullBufferOnlyAfterItsLockIsReleased() throws IOException {
+    AppendLog log = open(true, FsyncPolicy.NO);
+    Journal journal = new Journal();
+    journal.setLog(log);
+    long written = log.writtenPosition();
+    long staged = 0;
+    for (int i = 0; i < 100; i++) {
+      byte[] command = LogModel.command("SET", "k", Integer.toString(i));
+      staged =
+          journal.tryStage(
+              Bytes.concat(new byte[Journal.HEAD], command),
+              command.length,
+              false,
+              0,
+              Journal.ALL,
+              staged);
+    }
+    assertThat(journal.offset()).isEqualTo(100);
+    assertThat(log.writtenPosition()).isEqualTo(written);
+    assertThat(journal.commit(staged))
+        .isGreaterThan(written + 1000)
+        .isEqualTo(log.writtenPosition());
+  }
+
   // ---- policies
 
   @ParameterizedTest

@@ -1,5 +1,7 @@
 package io.hydrion.module.search.index;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.memory.Heap;
 import io.hydrion.module.search.schema.DocumentAnalysis;
@@ -11,12 +13,12 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.algorithm.MurmurHash2;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalLong;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.LongConsumer;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
@@ -57,6 +59,9 @@ public final class SearchIndex {
   private record Schema(
       IndexDefinition definition, int version, Map<Integer, VectorIndex> vectors) {}
 
+  /** Where a key's document was found; without a segment, it was in the buffer. */
+  private record Location(@Nullable IndexSegment segment, int document, long fingerprint) {}
+
   private final LongConsumer memory;
   private final ToIntFunction<byte[]> indexesOfKey;
   private volatile Schema schema;
@@ -71,10 +76,13 @@ public final class SearchIndex {
   private final Map<Long, DocumentAnalysis> buffer = new LinkedHashMap<>();
 
   @GuardedBy("this")
-  private final List<IndexSegment> segments = new ArrayList<>();
+  private final List<IndexSegment> segments = new CopyOnWriteArrayList<>();
 
   @GuardedBy("this")
   private long bufferedBytes;
+
+  @GuardedBy("this")
+  private long segmentBytes;
 
   @GuardedBy("this")
   private long definitionBytes;
@@ -145,7 +153,7 @@ public final class SearchIndex {
   public void update(byte[] key, @Nullable DocumentContent content) {
     Schema current = schema;
     long label = DocumentAnalysis.labelOf(key);
-    OptionalLong before = fingerprint(label);
+    Location before = locate(label);
     DocumentAnalysis document = null;
     try {
       if (content != null) {
@@ -158,7 +166,7 @@ public final class SearchIndex {
                 () -> indexesOfKey.applyAsInt(key));
       }
       if (document != null) {
-        if (before.equals(OptionalLong.of(document.fingerprint()))) {
+        if (before != null && before.fingerprint == document.fingerprint()) {
           return;
         }
         document.analyze();
@@ -167,9 +175,9 @@ public final class SearchIndex {
       countFailure(key, e.getMessage());
       document = null;
     }
-    if (document == null && before.isEmpty()) {
+    if (document == null && before == null) {
       return;
-    } else if (replace(label, before.isPresent(), document, current)) {
+    } else if (replace(label, before, document, current)) {
       mergeQuickly();
     }
     for (int i = 0; i < 2 * current.vectors.size() && backlog() > backlogAllowed; i++) {
@@ -184,7 +192,10 @@ public final class SearchIndex {
 
   /** Returns whether it has sealed the buffer. */
   private boolean replace(
-      long label, boolean isPresent, @Nullable DocumentAnalysis document, Schema analyzedBy) {
+      long label,
+      @Nullable Location before,
+      @Nullable DocumentAnalysis document,
+      Schema analyzedBy) {
     if (document == null) {
       schema.vectors.values().forEach(vectors -> vectors.remove(label));
     } else {
@@ -199,8 +210,8 @@ public final class SearchIndex {
     synchronized (this) {
       if (isClosed) {
         return false;
-      } else if (isPresent) {
-        remove(label);
+      } else if (before != null) {
+        remove(label, before);
       }
       if (document != null) {
         buffer.put(label, document);
@@ -224,22 +235,22 @@ public final class SearchIndex {
   }
 
   @GuardedBy("this")
-  private void remove(long label) {
+  private void remove(long label, Location before) {
     if (buffer.remove(label) instanceof DocumentAnalysis old) {
       bufferedBytes -= old.bytes();
       return;
     }
-    for (int i = 0; i < segments.size(); i++) {
-      IndexSegment segment = segments.get(i);
-      int document = segment.documents().find(label);
-      if (document >= 0 && !segment.isDeleted(document)) {
-        segment.delete(document);
-        latest = null;
-        if (segment.liveCount() == 0 && !segment.isMerging) {
-          segments.remove(i).retire();
-        }
-        return;
-      }
+    // The document may have been sealed or merged since it was found.
+    Location now = before.segment == null || before.segment.isRetired() ? locate(label) : before;
+    IndexSegment segment = requireNonNull(requireNonNull(now).segment);
+    segmentBytes -= chargeOf(segment);
+    segment.delete(now.document);
+    latest = null;
+    if (segment.liveCount() == 0 && !segment.isMerging) {
+      segments.remove(segment);
+      segment.retire();
+    } else {
+      segmentBytes += chargeOf(segment);
     }
   }
 
@@ -248,6 +259,7 @@ public final class SearchIndex {
     segments.add(SegmentBuilder.seal(List.copyOf(buffer.values()), schema.definition));
     buffer.clear();
     bufferedBytes = 0;
+    segmentBytes += chargeOf(segments.getLast());
     unattendedSeals++;
   }
 
@@ -257,13 +269,15 @@ public final class SearchIndex {
    */
   @GuardedBy("this")
   private void charge() {
-    long bytes = definitionBytes + bufferedBytes + vectorBytes();
-    for (IndexSegment segment : segments) {
-      boolean isDue = SegmentMerge.Policy.BUSY.isWasteful(segment);
-      bytes += isDue ? segment.liveBytes() : segment.size().total();
-    }
+    long bytes = definitionBytes + bufferedBytes + segmentBytes + vectorBytes();
     memory.accept(bytes - chargedBytes);
     chargedBytes = bytes;
+  }
+
+  private static long chargeOf(IndexSegment segment) {
+    return SegmentMerge.Policy.BUSY.isWasteful(segment)
+        ? segment.liveBytes()
+        : segment.size().total();
   }
 
   /** Gives all memory back, and ignores later writes. Running queries keep their snapshots. */
@@ -272,6 +286,7 @@ public final class SearchIndex {
     definitionBytes = 0;
     segments.forEach(IndexSegment::retire);
     segments.clear();
+    segmentBytes = 0;
     buffer.clear();
     bufferedBytes = 0;
     latest = null;
@@ -324,26 +339,35 @@ public final class SearchIndex {
   /** Whether a document of a snapshot is still the same; the caller keeps its key from changing. */
   public boolean isCurrent(IndexSegment segment, int document) {
     DocumentTable documents = segment.documents();
-    return (!segment.isRetired() && !segment.isDeleted(document))
-        || fingerprint(documents.label(document))
-            .equals(OptionalLong.of(documents.fingerprint(document)));
+    if (!segment.isRetired() && !segment.isDeleted(document)) {
+      return true;
+    }
+    Location now = locate(documents.label(document));
+    return now != null && now.fingerprint == documents.fingerprint(document);
   }
 
   private boolean contains(byte[] key) {
-    return fingerprint(DocumentAnalysis.labelOf(key)).isPresent();
+    return locate(DocumentAnalysis.labelOf(key)) != null;
   }
 
-  private synchronized OptionalLong fingerprint(long label) {
-    if (buffer.get(label) instanceof DocumentAnalysis document) {
-      return OptionalLong.of(document.fingerprint());
+  /** The segments are searched without the lock: only the caller can delete this key's document. */
+  private @Nullable Location locate(long label) {
+    Iterator<IndexSegment> sealed;
+    synchronized (this) {
+      DocumentAnalysis buffered = buffer.get(label);
+      if (buffered != null) {
+        return new Location(null, -1, buffered.fingerprint());
+      }
+      sealed = segments.iterator();
     }
-    for (IndexSegment segment : segments) {
+    while (sealed.hasNext()) {
+      IndexSegment segment = sealed.next();
       int document = segment.documents().find(label);
       if (document >= 0 && !segment.isDeleted(document)) {
-        return OptionalLong.of(segment.documents().fingerprint(document));
+        return new Location(segment, document, segment.documents().fingerprint(document));
       }
     }
-    return OptionalLong.empty();
+    return null;
   }
 
   public synchronized History history() {
@@ -429,6 +453,7 @@ public final class SearchIndex {
       if (result.liveCount() > 0) {
         segments.add(first, result);
       }
+      segmentBytes = segments.stream().mapToLong(SearchIndex::chargeOf).sum();
       latest = null;
       charge();
     }

@@ -14,10 +14,10 @@ import io.hydrion.module.ModuleContext;
 import io.hydrion.module.search.schema.IndexDefinition;
 import io.hydrion.module.search.schema.IndexOptions;
 import io.hydrion.protocol.CommandError;
+import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.util.text.Printable;
-import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -79,6 +79,7 @@ final class Indexes implements KeyListener {
 
   private volatile Map<Name, Registration> byNameOrAlias = Map.of();
   private volatile List<LiveIndex> all = List.of();
+  private volatile IndexesByPrefix byPrefix = new IndexesByPrefix(List.of());
 
   Indexes(ModuleContext context) {
     this.context = context;
@@ -217,11 +218,13 @@ final class Indexes implements KeyListener {
   }
 
   private int countCovering(int database, byte[] key) {
-    ByteBuffer name = ByteBuffer.wrap(key);
-    return (int)
-        all.stream()
-            .filter(live -> live.database() == database && live.covers(name, 0, key.length))
-            .count();
+    int count = 0;
+    for (IndexesByPrefix.Match match = byPrefix.find(database, key, 0, key.length);
+        match != null;
+        match = match.outer()) {
+      count++;
+    }
+    return count;
   }
 
   private Registration change(Registration before, CatalogEntry entry) {
@@ -265,6 +268,7 @@ final class Indexes implements KeyListener {
       server.keyListeners().remove(this);
       replaced.clear();
     }
+    byPrefix = new IndexesByPrefix(registrations.values());
     all = lives;
     byNameOrAlias = names;
     gone.stream()
@@ -329,17 +333,20 @@ final class Indexes implements KeyListener {
 
   // ---- following the keys
 
+  @Override
+  public boolean wants(int database, Entry key, String event) {
+    return byPrefix.find(database, key.keyBytes(), key.keyOffset(), key.keyLength()) != null;
+  }
+
   /** While the server loads, the indexes stay empty: the scan afterwards is cheaper. */
   @Override
   public void keyChanged(KeyChange change, ChangeOrigin origin) {
     byte[] key = change.key().bytes();
-    ByteBuffer name = ByteBuffer.wrap(key);
-    for (LiveIndex live : all) {
-      if (live.database() == change.database()
-          && live.covers(name, 0, key.length)
-          && !(context.isLoading()
-              && live.scan() instanceof IndexScan scan
-              && scan.progress() == 0)) {
+    for (IndexesByPrefix.Match match = byPrefix.find(change.database(), key, 0, key.length);
+        match != null;
+        match = match.outer()) {
+      LiveIndex live = match.live();
+      if (!(context.isLoading() && live.scan() instanceof IndexScan scan && scan.progress() == 0)) {
         if (origin.isCompound()) {
           live.beginCompoundWrite(change.shard());
         }

@@ -2,6 +2,7 @@ package io.hydrion.module.timeseries.command;
 
 import io.hydrion.execution.change.ChangeOrigin;
 import io.hydrion.execution.change.KeyChange;
+import io.hydrion.execution.change.KeyHashFilter;
 import io.hydrion.execution.change.KeyListener;
 import io.hydrion.module.ModuleContext;
 import io.hydrion.module.timeseries.LabelPostings;
@@ -12,6 +13,7 @@ import io.hydrion.store.Partition;
 import io.hydrion.store.PartitionScanner;
 import io.hydrion.store.Shard;
 import io.hydrion.util.ByteKey;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -34,15 +36,27 @@ public final class LabelIndex implements KeyListener {
           "ts.create",
           "ts.alter",
           "ts.createrule:src",
+          "ts.createrule:dest",
           "restore",
           "rename_to",
           "move_to",
           "copy_to");
 
+  /** The series of one partition that have labels, or links to other slots. */
+  private static final class Indexed {
+    final LabelPostings postings = new LabelPostings();
+    final Set<ByteKey> linked = new HashSet<>();
+    final KeyHashFilter filter = new KeyHashFilter();
+
+    boolean contains(ByteKey key) {
+      return postings.contains(key) || linked.contains(key);
+    }
+  }
+
   final ModuleContext context;
 
   /** Postings belong to a partition, under its lock, and so follow it through SWAPDB. */
-  private final Map<Partition, LabelPostings> byPartition = new ConcurrentHashMap<>();
+  private final Map<Partition, Indexed> byPartition = new ConcurrentHashMap<>();
 
   /** The partitions that are being replaced. */
   private final Set<Partition> leaving = ConcurrentHashMap.newKeySet();
@@ -72,14 +86,16 @@ public final class LabelIndex implements KeyListener {
 
   /** See {@link LabelPostings#candidates}; the partition's lock is held. */
   List<ByteKey> candidates(Partition partition, List<long[]> terms) {
-    return byPartition.get(partition) instanceof LabelPostings postings
-        ? postings.candidates(terms)
-        : List.of();
+    Indexed indexed = byPartition.get(partition);
+    return indexed == null ? List.of() : indexed.postings.candidates(terms);
   }
 
   @Override
-  public Set<String> ignoredEvents() {
-    return OF_SAMPLES;
+  public boolean wants(int database, Entry key, String event) {
+    Partition partition = context.server().keyspace().shardOfSlot(key.slot()).partition(database);
+    Indexed indexed = partition == null ? null : byPartition.get(partition);
+    return !OF_SAMPLES.contains(event)
+        && (ARRIVALS.contains(event) || (indexed != null && indexed.filter.mayContain(key)));
   }
 
   @Override
@@ -89,34 +105,43 @@ public final class LabelIndex implements KeyListener {
         || !partition.mayHave(TimeSeries.TYPE)) {
       return;
     }
-    LabelPostings postings = byPartition.computeIfAbsent(partition, any -> new LabelPostings());
-    if (ARRIVALS.contains(change.event()) || postings.contains(change.key())) {
-      byte[] name = change.key().bytes();
-      Entry found = partition.peek(new Entry().key(name, 0, name.length, partition.seed()));
+    Indexed indexed = byPartition.computeIfAbsent(partition, any -> new Indexed());
+    if (ARRIVALS.contains(change.event()) || indexed.contains(change.key())) {
+      Entry found = partition.peek(entryOf(change.key()));
       if (found != null && SeriesLinks.isSeries(found)) {
-        add(postings, change.key(), partition, found);
+        add(indexed, change.key(), partition, found);
       } else {
-        put(postings, change.key(), Labels.NONE);
+        put(indexed, change.key(), Labels.NONE, false);
       }
     }
   }
 
-  private void add(LabelPostings postings, ByteKey key, Partition partition, Entry entry) {
+  private Entry entryOf(ByteKey key) {
+    return new Entry().key(key.bytes(), 0, key.bytes().length, context.server().keyspace().seed());
+  }
+
+  private void add(Indexed indexed, ByteKey key, Partition partition, Entry entry) {
     partition.withValue(
         entry,
         (in, whole) -> {
           TimeSeries series = (TimeSeries) in.object(whole);
-          if (series.linksBeyond(entry.slot())) {
-            context.server().keyspace().markDistantLinks();
-          }
-          put(postings, key, series.labels());
+          put(indexed, key, series.labels(), series.linksBeyond(entry.slot()));
         });
   }
 
-  private void put(LabelPostings postings, ByteKey key, Labels labels) {
-    long before = postings.bytes();
-    postings.put(key, labels);
-    context.server().budget().addIndexBytes(postings.bytes() - before);
+  private void put(Indexed indexed, ByteKey key, Labels labels, boolean hasDistantLink) {
+    if (indexed.contains(key)) {
+      indexed.filter.remove(entryOf(key));
+    }
+    long before = indexed.postings.bytes();
+    indexed.postings.put(key, labels);
+    context.server().budget().addIndexBytes(indexed.postings.bytes() - before);
+    if (hasDistantLink ? indexed.linked.add(key) : indexed.linked.remove(key)) {
+      context.server().keyspace().countDistantLinks(hasDistantLink ? 1 : -1);
+    }
+    if (indexed.contains(key)) {
+      indexed.filter.add(entryOf(key));
+    }
   }
 
   @Override
@@ -139,13 +164,13 @@ public final class LabelIndex implements KeyListener {
   }
 
   private void build(Shard shard, Partition partition) {
-    LabelPostings postings = new LabelPostings();
-    byPartition.put(partition, postings);
+    Indexed indexed = new Indexed();
+    byPartition.put(partition, indexed);
     Entry entry = new Entry();
     PartitionScanner.Visitor visitor =
         key -> {
           if (SeriesLinks.isSeries(key)) {
-            add(postings, new ByteKey(key.copyKey()), partition, key);
+            add(indexed, new ByteKey(key.copyKey()), partition, key);
           }
         };
     for (int i = 0; i < shard.slots(); i++) {
@@ -162,8 +187,10 @@ public final class LabelIndex implements KeyListener {
   }
 
   private void drop(Partition partition) {
-    if (byPartition.remove(partition) instanceof LabelPostings postings) {
-      context.server().budget().addIndexBytes(-postings.bytes());
+    Indexed indexed = byPartition.remove(partition);
+    if (indexed != null) {
+      context.server().budget().addIndexBytes(-indexed.postings.bytes());
+      context.server().keyspace().countDistantLinks(-indexed.linked.size());
     }
   }
 }

@@ -1,0 +1,136 @@
+package io.hydrion.execution;
+
+import io.hydrion.execution.metrics.WorkerStats;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Keyspace;
+import io.hydrion.store.Partition;
+import io.hydrion.store.Shard;
+import io.hydrion.store.Stores;
+import io.hydrion.store.policy.MissRatioCurve;
+
+/**
+ * Reads strings without locking their shards, so that readers of the same keys do not exclude each
+ * other. It copies the values into the reply, and then checks that no thread has locked those
+ * shards meanwhile. Whatever needs more than a copy, such as an expired key, is left to the
+ * command's handler. Belongs to a worker.
+ */
+final class OptimisticReader {
+  /** A writer would probably interfere with a longer copy. */
+  private static final int REPLY_BYTES_MAX = 16 * 1024;
+
+  private static final int HEADER_BYTES_MAX = 32;
+
+  private final Keyspace keyspace;
+  private final Stores stores;
+  private final WorkerStats stats;
+  private final long[] stamps = new long[Keyspace.SHARDS_MAX];
+
+  /** The shards that have stamps, one bit each. */
+  private long shards;
+
+  OptimisticReader(Keyspace keyspace, WorkerStats stats) {
+    this.keyspace = keyspace;
+    this.stats = stats;
+    stores = keyspace.stores();
+  }
+
+  /**
+   * Takes the place of locking: if {@link #read} succeeds, what the caller checks in between holds
+   * as if it had been checked under the locks.
+   *
+   * @param request a command whose arguments are all keys
+   * @return false if one of the shards stays locked
+   */
+  boolean begin(Request request) {
+    long stamped = 0;
+    for (int i = 1; i < request.argc(); i++) {
+      int shard = request.shardOfKey(i);
+      if ((stamped >>> shard & 1) == 0) {
+        stamped |= 1L << shard;
+        stamps[shard] = keyspace.shard(shard).beginOptimisticRead();
+        if (stamps[shard] == Shard.NO_STAMP) {
+          return false;
+        }
+      }
+    }
+    shards = stamped;
+    return true;
+  }
+
+  /** Writes the whole reply; or nothing, and returns false. */
+  boolean read(Request request, RespWriter out) {
+    int start = out.length();
+    try {
+      if (copyAll(request, out)) {
+        return true;
+      }
+    } catch (IndexOutOfBoundsException e) {
+      assert !isValid() : e;
+    }
+    out.truncate(start);
+    return false;
+  }
+
+  private boolean copyAll(Request request, RespWriter out) {
+    // A full buffer would be sent to the client before its content has been validated.
+    int end = Math.min(out.bytes().length, out.length() + REPLY_BYTES_MAX) - HEADER_BYTES_MAX;
+    if (out.length() > end) {
+      return false;
+    } else if (!request.command().hasOneKey()) {
+      out.array(request.argc() - 1);
+    }
+    int hits = 0;
+    for (int i = 1; i < request.argc(); i++) {
+      Entry entry = request.key(i);
+      if (out.length() > end || !copy(request, entry, out, end - out.length())) {
+        return false;
+      }
+      hits += entry.exists() ? 1 : 0;
+    }
+    if (!isValid()) {
+      return false;
+    }
+    stats.keyspaceHits += hits;
+    stats.keyspaceMisses += request.argc() - 1 - hits;
+    return true;
+  }
+
+  private boolean copy(Request request, Entry entry, RespWriter out, int bytesMax) {
+    int database = request.db().index();
+    Shard shard = keyspace.shardOfSlot(entry.slot());
+    Partition partition = shard.partition(database);
+    MissRatioCurve curve = stores.curve(database);
+    if ((curve != null && curve.follows(entry.hash()))
+        || (partition != null && !partition.findOptimistically(entry))) {
+      return false;
+    } else if (!entry.exists()) {
+      out.nil();
+      return true;
+    }
+    long stamp = stamps[shard.index()];
+    if (!shard.validate(stamp)
+        || !entry.isString()
+        || !entry.isPlain()
+        || entry.valueLength() > bytesMax
+        || entry.expireAt() <= request.now()) {
+      return false;
+    }
+    out.bulk(entry.bytes(), entry.valueOffset(), entry.valueLength());
+    if (request.session().modes().isNoTouch) {
+      return true;
+    }
+    int bits = stores.policy(database).used(entry.hash(), entry.access(), request.now());
+    return bits == entry.access() || shard.trySetAccess(stamp, entry, bits);
+  }
+
+  private boolean isValid() {
+    for (long rest = shards; rest != 0; rest &= rest - 1) {
+      int shard = Long.numberOfTrailingZeros(rest);
+      if (!keyspace.shard(shard).validate(stamps[shard])) {
+        return false;
+      }
+    }
+    return true;
+  }
+}
