@@ -94,7 +94,7 @@ cluster_history() {
   if ip link add hydrion-check type bridge; then
     ip link del hydrion-check
     ./hydrion build cluster
-    HYDRION_CMD="$root/hydrion server --dev --io-threads 2" benchmarks/cluster --logs "$logs/$step" "$@"
+    HYDRION_CMD="$root/hydrion server --dev --io-threads ${io_threads:-2}" benchmarks/cluster --logs "$logs/$step" "$@"
     ok "a cluster under faults: $*"
   else
     skip 'a cluster under faults: no network namespaces here'

@@ -174,7 +174,14 @@ LIMIT = ["1", "limit:" + ANY, "1000", "10"]
 SUM, load_sum = script("return redis.call('INCR', 'sum:' .. ARGV[1])")
 SUM_OF_KEY, load_sum_of_key = script("return redis.call('INCR', KEYS[1])")
 
+
+def load_function(server):
+    server.call("FUNCTION", "LOAD", "REPLACE", "#!lua name=sums\n"
+                "redis.register_function('sum', function(keys) return redis.call('INCR', keys[1]) end)")
+
+
 SCRIPTS = [
+    Case("fcall-p16", ["fcall", "sum", "1", "sum:" + ANY], 16, 0.80, 100_000, once=load_function),
     Case("evalsha-p1", ["evalsha", ONE, "0"], 1, 1.00, once=load_one),
     Case("evalsha-p16", ["evalsha", ONE, "0"], 16, 0.50, once=load_one),
     Case("limiter-p16", ["evalsha", LIMITER, *LIMIT], 16, 0.60, 100_000, once=load_limiter),
@@ -189,7 +196,7 @@ SIZES = {"1k": 1 << 10, "16k": 16 << 10, "100k": 100 << 10, "1m": 1 << 20}
 def cache(size, maxmemory):
     """A preparation: 100 MiB of values of a size, or a cache of 256 MiB that is full of them."""
     def prepare(server):
-        server.call("FLUSHALL")
+        server.call("FLUSHALL", "SYNC")
         server.call("CONFIG", "SET", "maxmemory", maxmemory, "maxmemory-policy", "allkeys-lru")
         load(server, 0, ((300 if maxmemory else 100) << 20) // size, value=b"x" * size)
     return prepare
@@ -208,4 +215,46 @@ VALUES.append(Case("connect", ["-k", "0", "-t", "ping_mbulk"], 1, 1.3))
 
 TLS = [Case(f"get-p{depth}", ["-t", "get"], depth, 1.0, once=strings(1)) for depth in (1, 16)]
 
-SUITES = {"core": CORE, "types": TYPES, "scripts": SCRIPTS, "sizes": VALUES, "tls": TLS}
+SMALL = 20_000  # keys of each type
+
+
+def small_values(server):
+    """Many strings and small collections, as applications have them."""
+    if server.call("EXISTS", "h:" + "0" * 12) == 0:
+        load(server, 0, SMALL)
+        names = [f"name{n}" for n in range(10)]
+        pairs = [word for n, name in enumerate(names) for word in (n, name)]
+        pipe(server, (encode("HSET", "h:" + i, *pairs) + encode("ZADD", "z:" + i, *pairs) + encode("SADD", "s:" + i, *names)
+                      + encode("RPUSH", "l:" + i, *names) for i in numbers(SMALL)))
+
+
+EVERYDAY = [Case(line.split()[0] + "-small", line.replace("#", ANY).split(), 16, 1.0, SMALL, once=small_values) for line in [
+    "mget key:# key:# key:# key:# key:#", "exists key:#", f"setex ttl:# 1000 {VALUE}", "expire key:# 100000",
+    "hget h:# 5", "hgetall h:#", "hincrby h:# count 1", "lrange l:# 0 -1", "lmove l:# l:# LEFT RIGHT",
+    "smembers s:#", "sinter s:# s:#", "zincrby z:# 1 name5", "zrange z:# 0 -1 WITHSCORES",
+    "xadd x:# MAXLEN 10 * field value", "setbit b:# 100 1", "scan 0 MATCH key:*1 COUNT 100"]]
+
+
+def configured(*settings, keys=0):
+    """A preparation: these settings in place of those of any other case, and so many strings."""
+    def prepare(server):
+        server.call("CONFIG", "SET", "appendonly", "no", "maxmemory", 0, "notify-keyspace-events", "")
+        server.call("FLUSHALL", "SYNC")
+        server.call("ACL", "SETUSER", "app", "reset", "on", ">secret", "~session:*", "~key:*", "+@all")
+        if settings:
+            server.call("CONFIG", "SET", *settings)
+        load(server, 0, keys)
+    return prepare
+
+
+FULL = ["maxmemory", "64mb", "maxmemory-policy", "allkeys-lru"]
+PRODUCTION = [
+    Case("set-log-p16", ["-t", "set"], 16, 1.0, once=configured("appendonly", "yes", "auto-aof-rewrite-percentage", 0, keys=MILLION)),
+    Case("set-full-p16", ["-t", "set"], 16, 1.0, 1_000 * MILLION, once=configured(*FULL, keys=MILLION)),
+    Case("get-full-p16", ["-t", "get"], 16, 1.0, once=configured(*FULL, keys=MILLION)),
+    Case("set-events-p16", ["-t", "set"], 16, 1.0, once=configured("notify-keyspace-events", "Ex", keys=MILLION)),
+    Case("get-acl-p16", ["--user", "app", "-a", "secret", "-t", "get"], 16, 1.0, once=configured(keys=MILLION)),
+]
+
+SUITES = {"core": CORE, "everyday": EVERYDAY, "production": PRODUCTION,
+          "types": TYPES, "scripts": SCRIPTS, "sizes": VALUES, "tls": TLS}

@@ -340,7 +340,7 @@ def machine(servers):
         f"- date: {datetime.datetime.now(datetime.timezone.utc):%Y-%m-%d %H:%M} UTC, commit {commit}",
         f"- machine: {os.cpu_count()} cores, {cpu[1] if cpu else os.uname().machine}, {memory:.0f} GiB of memory",
         f"- system: Linux {os.uname().release}, {os_name[1] if os_name else '?'}",
-        f"- versions: {', '.join(versions)}" + "".join(f", {j}" for j in dict.fromkeys(jvm)),
+        f"- versions: {', '.join(versions) or 'this checkout'}" + "".join(f", {j}" for j in dict.fromkeys(jvm)),
         f"- command: `{shown_command()}`; other processes used {others_percent(servers):.0f} % of the machine meanwhile",
     ])
 

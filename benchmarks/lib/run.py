@@ -21,7 +21,7 @@ def main():
     p.add_argument("--seconds", type=float, help="length of one measurement (2)")
     p.add_argument("--quick", action="store_true", help="2 short rounds, no case of 5 M keys: a look, not a result")
     p.add_argument("--out", help="write the report there (default: results/run.md or types.md after a run of all cases)")
-    p.add_argument("--suite", choices=SUITES, default="core", help="which cases: strings (core), other types, scripts, sizes of values, or GET over TLS")
+    p.add_argument("--suite", choices=SUITES, default="core", help="which cases: strings (core), small values of all types (everyday), production settings, large collections (types), scripts, sizes of values, or GET over TLS")
     p.add_argument("--list", action="store_true", help="print the cases and their targets")
     a = p.parse_args()
     suite = SUITES[a.suite]
@@ -62,11 +62,13 @@ def main():
     data = "values of 64 bytes, random keys of 1,000,000 (5m: 5,000,000), all present"
     if a.suite == "sizes":
         data = "100 MiB of values (evict: new keys in a full cache of 256 MiB), 1k in pipelines of 16"
+    elif a.suite == "everyday":
+        data = "20,000 keys of each type, collections of ten elements, pipelines of 16"
     elif a.suite == "tls":
         data += ", over TLS"
     body = "\n\n".join([
         f"Servers on core {cores()[0]}, load on core {cores()[1]}; 50 connections, {data};"
-        f" persistence off; {rounds} interleaved rounds of {seconds:g} s, both servers running,"
+        f" persistence off unless a case turns it on; {rounds} interleaved rounds of {seconds:g} s, both servers running,"
         f" over {launches} launches. Medians. µs/op is the server's CPU time per command, user is its part in user mode. The"
         f" ratio is that of µs/op, {b_name} / {a_name}, paired by round: median (min–max).",
         table(head + ["CPU ratio", "target", ""], rows),

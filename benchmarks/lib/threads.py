@@ -1,76 +1,97 @@
-"""benchmarks/threads: what a second I/O thread gives, both servers, nothing pinned.
+"""benchmarks/threads: how much work further threads add.
 
-Each server runs once with one event loop and once with two; two load generators of 50 connections each
-drive one of them at a time, in interleaved rounds. On a machine of two cores server and load share the
-cores, so the gain is bounded there; no case may lose more than a tenth."""
+Threads that share one server are measured beside as many threads with a server each, which share nothing.
+The ratio of the two is the efficiency. There are no sockets, so no load generator takes a core away.
+Each thread needs about 0.5 GiB of memory."""
 import argparse
-import contextlib
+import fnmatch
 import os
+import pathlib
+import subprocess
+import tempfile
 
-from common import Load, Server, alternate, commands, load, median, need_tools, rate_text, report, say, spread, table
-
-# A script with enough work in it that the load generators leave the server most of the cores.
-SCRIPT = "local n = 0 for i = 1, 50 do n = n + redis.call('STRLEN', KEYS[1]) end return n"
-CASES = [(f"{c}-p{p}", ["-t", c], p) for c in ("get", "set") for p in (1, 16, 64)]
-CASES += [("eval-p16", ["eval", SCRIPT, "1", "key:__rand_int__"], 16)]
-KEYS, GENERATORS, LOSS = 1_000_000, 2, 0.90
+from common import ROOT, VALUE_BYTES, fail, median, rate_text, report, say, spread, table
 
 
-def sample(server, command, pipeline, ops):
-    """Operations per second of all load generators together, and the server's CPU µs per operation."""
-    each = max(1000, ops // GENERATORS)
-    cpu_ns = server.cpu_ns()
-    loads = [Load(server, command, each, KEYS, pipeline) for _ in range(GENERATORS)]
-    rate = sum(x.finish().rate for x in loads)
-    return rate, (server.cpu_ns() - cpu_ns) / (each * GENERATORS) / 1000
+def step(kind, command, *last):
+    """An argument of ThreadScaling.java. Only the last words of the command may contain blanks."""
+    return f"{kind}=" + "\t".join([*command.split(), *last])
+
+
+KEY = "k:<1000000>"
+KEYS, GET, SET = "keys=1000000", step("run", f"GET {KEY}"), step("run", f"SET {KEY} {'v' * VALUE_BYTES}")
+LOG = ["config=appendonly yes", "config=auto-aof-rewrite-percentage 0"]
+OTHER_FEATURES = [step("setup", command) for command in [
+    "WATCH other", "TS.CREATE series LABELS a b", *(f"FT.CREATE i{n} PREFIX 1 p{n}: SCHEMA t TAG" for n in range(200))]]
+CASES = {
+    "get": [KEYS, GET],
+    "set": [SET],
+    "get-and-set": [KEYS, SET, *[GET] * 9],
+    "set-log": [*LOG, SET],
+    "set-replica": ["replica", SET],
+    "set-log-replica": [*LOG, "replica", SET],
+    **{f"set-full-{policy}": ["config=maxmemory 16mb", f"config=maxmemory-policy allkeys-{policy}", SET]
+       for policy in ("lru", "adaptive")},
+    "set-other-features": [*OTHER_FEATURES, SET],
+    "mget-10": [KEYS, step("run", "MGET" + f" {KEY}" * 10)],
+    "get-hot-key": ["keys=1000", step("run", "GET k:1")],
+    "script": [step("run", "EVAL", "return redis.call('INCR', KEYS[1])", "1", KEY)],
+    "hset-indexed": [step("setup", "FT.CREATE i PREFIX 1 d: SCHEMA t TAG n NUMERIC"),
+                     step("run", "HSET d:<50000> t t<97> n <1000000>")],
+}
+
+
+def measure(java, threads, steps, a):
+    """For each round, the commands per second of one thread, of all in one server, and of all in separate ones."""
+    flags = ["-XX:+UseG1GC", "-XX:MaxRAMPercentage=70", f"-Xmn{8 * threads}m", "-XX:+UseCompactObjectHeaders",
+             "--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow"]
+    with tempfile.TemporaryDirectory(prefix="bench-threads-") as folder:
+        done = subprocess.run([java, *flags, f"-Djava.io.tmpdir={folder}", "-cp", ROOT / "target" / "hydrion.jar",
+                               pathlib.Path(__file__).with_name("ThreadScaling.java"),
+                               str(threads), str(a.rounds), str(int(a.seconds * 1000)), *steps], capture_output=True, text=True)
+    if done.returncode:
+        fail(done.stderr[-2000:])
+    return [list(map(int, line.split()[1:])) for line in done.stdout.splitlines() if line.startswith("rates ")]
 
 
 def main():
+    cores = len(os.sched_getaffinity(0))
     p = argparse.ArgumentParser(prog="benchmarks/threads", description=__doc__)
-    p.add_argument("cases", nargs="*", help="the cases to run, such as eval-p16 (all)")
-    p.add_argument("--rounds", type=int, default=5)
-    p.add_argument("--seconds", type=float, default=2, help="length of one measurement (2)")
-    p.add_argument("--flag", default=os.environ.get("HYDRION_THREADS_FLAG", "--io-threads"),
-                   help="Hydrion's flag for the number of event loops (--io-threads)")
-    p.add_argument("--out", help="write the report there (default: results/threads.md)")
-    a = p.parse_args()
-    need_tools("redis-server", "redis-benchmark")
-    rows, losers = [], []
-    with contextlib.ExitStack() as stack:
-        servers = {}
-        for name, command in commands().items():
-            for n in (1, 2):
-                flag = a.flag if name == "hydrion" else "--io-threads"
-                servers[name, n] = stack.enter_context(Server(name, command, args=(flag, str(n))))
-                load(servers[name, n], 0, KEYS)
-        for case, command, pipeline in CASES:
-            if a.cases and case not in a.cases:
-                continue
-            ops, samples = {}, {k: [] for k in servers}
-            for k, s in servers.items():
-                rate = 20_000
-                for _ in range(3):
-                    rate, _ = sample(s, command, pipeline, int(rate))
-                ops[k] = int(rate * a.seconds)
-            for r in range(a.rounds):
-                for k in alternate(servers, r):
-                    samples[k].append(sample(servers[k], command, pipeline, ops[k]))
-            for name in ("redis", "hydrion"):
-                one, two = samples[name, 1], samples[name, 2]
-                gain = [y[0] / x[0] for x, y in zip(one, two)]
-                verdict = ""
-                if name == "hydrion":
-                    verdict = "ok" if median(gain) >= LOSS else "MISS"
-                    losers += [case] * (verdict == "MISS")
-                rows.append([case, servers[name, 1].label] + [t for x in (one, two) for t in (
-                    rate_text(median([r for r, _ in x])), f"{median([c for _, c in x]):.2f}")] + [spread(gain), verdict])
-                say(f"{case:8} {servers[name, 1].label:16} 1: {rows[-1][2]:>10}  2: {rows[-1][4]:>10}  gain {rows[-1][6]} {verdict}")
-        body = "\n\n".join([
-            f"Nothing pinned; {GENERATORS} processes of redis-benchmark with 50 connections each, values of 64 bytes, random keys of"
-            f" {KEYS:,}; {a.rounds} interleaved rounds of {a.seconds:g} s, medians. Redis runs with io-threads 1 and 2. Target: with two"
-            f" event loops at least {LOSS:.2f} times the throughput of one in every case.",
-            table(["case", "server", "one: op/s", "µs/op", "two: op/s", "µs/op", "two / one", ""], rows)])
-        report("One event loop and two", servers.values(), body, a.out or not a.cases)
+    p.add_argument("pattern", nargs="*", help=f"cases by name or pattern (all): {', '.join(CASES)}")
+    p.add_argument("--threads", type=int, action="append", help="may be repeated (2, 4, 8 and so on, up to the number of cores)")
+    p.add_argument("--rounds", type=int, default=9)
+    p.add_argument("--seconds", type=float, default=0.3, help="length of one measurement (0.3)")
+    p.add_argument("--min-efficiency", type=float, default=0, help="end with 1 if a case is below this")
+    p.add_argument("--out", help="write the report there (default: results/threads.md after a run of all cases)")
+    a = p.parse_intermixed_args()
+    cases = [name for name in CASES if any(fnmatch.fnmatch(name, t) for t in a.pattern or "*")]
+    counts = a.threads or sorted({2 ** n for n in range(1, cores.bit_length())} | {cores})
+    if not cases or min(counts) < 2:
+        fail("needs at least one case and two threads; see --help")
+    if subprocess.run([ROOT / "hydrion", "build"]).returncode:
+        fail("the build failed")
+    java = subprocess.run([ROOT / "hydrion", "java-home"], capture_output=True, text=True).stdout.strip() + "/bin/java"
+    rows, misses = [], []
+    for case in cases:
+        for threads in counts:
+            one, together, apart = zip(*measure(java, threads, CASES[case], a))
+            efficiency = [x / y for x, y in zip(together, apart)]
+            gains = [f"{median([x / y for x, y in zip(rates, one)]):.2f}" for rates in (together, apart)]
+            rows.append([case, threads, rate_text(median(one)), *gains, spread(efficiency)])
+            misses += [case] * (median(efficiency) < a.min_efficiency)
+            say(f"{case:20} {threads} threads: efficiency {rows[-1][-1]}")
+    body = "\n\n".join([
+        f"**Only {' and '.join(map(str, counts))} threads were measured**, on {cores} cores. Commands run from the bytes of requests to"
+        f" those of replies, without sockets, in pipelines of 16, with values of {VALUE_BYTES} bytes. The efficiency is the throughput"
+        f" in one server over that in separate servers: median (min–max) of {a.rounds} interleaved rounds of {a.seconds:g} s.",
+        table(["case", "threads", "one thread", "speed-up in one server", "in separate servers", "efficiency"], rows),
+        "The log is written every 256 commands and synced every second. A replica receives the stream over loopback, on the same"
+        " cores, and discards it. A full cache has 16 MiB. `get-and-set` has nine reads for each write. `set-other-features` runs"
+        " beside a WATCH, a time series and 200 indexes, all on other keys."])
+    report("What further threads add", [], body, a.out or not a.pattern)
+    if misses:
+        fail(f"efficiency below {a.min_efficiency:g}: {', '.join(misses)}")
 
 
-main()
+if __name__ == "__main__":
+    main()

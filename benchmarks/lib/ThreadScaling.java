@@ -1,0 +1,237 @@
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import io.hydrion.config.Config;
+import io.hydrion.engine.Server;
+import io.hydrion.execution.Worker;
+import io.hydrion.execution.session.ClientOutput;
+import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.SessionAddresses;
+import io.hydrion.persistence.log.LogFailure;
+import io.hydrion.persistence.log.LogWaiter;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.io.FileDisk;
+import io.hydrion.util.time.Clock;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.lang.management.CompilationMXBean;
+import java.lang.management.ManagementFactory;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.regex.Pattern;
+
+/**
+ * Measures one case of {@code benchmarks/threads}: threads that share a server, beside as many
+ * threads with a server each. The threads call the dispatcher directly, because a load generator
+ * would need cores of its own.
+ *
+ * <p>Arguments: threads, rounds, milliseconds of a measurement, and then the steps of the case (see
+ * {@link #prepare}). For each round it prints the commands per second of one thread, of the threads
+ * in one server, and of the threads in separate servers.
+ */
+public final class ThreadScaling {
+  private static final int PIPELINE = 16;
+  private static final int PIPELINES_PER_CYCLE = 16;
+  private static final int PIPELINES = 16_384;
+
+  /** In a command, {@code <1000>} stands for a random number below 1000. */
+  private static final Pattern NUMBER = Pattern.compile("<(\\d+)>");
+
+  public static void main(String[] args) throws Exception {
+    System.setProperty("hydrion.nativeMemory", "true");
+    int threads = Integer.parseInt(args[0]);
+    int millis = Integer.parseInt(args[2]);
+    List<String> steps = List.of(args).subList(3, args.length);
+    List<Client> together = new ArrayList<>();
+    List<Client> apart = new ArrayList<>();
+    try (ExecutorService pool = Executors.newFixedThreadPool(threads)) {
+      for (int i = 0; i < threads; i++) {
+        apart.add(new Client(prepare(threads, steps), i, values(steps, "run")));
+        together.add(new Client(apart.getFirst().server, i, values(steps, "run")));
+      }
+      List<List<Client>> groups = List.of(together.subList(0, 1), together, apart);
+      warmUp(pool, groups);
+      for (int round = Integer.parseInt(args[1]); round > 0; round--) {
+        StringBuilder line = new StringBuilder("rates");
+        for (List<Client> group : groups) {
+          line.append(' ').append(measure(pool, group, millis));
+        }
+        System.out.println(line);
+      }
+    } finally {
+      apart.forEach(client -> client.server.close());
+    }
+  }
+
+  /** Runs until the compiler is nearly idle, since it would take a core away. */
+  private static void warmUp(ExecutorService pool, List<List<Client>> groups) throws Exception {
+    CompilationMXBean compiler = ManagementFactory.getCompilationMXBean();
+    long compiledMillis = Long.MAX_VALUE;
+    for (int i = 0; i < 12 && compiledMillis > 150; i++) {
+      long before = compiler.getTotalCompilationTime();
+      for (List<Client> group : groups) {
+        measure(pool, group, group.size() == 1 ? 1000 : 150);
+      }
+      compiledMillis = compiler.getTotalCompilationTime() - before;
+    }
+  }
+
+  private static List<String> values(List<String> steps, String kind) {
+    return steps.stream()
+        .filter(step -> step.startsWith(kind + "="))
+        .map(step -> step.substring(kind.length() + 1))
+        .toList();
+  }
+
+  /**
+   * Starts a server. The steps are {@code config=LINE}, {@code setup=COMMAND}, {@code keys=COUNT}
+   * and {@code replica}; {@code run=COMMAND} is what the threads send. Tabs separate arguments.
+   */
+  private static Server prepare(int threads, List<String> steps) throws IOException {
+    Config.Builder config = Config.builder().port(0).line("io-threads " + threads);
+    values(steps, "config").forEach(config.line("save \"\"")::line);
+    Server server =
+        Server.start(config.build(), Clock.system(), new SplittableRandom(1), new FileDisk(), null);
+    Client admin = new Client(server, -1, List.of());
+    values(steps, "setup").forEach(admin::call);
+    for (String count : values(steps, "keys")) {
+      for (int key = Integer.parseInt(count) - 1; key >= 0; key--) {
+        admin.call("SET\tk:" + key + "\t" + "v".repeat(64));
+      }
+    }
+    if (steps.contains("replica")) {
+      attachReplica(server);
+    }
+    return server;
+  }
+
+  /** The replica only receives the stream. A real one would apply it on another machine. */
+  private static void attachReplica(Server server) throws IOException {
+    Socket socket = new Socket(InetAddress.getLoopbackAddress(), server.port());
+    socket.getOutputStream().write("SYNC\r\n".getBytes(ISO_8859_1));
+    Callable<Long> receive =
+        () -> socket.getInputStream().transferTo(OutputStream.nullOutputStream());
+    Executors.newSingleThreadExecutor(Thread.ofPlatform().daemon().factory()).submit(receive);
+  }
+
+  private static long measure(ExecutorService pool, List<Client> clients, int millis)
+      throws Exception {
+    long began = System.nanoTime();
+    List<Future<Long>> counts = new ArrayList<>();
+    for (Client client : clients) {
+      counts.add(pool.submit(() -> client.sendUntil(began + millis * 1_000_000L)));
+    }
+    long commands = 0;
+    for (Future<Long> count : counts) {
+      commands += count.get();
+    }
+    return Math.round(commands * 1e9 / (System.nanoTime() - began));
+  }
+
+  private static void encode(String command, RespWriter to) {
+    String[] words = command.split("\t");
+    to.array(words.length);
+    for (String word : words) {
+      to.bulk(word.getBytes(ISO_8859_1));
+    }
+  }
+
+  /** Does what an event loop does for its connections, except for the sockets. */
+  private static final class Client implements ClientOutput, LogWaiter {
+    final Server server;
+    private final Worker worker;
+    private final Session session;
+    private final List<byte[]> pipelines = new ArrayList<>();
+    private int sent;
+
+    Client(Server server, int number, List<String> commands) {
+      this.server = server;
+      worker = server.engine().backend().newWorker();
+      session = new Session(100 + number, this, new SessionAddresses("-:0", "-:0", true, false), 0);
+      session.setAuthenticated(true);
+      SplittableRandom random = new SplittableRandom(number);
+      while (!commands.isEmpty() && pipelines.size() < PIPELINES) {
+        RespWriter pipeline = new RespWriter();
+        for (int i = 0; i < PIPELINE; i++) {
+          encode(
+              NUMBER
+                  .matcher(commands.get(random.nextInt(commands.size())))
+                  .replaceAll(bound -> "" + random.nextInt(Integer.parseInt(bound.group(1)))),
+              pipeline);
+        }
+        pipelines.add(pipeline.toBytes());
+      }
+    }
+
+    void call(String command) {
+      RespWriter request = new RespWriter();
+      encode(command, request);
+      dispatch(request.toBytes());
+    }
+
+    long sendUntil(long deadlineNanos) {
+      int before = sent;
+      while (System.nanoTime() < deadlineNanos) {
+        long position = 0;
+        for (int i = 0; i < PIPELINES_PER_CYCLE; i++) {
+          dispatch(pipelines.get(sent++ % PIPELINES));
+          position = Math.max(position, worker.effects().takePosition());
+        }
+        if (!server.engine().backend().durability().isAcknowledged(position)) {
+          server.engine().backend().durability().whenAcknowledged(position, this);
+        }
+      }
+      return (long) (sent - before) * PIPELINE;
+    }
+
+    private void dispatch(byte[] bytes) {
+      RespWriter out = worker.out();
+      for (int at = 0; at < bytes.length; ) {
+        at =
+            server
+                .engine()
+                .backend()
+                .dispatcher()
+                .process(session, worker, bytes, at, bytes.length);
+        if (session.halt() != Session.Halt.NONE || out.bytes()[0] == '-') {
+          throw new IllegalStateException(
+              session.halt() + ": " + new String(out.bytes(), 0, out.length(), ISO_8859_1));
+        }
+        out.clear();
+      }
+    }
+
+    @Override
+    public void send(byte[] bytes) {}
+
+    @Override
+    public void close(boolean gently) {}
+
+    @Override
+    public void resume() {}
+
+    @Override
+    public long pendingBytes() {
+      return 0;
+    }
+
+    @Override
+    public void execute(Runnable task) {
+      task.run();
+    }
+
+    @Override
+    public void reached(long position) {}
+
+    @Override
+    public void failed(long position, LogFailure why) {
+      throw new IllegalStateException(why.text());
+    }
+  }
+}
