@@ -38,7 +38,11 @@ import java.util.regex.Pattern;
 public final class ThreadScaling {
   private static final int PIPELINE = 16;
   private static final int PIPELINES_PER_CYCLE = 16;
-  private static final int PIPELINES = 16_384;
+
+  /** So many commands that a full cache has forgotten a key before its thread sends it again. */
+  private static final long BYTES_PER_THREAD = 96 << 20;
+
+  private static final int PIPELINES_MAX = 65_536;
 
   /** In a command, {@code <1000>} stands for a random number below 1000. */
   private static final Pattern NUMBER = Pattern.compile("<(\\d+)>");
@@ -156,7 +160,8 @@ public final class ThreadScaling {
       session = new Session(100 + number, this, new SessionAddresses("-:0", "-:0", true, false), 0);
       session.setAuthenticated(true);
       SplittableRandom random = new SplittableRandom(number);
-      while (!commands.isEmpty() && pipelines.size() < PIPELINES) {
+      long bytes = 0;
+      while (!commands.isEmpty() && bytes < BYTES_PER_THREAD && pipelines.size() < PIPELINES_MAX) {
         RespWriter pipeline = new RespWriter();
         for (int i = 0; i < PIPELINE; i++) {
           encode(
@@ -166,6 +171,7 @@ public final class ThreadScaling {
               pipeline);
         }
         pipelines.add(pipeline.toBytes());
+        bytes += pipeline.length();
       }
     }
 
@@ -180,7 +186,7 @@ public final class ThreadScaling {
       while (System.nanoTime() < deadlineNanos) {
         long position = 0;
         for (int i = 0; i < PIPELINES_PER_CYCLE; i++) {
-          dispatch(pipelines.get(sent++ % PIPELINES));
+          dispatch(pipelines.get(sent++ % pipelines.size()));
           position = Math.max(position, worker.effects().takePosition());
         }
         if (!server.engine().backend().durability().isAcknowledged(position)) {

@@ -2,7 +2,7 @@
 
 Threads that share one server are measured beside as many threads with a server each, which share nothing.
 The ratio of the two is the efficiency. There are no sockets, so no load generator takes a core away.
-Each thread needs about 0.5 GiB of memory."""
+Each thread needs about 0.6 GiB of memory."""
 import argparse
 import fnmatch
 import os

@@ -111,12 +111,15 @@ final class HandlerRunner {
    * @return false if it has not run, and needs its locks and its handler
    */
   boolean tryReadOptimistically(Worker worker, Request request, int restrictions) {
+    if (!isPlainRead(request)) {
+      return false;
+    }
     RespWriter out = worker.out();
     int length = out.length();
     worker.locks().release();
     if (!worker.optimisticReader().begin(request)
         || serverFlags.restrictions() != restrictions
-        || !isPlainRead(request)
+        || !isAllowed(request)
         || !worker.optimisticReader().read(request, out)) {
       return false;
     }
@@ -127,11 +130,16 @@ final class HandlerRunner {
 
   /** Whether no feature has to see a read under its locks. */
   private boolean isPlainRead(Request request) {
-    CommandInterceptor interceptor = executor.interceptor();
     return !serverFlags.mayHold(false)
         && !stores.isUsed()
         && (serverFlags.notifiedClasses() & KeyspaceEvents.KEY_MISS) == 0
-        && Tracker.of(request.session()) == null
+        && Tracker.of(request.session()) == null;
+  }
+
+  /** What may have changed up to the moment at which the read would have had its locks. */
+  private boolean isAllowed(Request request) {
+    CommandInterceptor interceptor = executor.interceptor();
+    return isPlainRead(request)
         && (interceptor == null || interceptor.allowsOptimisticRead(request));
   }
 

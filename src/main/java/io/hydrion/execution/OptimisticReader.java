@@ -40,13 +40,16 @@ final class OptimisticReader {
    * as if it had been checked under the locks.
    *
    * @param request a command whose arguments are all keys
-   * @return false if one of the shards stays locked
+   * @return false if one of the shards stays locked, or the miss ratio curve has to see a key
    */
   boolean begin(Request request) {
+    MissRatioCurve curve = stores.curve(request.db().index());
     long stamped = 0;
     for (int i = 1; i < request.argc(); i++) {
       int shard = request.shardOfKey(i);
-      if ((stamped >>> shard & 1) == 0) {
+      if (curve != null && curve.follows(request.key(i).hash())) {
+        return false;
+      } else if ((stamped >>> shard & 1) == 0) {
         stamped |= 1L << shard;
         stamps[shard] = keyspace.shard(shard).beginOptimisticRead();
         if (stamps[shard] == Shard.NO_STAMP) {
@@ -100,9 +103,7 @@ final class OptimisticReader {
     int database = request.db().index();
     Shard shard = keyspace.shardOfSlot(entry.slot());
     Partition partition = shard.partition(database);
-    MissRatioCurve curve = stores.curve(database);
-    if ((curve != null && curve.follows(entry.hash()))
-        || (partition != null && !partition.findOptimistically(entry))) {
+    if (partition != null && !partition.findOptimistically(entry)) {
       return false;
     } else if (!entry.exists()) {
       out.nil();

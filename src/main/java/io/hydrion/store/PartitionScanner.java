@@ -18,15 +18,17 @@ public final class PartitionScanner {
 
   private static final int KEYS_PER_DISK_BUCKET = 8;
 
+  // Scratch space for samples. A partition's own would move between the cores with each sample.
+  private static final ThreadLocal<IntArrayList> SAMPLED_SLOTS =
+      ThreadLocal.withInitial(IntArrayList::new);
+  private static final ThreadLocal<LongArrayList> SAMPLED =
+      ThreadLocal.withInitial(LongArrayList::new);
+
   private final Partition partition;
   private final Shard shard;
   private final Arena arena;
   private final KeyIndex keys;
   private final int slotMask;
-
-  // Scratch space for samples.
-  private final IntArrayList sampledSlots = new IntArrayList();
-  private final LongArrayList sampled = new LongArrayList();
 
   PartitionScanner(Partition partition, int slots) {
     this.partition = partition;
@@ -189,6 +191,8 @@ public final class PartitionScanner {
     if (available == 0) {
       return;
     }
+    IntArrayList sampledSlots = SAMPLED_SLOTS.get();
+    LongArrayList sampled = SAMPLED.get();
     int sum = 0;
     (volatileOnly ? partition.expiries(false).index() : keys)
         .sample(Math.min(count, available), sampledSlots, sampled);

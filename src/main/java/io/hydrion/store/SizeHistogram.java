@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * partition's shard; any thread may read it, possibly a moment late.
  */
 final class SizeHistogram {
-  /** The size of a value that does not exist, which has a bin of its own. */
+  /** The size of a value that does not exist, whose bin stays empty. */
   static final long NONE = -1;
 
   /** Bins: size 0, one for each power of two, {@link #NONE}. */
@@ -43,8 +43,12 @@ final class SizeHistogram {
         bins = new int[BINS];
         byType[type.ordinal()] = bins;
       }
-      bins[old]--;
-      bins[now]++;
+      if (from != NONE) {
+        bins[old]--;
+      }
+      if (to != NONE) {
+        bins[now]++;
+      }
     }
   }
 

@@ -162,9 +162,10 @@ final class FreeLists {
     setUnits(chunk, start, units);
     if (next != 0) {
       put(next, PREVIOUS, chunk.address + start);
+    } else {
+      nonEmpty[sizeClass >> 6] |= 1L << sizeClass;
     }
     heads[sizeClass] = chunk.address + start;
-    nonEmpty[sizeClass >> 6] |= 1L << sizeClass;
   }
 
   private void unlink(ArenaChunk chunk, int start, int units) {

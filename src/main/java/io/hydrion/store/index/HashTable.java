@@ -28,10 +28,10 @@ public abstract class HashTable {
    *   4 bytes   number of pages
    *   8 bytes   number of cells
    *
-   * A directory: kind (1), number of bits b (1), size of its block (4, at 4), then 1 << b
+   * A directory: kind (1), number of bits b (1), whether it has had a directory below it (1), then from 8 on 1 << b
    * addresses. A page that needs fewer than b bits for its distinction has several neighboring
    * entries. A directory doubles until it has DIRECTORY_BITS bits; after that, pages that split get
-   * a directory of their own below it.
+   * a directory of their own below it. The top one goes on up to TOP_BITS while it is well filled.
    *
    * A page: kind (1), number of bits that its directory uses for it (1), cells (1), slots (1), size
    * of its block (2, in units of 8), bytes of data (2); then for each slot a tag (the hash's lowest
@@ -60,7 +60,9 @@ public abstract class HashTable {
    * One directory, of at most 256 KiB, serves two million cells; each further level is a cache
    * miss.
    */
-  private static final int DIRECTORY_BITS = 16;
+  private static final int TOP_BITS = 16;
+
+  private static final int DIRECTORY_BITS = 10;
 
   /** A table whose pages need more bits of the hash does not fit into a processor's cache. */
   private static final int CACHED_DEPTH_MAX = 10;
@@ -358,6 +360,7 @@ public abstract class HashTable {
     ByteBuffer a = overflowBlocks.chunk(address);
     int at = overflowBlocks.offset(address);
     Blocks.put(a, at, (byte) DIRECTORY);
+    Blocks.put(a, at + 2, (byte) 0);
     Blocks.put(a, at + 1, (byte) bits);
     return address;
   }
@@ -743,7 +746,7 @@ public abstract class HashTable {
     // all slots.
     return data
         + (levels > 0 && depth > CACHED_DEPTH_MAX
-            ? Math.min(data / cells * (roundSlots(cells) - cells), 2 * PAGE_STEP)
+            ? Math.clamp((long) data / cells * (roundSlots(cells) - cells), 0, 2 * PAGE_STEP)
             : 0);
   }
 
@@ -788,7 +791,7 @@ public abstract class HashTable {
     int lowerData = dataBytes(chunk, base) - upperData;
     int upperCells = Long.bitCount(upper);
     int oldBits = bits(chunk, base);
-    boolean isBelow = levels == 0 || oldBits == DIRECTORY_BITS;
+    boolean isBelow = levels == 0 || (oldBits == directoryBits(levels - 1) && !mayDouble(oldBits));
     int directory = directoryForSplit(isBelow, oldBits);
     int low = 0;
     int high;
@@ -812,6 +815,9 @@ public abstract class HashTable {
       fill(directory, 0, 1, low);
       fill(directory, 1, 1, high);
       link(directory, oldBits);
+      if (levels > 0) {
+        Blocks.put(overflowBlocks.chunk(root()), overflowBlocks.offset(root()) + 2, (byte) 1);
+      }
     } else {
       int level = levels - 1;
       int run = 1 << directoryBits(level) - oldBits;
@@ -821,6 +827,16 @@ public abstract class HashTable {
     }
     freePage(page);
     addPages(1);
+  }
+
+  /**
+   * Members from a scan of a larger table have similar hashes, and must not get a large directory.
+   */
+  private boolean mayDouble(int bits) {
+    return bits < DIRECTORY_BITS
+        || (bits < TOP_BITS
+            && pages() >= (1 << bits) / 4
+            && Blocks.get(overflowBlocks.chunk(root()), overflowBlocks.offset(root()) + 2) == 0);
   }
 
   /** The slots of the current page whose cells have 1 as the next bit, as a bit set. */

@@ -35,19 +35,25 @@ class HashTableTest extends ModelTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {12, 20, 34})
+  @ValueSource(ints = {1, 9, 20, 34})
   void hashesWithACommonPrefix_areFoundScannedAndRemoved(int commonBits) {
     OverflowBlocks blocks = new OverflowBlocks(partition, entry);
     blocks.build(partition, partition.newArena(), OverflowBlocks.ROOT + HashTable.ROOT_BYTES);
     Table table = new Table(blocks);
     long prefix = random.nextLong() << -commonBits;
     List<Long> hashes =
-        random.longs(3000).map(bits -> prefix | bits >>> commonBits).distinct().boxed().toList();
+        random
+            .longs(commonBits == 1 ? 60_000 : 3000)
+            .map(bits -> prefix | bits >>> commonBits)
+            .distinct()
+            .boxed()
+            .toList();
     for (long hash : hashes) {
       assertThat(table.find(hash)).isFalse();
       table.insert(hash, Long.BYTES);
       Buffers.putLong(table.bytes(), table.offset(), hash);
     }
+    assertThat(blocks.bytes()).isLessThan(30L * hashes.size());
     List<Long> scanned = new ArrayList<>();
     long cursor = 0;
     do {
