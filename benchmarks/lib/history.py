@@ -3,6 +3,7 @@ import contextlib
 import glob
 import pathlib
 import random
+import re
 import resource
 import shutil
 import signal
@@ -361,6 +362,20 @@ class History:
         yield
         time.sleep(8)
         primary.start()
+        self.accept_loss()
+
+    def accept_loss(self):
+        """Slots that may have lost confirmed writes stay down until an operator does what the warning says."""
+        nodes = {node.address: node for node in self.cluster.nodes}
+
+        def serves():
+            for node in nodes.values():
+                if advice := re.search(r"CLUSTER FAILOVER FORCE on ([0-9.]+):", str(node.call("INFO.WARNINGS"))):
+                    nodes[advice[1]].call("CLUSTER", "FAILOVER", "FORCE")
+                    return True
+            return all(b"cluster_state:ok" in node.call("CLUSTER", "INFO") for node in nodes.values())
+
+        self.cluster.until(serves, "the slots are served, or a warning says how to accept the loss")
 
     def kill_successor(self, _):
         """A replica is killed as soon as it has taken over. It returns first, and has less than its predecessor has saved."""
@@ -375,6 +390,7 @@ class History:
         yield
         time.sleep(4)
         primary.start()
+        self.accept_loss()
 
     def failover(self, _):
         with contextlib.suppress(RuntimeError): # it may have fallen behind
