@@ -16,7 +16,9 @@ import org.jspecify.annotations.Nullable;
 public final class HeapTrimmer {
   private static final long PERIOD_NANOS = 100_000_000;
 
-  /** After a collection that has not helped, the next one waits for so long. */
+  /**
+   * After a collection that has not helped, the next one waits for so long, unless data is deleted.
+   */
   private static final long BACKOFF_NANOS = 250_000_000;
 
   /** The heap may exceed what the server holds by this much more than after the last cycle. */
@@ -40,6 +42,7 @@ public final class HeapTrimmer {
   // Guarded by the class's lock.
   private static long endNanos = System.nanoTime();
   private static long durationNanos;
+  private static long heldWhenFailed;
   private static long failedNanos = endNanos - BACKOFF_NANOS;
 
   /** By how much the heap has exceeded what the server holds after the last cycle. */
@@ -97,9 +100,11 @@ public final class HeapTrimmer {
     if (!isEnough.getAsBoolean()) { // it may have waited for another thread's collection
       Heap.dropIdle();
     }
-    if (System.nanoTime() - failedNanos < BACKOFF_NANOS) {
+    if (System.nanoTime() - failedNanos < BACKOFF_NANOS
+        && Heap.heldBytes() > heldWhenFailed - Heap.UNCHECKED_MAX) {
       return isEnough.getAsBoolean();
     }
+    long held = Heap.heldBytes();
     // The second cycle finds floating garbage, and gives back what the first has emptied.
     for (int cycles = 0; cycles < 2 && !isEnough.getAsBoolean(); cycles++) {
       collect();
@@ -109,6 +114,7 @@ public final class HeapTrimmer {
       return true;
     }
     failedNanos = System.nanoTime();
+    heldWhenFailed = held;
     return false;
   }
 
