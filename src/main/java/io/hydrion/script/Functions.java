@@ -148,13 +148,15 @@ public final class Functions {
    *
    * @param replaces whether it may replace a library with the same name
    * @param isLimited whether it has to be loaded within a few seconds
+   * @param beforeChange runs when the code has been evaluated, before the library is added
    * @return its name
    */
-  public String load(byte[] code, boolean replaces, boolean isLimited)
+  public String load(byte[] code, boolean replaces, boolean isLimited, Runnable beforeChange)
       throws InvalidScriptException {
     State current = state;
     Set<String> taken = replaces ? Set.of() : current.libraries.keySet();
     FunctionLibrary library = read(current, code, taken, isLimited);
+    beforeChange.run();
     current.add(List.of(library));
     return library.name();
   }
@@ -198,8 +200,9 @@ public final class Functions {
     state = new State();
   }
 
-  /** Adds several libraries, or none of them. */
-  public void restore(List<byte[]> codes, Policy policy) throws InvalidScriptException {
+  /** Adds several libraries, or none of them. See {@link #load} for the task. */
+  public void restore(List<byte[]> codes, Policy policy, Runnable beforeChange)
+      throws InvalidScriptException {
     State target = policy == Policy.FLUSH ? new State() : state;
     Map<String, FunctionLibrary> added = new LinkedHashMap<>();
     for (byte[] code : codes) {
@@ -211,6 +214,7 @@ public final class Functions {
         throw new InvalidScriptException("Library " + name + " already exists");
       }
     }
+    beforeChange.run();
     target.add(added.values());
     state = target;
   }

@@ -116,7 +116,16 @@ public final class FunctionCommands {
 
   // ---- changes
 
+  /**
+   * A snapshot begins under all locks, so one of them keeps it from coming between a change and its
+   * record.
+   */
+  private static void excludeSnapshots(Request request) {
+    request.worker().locks().holdMore(1L);
+  }
+
   private void delete(Request request, RespWriter out) {
+    excludeSnapshots(request);
     if (functions().delete(request.text(2))) {
       request.countChanges(1);
       out.ok();
@@ -132,6 +141,7 @@ public final class FunctionCommands {
       out.error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
     } else {
       ScriptCommands.countFreed(request, functions().count() + 1); // and their Lua state
+      excludeSnapshots(request);
       functions().flush();
       request.countChanges(1);
       out.ok();
@@ -156,7 +166,8 @@ public final class FunctionCommands {
     }
     try {
       byte[] code = request.copy(last);
-      String name = functions().load(code, replaces, !request.isReplaying());
+      String name =
+          functions().load(code, replaces, !request.isReplaying(), () -> excludeSnapshots(request));
       request.countChanges(1);
       out.bulk(name);
     } catch (InvalidScriptException e) {
@@ -183,7 +194,8 @@ public final class FunctionCommands {
       throw new CommandError("ERR DUMP payload version or checksum are wrong");
     }
     try {
-      functions().restore(FunctionDump.codes(request.copy(2)), policy);
+      functions()
+          .restore(FunctionDump.codes(request.copy(2)), policy, () -> excludeSnapshots(request));
       request.countChanges(1);
       out.ok();
     } catch (InvalidScriptException | RdbFormatException e) {

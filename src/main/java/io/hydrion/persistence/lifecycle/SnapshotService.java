@@ -34,6 +34,7 @@ import io.hydrion.util.Version;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
@@ -250,6 +251,7 @@ public final class SnapshotService {
 
   private Snapshot newSnapshot(@Nullable BitSet slots, boolean isDurable, Runnable atMoment) {
     Replication[] at = {Replication.NONE};
+    List<byte[]> libraries = new ArrayList<>();
     Snapshot snapshot =
         Snapshot.begin(
             context.keyspace(),
@@ -260,9 +262,11 @@ public final class SnapshotService {
             () -> {
               atMoment.run();
               at[0] = replicationOffset.get();
+              libraries.addAll(functions.codes());
             });
     assert snapshot != null : "more snapshots than there are rights to";
     snapshot.setReplicationOffset(at[0]);
+    snapshot.setFunctions(libraries);
     snapshot.delayKeys(() -> settings.get(RDB_KEY_SAVE_DELAY));
     return snapshot;
   }
@@ -559,7 +563,13 @@ public final class SnapshotService {
     try {
       int version = snapshot == null ? RdbWriter.VERSION : snapshot.version();
       Replication at = snapshot == null ? Replication.NONE : snapshot.replicationOffset();
-      RdbFileWriter writer = begin(output, version, isLogBase, at);
+      RdbFileWriter writer =
+          begin(
+              output,
+              version,
+              isLogBase,
+              at,
+              snapshot == null ? functions.codes() : snapshot.functions());
       if (snapshot != null) {
         for (StoreDefinition store : snapshot.stores()) {
           writer.writeAuxField(RdbFileWriter.STORE_FIELD, store.text());
@@ -623,7 +633,7 @@ public final class SnapshotService {
       @Override
       public void write(Disk.Output output) throws IOException {
         if (isRdb) {
-          begin(output, RdbWriter.VERSION, true, Replication.NONE).finish();
+          begin(output, RdbWriter.VERSION, true, Replication.NONE, functions.codes()).finish();
         } else {
           RdbToCommands.writeEmpty(output, logTimestamp(), functions.codes());
         }
@@ -637,7 +647,11 @@ public final class SnapshotService {
   }
 
   private RdbFileWriter begin(
-      Disk.Output output, int version, boolean isLogBase, Replication replicationOffset)
+      Disk.Output output,
+      int version,
+      boolean isLogBase,
+      Replication replicationOffset,
+      List<byte[]> libraries)
       throws IOException {
     RdbFileWriter writer = new RdbFileWriter(output, settings.get(RDBCHECKSUM));
     if (settings.get(isLogBase ? AOF_REWRITE_INCREMENTAL_FSYNC : RDB_SAVE_INCREMENTAL_FSYNC)) {
@@ -650,7 +664,7 @@ public final class SnapshotService {
         usedMemory.getAsLong(),
         replicationOffset,
         isLogBase);
-    for (byte[] function : functions.codes()) {
+    for (byte[] function : libraries) {
       writer.function(function);
     }
     return writer;

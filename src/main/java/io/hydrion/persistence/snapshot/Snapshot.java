@@ -118,6 +118,7 @@ public final class Snapshot {
   private long size;
   private int version;
   private Replication replicationOffset = Replication.NONE;
+  private List<byte[]> functions = List.of();
   private final SnapshotQueue queue;
   private final ReentrantLock order = new ReentrantLock();
   private final LargeRecords large;
@@ -254,6 +255,15 @@ public final class Snapshot {
   /** The catalog at its moment. */
   public List<CatalogEntry> catalog() {
     return catalog;
+  }
+
+  /** The sources of the function libraries at its moment. */
+  public List<byte[]> functions() {
+    return functions;
+  }
+
+  public void setFunctions(List<byte[]> value) {
+    functions = value;
   }
 
   /** The RDB version that the file needs. */

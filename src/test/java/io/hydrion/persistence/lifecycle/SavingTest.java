@@ -78,6 +78,25 @@ class SavingTest {
     }
   }
 
+  /** Otherwise a log or a replica would apply the later changes twice. */
+  @Test
+  void snapshot_hasTheFunctionsOfItsMoment() {
+    try (Hydrion server = start()) {
+      HydrionClient client = server.client();
+      client.call(
+          "FUNCTION",
+          "LOAD",
+          "#!lua name=l\nredis.register_function('f', function() return 7 end)");
+      client.call("BGSAVE");
+      client.call("FUNCTION", "DELETE", "l");
+      disk.gate.release();
+      awaitSaved(client);
+      try (Hydrion other = start()) {
+        assertThat(other.client().call("FCALL", "f", "0")).isEqualTo(7L);
+      }
+    }
+  }
+
   /** The digest of what is in the file: of a small sorted set its scores of -0 are 0 there. */
   private String loadedDigest() {
     try (Hydrion other = start()) {
