@@ -9,6 +9,7 @@ import static java.util.Objects.requireNonNull;
 import io.hydrion.cli.client.Tool;
 import io.hydrion.config.Config;
 import io.hydrion.config.ConfigException;
+import io.hydrion.config.FilesInUse;
 import io.hydrion.config.Settings;
 import io.hydrion.config.ShutdownOption;
 import io.hydrion.engine.Server;
@@ -18,12 +19,11 @@ import io.hydrion.memory.NoMemoryException;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.util.Version;
 import io.hydrion.util.io.OsErrors;
+import io.hydrion.util.io.PidFile;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
 import java.io.UncheckedIOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -93,20 +93,23 @@ final class Serve extends Tool {
   @Override
   protected int run() {
     Config config;
+    Settings settings;
     try {
       config = Config.load(args, environment, in);
+      settings = new Settings(config);
+      FilesInUse.checkStart(settings); // before the log is opened, which may be one of them
+
     } catch (ConfigException e) {
       err.println(e.report("Hydrion " + Version.text()));
       return 1;
     }
-    Settings settings = new Settings(config);
     ServerLog.start(settings);
     Logger log = LogManager.getLogger(Serve.class);
     long pid = ProcessHandle.current().pid();
     log.info("Hydrion {} is starting, Java {}, pid {}", Version.text(), Runtime.version(), pid);
     config.warnings().forEach(LogManager.getLogger(Config.class)::warn);
     try (Server server = Server.listen(settings)) {
-      Path pidFile = writePid(settings, pid, log);
+      PidFile pidFile = writePid(settings, log);
       handleSignals(server, log);
       HeapTrimmer.start();
       settings.addListener(() -> ServerLog.setLevel(settings.get(LOGLEVEL)), LOGLEVEL);
@@ -120,7 +123,7 @@ final class Serve extends Tool {
         server.close();
         if (pidFile != null) {
           log.info("Removing the pid file.");
-          Files.deleteIfExists(pidFile);
+          pidFile.delete();
         }
       }
       log.warn("Hydrion is now ready to exit, bye bye...");
@@ -190,15 +193,15 @@ final class Serve extends Tool {
   }
 
   /** As in Redis, a failure does not stop the server: its disk may be full. */
-  private static @Nullable Path writePid(Settings settings, long pid, Logger log) {
+  private static @Nullable PidFile writePid(Settings settings, Logger log) {
     String file = settings.getOrNull(PIDFILE);
     if (file == null) {
       return null;
     }
-    Path path = settings.resolve(file);
+    PidFile pidFile = new PidFile(settings.resolve(file));
     try {
-      Files.writeString(path, pid + "\n");
-      return path;
+      pidFile.write();
+      return pidFile;
     } catch (IOException e) {
       log.warn("Failed to write PID file: {}", OsErrors.textWithFile(e));
       return null;

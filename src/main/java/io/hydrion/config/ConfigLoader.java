@@ -92,6 +92,15 @@ final class ConfigLoader {
     }
   }
 
+  /** The value of a directive after the statements so far. */
+  <T> T get(Directive<T> directive) {
+    return directive.read(values[directive.index()]);
+  }
+
+  boolean isGiven(Directive<?> directive) {
+    return origins[directive.index()] != null;
+  }
+
   void stdin(InputStream in) {
     try {
       ConfigParser.parse(in.readAllBytes(), STDIN, null, this::apply);

@@ -26,6 +26,7 @@ import static io.hydrion.config.Directives.UNIXSOCKETPERM;
 import io.hydrion.cluster.topology.Announcement;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.Directive;
+import io.hydrion.config.FilesInUse;
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.ProtectedAction;
 import io.hydrion.security.acl.User;
@@ -72,6 +73,7 @@ public final class Exposure {
   public static Exposure of(Settings settings) throws IOException {
     requireListener(settings);
     DeclaredStores.check(settings);
+    FilesInUse.checkConfiguration(settings);
     Exposure exposure = new Exposure(settings);
     Engine engine =
         Server.newEngine(

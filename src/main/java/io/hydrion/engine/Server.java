@@ -15,6 +15,7 @@ import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.cluster.topology.Announcement;
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.config.Config;
+import io.hydrion.config.FilesInUse;
 import io.hydrion.config.RenameCommand;
 import io.hydrion.config.Settings;
 import io.hydrion.config.ShutdownOption;
@@ -152,6 +153,7 @@ public final class Server implements AutoCloseable {
     boolean started = false;
     try {
       Settings settings = new Settings(config, temporary);
+      FilesInUse.checkStart(settings);
       if (temporary != null && asksForPersistence(settings)) {
         LOG.warn("Without dir, the files of this server are deleted when it is closed.");
       }
@@ -231,6 +233,7 @@ public final class Server implements AutoCloseable {
     if (!isProcess) {
       refuseToHideUserData(settings);
     }
+    settings.onChange(DIR, FilesInUse::refuseDirectory);
     Thread preload = RespServer.preload(settings);
     Disk disk;
     Engine engine;

@@ -24,10 +24,12 @@ import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.security.tls.Tls;
 import io.hydrion.server.Backend;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.ListenAddress;
 import io.hydrion.util.io.NameResolver;
 import io.hydrion.util.io.OsErrors;
+import io.hydrion.util.io.UnixSockets;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
@@ -87,6 +89,11 @@ public final class RespServer implements AutoCloseable {
   private static final long LOOKUP_MILLIS = 10_000;
 
   private static final long PING_MILLIS = 250;
+
+  /**
+   * Beside a Unix socket with a longer path, a temporary one may exceed the limit of the system.
+   */
+  private static final int MOVABLE_SOCKET_PATH_MAX = 96;
 
   private final Backend backend;
   private final Settings settings;
@@ -313,11 +320,12 @@ public final class RespServer implements AutoCloseable {
     Files.deleteIfExists(path);
     unixSocket = path;
     int permissions = settings.get(UNIXSOCKETPERM);
-    if (permissions == 0) {
+    if (permissions == 0 && Bytes.utf8(path.toString()).length > MOVABLE_SOCKET_PATH_MAX) {
       bindUnix(path);
       return;
     }
     // Netty listens as it binds, so the socket must be out of reach until it has its permissions.
+    // It also deletes the bound path at the end, when that may belong to another server.
     Path hidden =
         Files.createDirectory(
             path.resolveSibling(".%05x".formatted(ThreadLocalRandom.current().nextInt(1 << 20))),
@@ -325,7 +333,9 @@ public final class RespServer implements AutoCloseable {
     Path socket = hidden.resolve("s"); // the whole path may have only about 100 bytes
     try {
       bindUnix(socket);
-      Files.setPosixFilePermissions(socket, posix(permissions));
+      if (permissions != 0) {
+        Files.setPosixFilePermissions(socket, posix(permissions));
+      }
       Files.move(socket, path, StandardCopyOption.ATOMIC_MOVE);
     } finally {
       Files.deleteIfExists(socket);
@@ -526,7 +536,7 @@ public final class RespServer implements AutoCloseable {
       replicationLoop.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();
     }
     acceptor.terminationFuture().awaitUninterruptibly();
-    if (unixSocket != null) {
+    if (unixSocket != null && !UnixSockets.isInUse(unixSocket)) {
       LOG.info("Removing the unix socket file.");
       boolean unused = unixSocket.toFile().delete();
     }

@@ -154,9 +154,9 @@ class ValkeyDataTest {
   }
 
   @Test
-  void keysThatItMigrates_arrive() throws Exception {
+  void keysThatItMigrates_arrive(@TempDir Path own) throws Exception {
     try (RealRedis valkey = startValkey();
-        Hydrion server = Hydrion.start(KeptServers.config(directory))) {
+        Hydrion server = Hydrion.start(KeptServers.config(own))) {
       HydrionClient client = server.client();
       List<String> keys = fill(valkey::call);
       String digest = valkey.call("DEBUG", "DIGEST").getFirst();

@@ -1,0 +1,188 @@
+package io.hydrion.config;
+
+import static io.hydrion.config.Directives.ACLFILE;
+import static io.hydrion.config.Directives.DIR;
+import static io.hydrion.config.Directives.LOGFILE;
+import static io.hydrion.config.Directives.PIDFILE;
+import static io.hydrion.config.Directives.PORT;
+import static io.hydrion.config.Directives.TLS_PORT;
+import static io.hydrion.config.Directives.UNIXSOCKET;
+
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.PidFile;
+import io.hydrion.util.io.RedisProcess;
+import io.hydrion.util.io.UnixSockets;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps a server away from the files of a running Redis, which it would replace or delete if it
+ * were started with the same configuration file.
+ */
+public final class FilesInUse {
+  /*
+   * Some files show who uses them: the directory is the working directory of Redis, the PID file
+   * and the last lines of the log have its ID, and the socket accepts connections. The ACL file
+   * does not, and neither does the directory of a process that the system hides. These count as
+   * used if our configuration file names them, and a Redis appears to run with that file.
+   */
+
+  private static final List<Directive<String>> FILES =
+      List.of(PIDFILE, UNIXSOCKET, LOGFILE, ACLFILE);
+  private static final int LOG_TAIL_BYTES = 4096;
+
+  private final Settings settings;
+
+  /** A line of the message for each directive that has to change. */
+  private final Map<String, String> conflicts = new TreeMap<>();
+
+  private boolean isInferred;
+
+  FilesInUse(Settings settings, List<RedisProcess> running) {
+    this.settings = settings;
+    running.forEach(this::findObserved);
+    if (!running.isEmpty() && settings.file() instanceof Path file && Files.isRegularFile(file)) {
+      Path base = Path.of("").toAbsolutePath();
+      ConfigLoader alone = new ConfigLoader(base, true);
+      alone.file(file.toString(), null);
+      running.stream()
+          .filter(redis -> runsWith(redis, file, alone, base))
+          .forEach(redis -> findConfigured(redis, alone));
+    }
+  }
+
+  /**
+   * Checks the settings of a server that is about to start.
+   *
+   * @throws ConfigException with the options to change
+   */
+  public static void checkStart(Settings settings) {
+    boolean hasFiles = !settings.isDirectoryTemporary() || settings.file() != null;
+    FilesInUse files = new FilesInUse(settings, hasFiles ? RedisProcess.all() : List.of());
+    if (files.path(UNIXSOCKET) instanceof Path socket && UnixSockets.isInUse(socket)) {
+      files.add(UNIXSOCKET, socket, "another server");
+    }
+    files.requireNone();
+  }
+
+  /** As {@link #checkStart}, for a server that may already be listening on its socket. */
+  public static void checkConfiguration(Settings settings) {
+    new FilesInUse(settings, RedisProcess.all()).requireNone();
+  }
+
+  /** Why CONFIG SET must not move a server to the directory in its settings; null if it may. */
+  public static @Nullable String refuseDirectory(Settings settings) {
+    return RedisProcess.all().stream()
+            .anyMatch(redis -> isSame(redis.directory(), settings.get(DIR)))
+        ? "Changing directory: another server uses this directory"
+        : null;
+  }
+
+  private void findObserved(RedisProcess redis) {
+    if (isSame(redis.directory(), settings.get(DIR))) {
+      add(DIR, settings.get(DIR), name(redis));
+    }
+    if (path(PIDFILE) instanceof Path file && new PidFile(file).read() == redis.pid()) {
+      add(PIDFILE, file, name(redis));
+    }
+    if (path(LOGFILE) instanceof Path file
+        && ("\n" + tail(file)).contains("\n" + redis.pid() + ":")) {
+      add(LOGFILE, file, name(redis));
+    }
+  }
+
+  /**
+   * Whether a Redis appears to have been started with a configuration file.
+   *
+   * @param alone the values of that file, without our own options
+   * @param base the directory that a file has without an absolute {@code dir}
+   */
+  private static boolean runsWith(RedisProcess redis, Path file, ConfigLoader alone, Path base) {
+    Path directory = alone.get(DIR);
+    if (redis.directory() instanceof Path actual
+        && !isSame(actual, directory)
+        && !isSame(base, directory)) {
+      return false;
+    }
+    return new PidFile(directory.resolve(alone.get(PIDFILE))).read() == redis.pid()
+        || redis.words().contains(file.toAbsolutePath().toString())
+        || Stream.of(PORT, TLS_PORT)
+            .filter(port -> alone.isGiven(port) && alone.get(port) != 0)
+            .map(port -> ":" + alone.get(port))
+            .anyMatch(end -> redis.words().stream().anyMatch(word -> word.endsWith(end)));
+  }
+
+  private void findConfigured(RedisProcess redis, ConfigLoader alone) {
+    int observed = conflicts.size();
+    Path directory = Objects.requireNonNullElse(redis.directory(), alone.get(DIR));
+    if (isSame(directory, settings.get(DIR))) {
+      add(DIR, settings.get(DIR), name(redis));
+    }
+    for (Directive<String> directive : FILES) {
+      if (path(directive) instanceof Path own
+          && (directive == UNIXSOCKET || (Files.isRegularFile(own) && !own.startsWith("/dev")))
+          && isSame(directory.resolve(alone.get(directive)), own)) {
+        add(directive, own, name(redis));
+      }
+    }
+    isInferred |= conflicts.size() > observed;
+  }
+
+  private static String name(RedisProcess redis) {
+    return "the Redis or Valkey with process ID " + redis.pid();
+  }
+
+  private @Nullable Path path(Directive<String> directive) {
+    String name = settings.get(directive);
+    return name.isEmpty() ? null : settings.resolveExternal(name);
+  }
+
+  private void add(Directive<?> directive, Path path, String user) {
+    String remedy = directive == ACLFILE ? "; use a copy" : "";
+    conflicts.putIfAbsent(
+        directive.name(), "  --%s: %s is used by %s%s".formatted(directive, path, user, remedy));
+  }
+
+  void requireNone() {
+    if (!conflicts.isEmpty()) {
+      throw new ConfigException(
+          "Hydrion would replace or delete the files of a running server."
+              + " Give it paths of its own with these options:\n"
+              + String.join("\n", conflicts.values())
+              + (isInferred
+                  ? "\n"
+                        + "If that server does not use this configuration file, change port and"
+                        + " pidfile in the file."
+                  : ""));
+    }
+  }
+
+  private static boolean isSame(@Nullable Path theirs, Path own) {
+    try {
+      return theirs != null && Files.isSameFile(theirs, own);
+    } catch (IOException missing) {
+      return false;
+    }
+  }
+
+  private static String tail(Path log) {
+    if (!Files.isRegularFile(log) || log.startsWith("/dev")) {
+      return "";
+    }
+    try (RandomAccessFile file = new RandomAccessFile(log.toFile(), "r")) {
+      byte[] tail = new byte[LOG_TAIL_BYTES];
+      file.seek(Math.max(0, file.length() - tail.length));
+      return Bytes.string(tail, 0, Math.max(0, file.read(tail)));
+    } catch (IOException unreadable) {
+      return "";
+    }
+  }
+}
