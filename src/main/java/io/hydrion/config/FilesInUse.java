@@ -159,8 +159,8 @@ public final class FilesInUse {
               + String.join("\n", conflicts.values())
               + (isInferred
                   ? "\n"
-                        + "If that server does not use this configuration file, change port and"
-                        + " pidfile in the file."
+                      + "If that server does not use this configuration file, change port and"
+                      + " pidfile in the file."
                   : ""));
     }
   }

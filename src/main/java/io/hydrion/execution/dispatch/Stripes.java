@@ -11,6 +11,9 @@ import io.hydrion.store.Keyspace;
  * {@code shards} that of the lock stripes that they form (decision 126).
  */
 public final class Stripes {
+  /** A shard may keep a mebibyte unused, which must remain a small part of the memory. */
+  private static final long BYTES_PER_SHARD = 32 << 20;
+
   private Stripes() {}
 
   /** How many shards a new keyspace has. */
@@ -19,9 +22,13 @@ public final class Stripes {
     return rounded(most > 0 ? most : Math.max(settings.get(SHARDS), enough(settings)));
   }
 
-  /** So many that threads rarely contend: 16 per thread. */
+  /** So many that threads rarely contend: 16 per thread, as far as the memory allows. */
   private static int enough(Settings settings) {
-    return rounded(settings.ioThreads() * 16);
+    return rounded(
+        Math.clamp(
+            Long.highestOneBit(Runtime.getRuntime().maxMemory() / BYTES_PER_SHARD),
+            16,
+            settings.ioThreads() * 16));
   }
 
   private static int rounded(int count) {
