@@ -156,6 +156,14 @@ public final class RecordCursor implements AutoCloseable {
     }
   }
 
+  /**
+   * The buffer, if it has grown to hold exactly the current record; else null. A caller that keeps
+   * it must neither use nor close the cursor again.
+   */
+  public byte @Nullable [] wholeBuffer() {
+    return record.size() == buffer.length ? buffer : null;
+  }
+
   /** The position from which {@link #next} looks for a record. */
   long position() {
     return next;

@@ -384,7 +384,10 @@ final class EventReader {
           long next = from;
           while ((to < PAGE_BYTES || cursor.record().isContinued()) && cursor.next()) {
             EventRecord record = cursor.record();
-            if (record.size() > bytes.length - to) {
+            byte[] whole = to == 0 && !record.isContinued() ? cursor.wholeBuffer() : null;
+            if (whole != null) { // a full server may have no memory for a second copy
+              return new StoreReplication.Records(whole, record.position() + 1);
+            } else if (record.size() > bytes.length - to) {
               int length = to + record.size() + (record.isContinued() ? to : 0);
               if (length - 2 * PAGE_BYTES > bytesMax) {
                 throw new ReadLimitException(length);
