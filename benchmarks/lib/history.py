@@ -370,9 +370,9 @@ class History:
 
         def serves():
             for node in nodes.values():
-                if advice := re.search(r"CLUSTER FAILOVER FORCE on ([0-9.]+):", str(node.call("INFO.WARNINGS"))):
+                if advice := re.search(r"It has restarted (?:from|with) .*? FAILOVER FORCE on ([0-9.]+):", str(node.call("INFO.WARNINGS"))):
                     nodes[advice[1]].call("CLUSTER", "FAILOVER", "FORCE")
-                    return True
+                    return False
             return all(b"cluster_state:ok" in node.call("CLUSTER", "INFO") for node in nodes.values())
 
         self.cluster.until(serves, "the slots are served, or a warning says how to accept the loss")
