@@ -442,7 +442,7 @@ public final class Replicas {
         .execute( // once it is blocked
             () -> {
               waiting.put(client, isReached);
-              journal.propagateToReplicas(GETACK);
+              journal.signal(GETACK);
               serveWaiting();
             });
   }
@@ -474,7 +474,7 @@ public final class Replicas {
     long until = now() + millisMax;
     endMillis = until;
     isEnding = true;
-    journal.propagateToReplicas(GETACK);
+    journal.signal(GETACK);
     long offset = journal.offset();
     while (isEnding && now() < until && count(offset, Replica::acknowledged) < online.length) {
       LockSupport.parkNanos(WAIT_NANOS);
@@ -514,9 +514,21 @@ public final class Replicas {
     return true;
   }
 
+  /**
+   * Requests a last acknowledgement, and then adds no request or ping to the stream until {@link
+   * #resumeSignals}. A server whose stream is longer than its successor's needs a full sync.
+   */
+  public void pauseSignals() {
+    journal.pauseSignals(GETACK);
+  }
+
+  public void resumeSignals() {
+    journal.resumeSignals();
+  }
+
   /** Requests an acknowledgement from all replicas. */
   public void askAll() {
-    journal.propagateToReplicas(GETACK);
+    journal.signal(GETACK);
   }
 
   /**
@@ -525,7 +537,7 @@ public final class Replicas {
   public void askFor(long offset) {
     if (askedOffset < offset || history.offset() < askedOffset) { // another stream
       askedOffset = journal.changedOffset();
-      journal.propagateToReplicas(GETACK);
+      journal.signal(GETACK);
     }
   }
 
@@ -558,7 +570,7 @@ public final class Replicas {
       if (now - pingedMillis >= SECONDS.toMillis(settings.get(REPL_PING_REPLICA_PERIOD))) {
         pingedMillis = now;
         if (mayPing && !isEnding) {
-          journal.propagateToReplicas(PING);
+          journal.signal(PING);
         }
       }
     } else if (settings.get(REPL_BACKLOG_TTL) > 0

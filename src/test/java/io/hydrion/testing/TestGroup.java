@@ -1,6 +1,7 @@
 package io.hydrion.testing;
 
 import static io.hydrion.cluster.TwoNodes.PATIENCE;
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
@@ -89,6 +90,7 @@ public final class TestGroup implements AutoCloseable {
   public void failOver() {
     second.client().call("CLUSTER", "FAILOVER");
     awaitReplica(first, second);
+    assertThat(KeptServers.info(second.client(), "sync_full")).isEqualTo("0");
   }
 
   @Override

@@ -60,6 +60,7 @@ final class Switchover {
     cluster.beginSwitchover(topology.slots(cluster.id()));
     try {
       server.streams().awaitAppends();
+      replicas.pauseSignals();
       long offset = server.replication().history().offset();
       await(replicas, id, offset);
       String refusal =
@@ -69,6 +70,7 @@ final class Switchover {
       }
       notifySuccessor(id);
     } finally {
+      replicas.resumeSignals();
       cluster.endSwitchover();
     }
   }
@@ -102,7 +104,7 @@ final class Switchover {
   /** Waits until a replica has all changes. */
   private void await(Replicas replicas, String id, long offset) throws IOException {
     long until = server.context().clock().monotonicMillis() + REPLICA_MILLIS_MAX;
-    replicas.askAll();
+
     for (Replica replica = find(replicas, id);
         replica == null || replica.acknowledged() < offset;
         replica = find(replicas, id)) {

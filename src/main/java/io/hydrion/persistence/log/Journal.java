@@ -103,6 +103,9 @@ public final class Journal {
   @GuardedBy("lock")
   private int database = -1;
 
+  @GuardedBy("lock")
+  private boolean areSignalsPaused;
+
   /** A part of the stream. */
   private record Range(long from, long to) {
     static final Range NONE = new Range(-1, -1);
@@ -303,6 +306,40 @@ public final class Journal {
         told = new Range(changedOffset(), offset.get() + (readers.isEmpty() ? 1 : command.length));
         notifyReaders(command, 0, command.length, Inserts.NONE, 1);
       }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** As {@link #propagateToReplicas}, for a ping or the like, which may be left out. */
+  public void signal(byte[] command) {
+    lock.lock();
+    try {
+      drain();
+      if (!areSignalsPaused) {
+        propagateToReplicas(command);
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Passes on a last {@link #signal}, and leaves out all others until {@link #resumeSignals}. */
+  public void pauseSignals(byte[] last) {
+    lock.lock();
+    try {
+      drain();
+      areSignalsPaused = true;
+      propagateToReplicas(last);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  public void resumeSignals() {
+    lock.lock();
+    try {
+      areSignalsPaused = false;
     } finally {
       lock.unlock();
     }
