@@ -114,9 +114,7 @@ final class IndexUpkeep {
       state.isLinked = false;
       index.allowBacklog();
       boolean hasBuilt = build(live, scan, began);
-      if (!server.budget().isWithinLimit()) {
-        server.reclaim().get().evictSoon();
-      }
+      evictIfOverLimit();
       boolean hasMerged = index.merge(!hasBuilt); // small segments take more than large ones
       state.starvedNanos = hasMerged ? 0 : state.starvedNanos;
       return hasBuilt || hasMerged;
@@ -132,8 +130,16 @@ final class IndexUpkeep {
     state.isLinked = state.isLinked || index.backlog() == 0;
     boolean isIdle = began - state.writtenNanos >= IDLE_NANOS;
     hasWorked |= index.merge(isIdle);
+    evictIfOverLimit(); // a merge may keep more than was estimated
+
     state.isSettled = isIdle && !hasWorked && index.backlog() == 0;
     return hasWorked;
+  }
+
+  private void evictIfOverLimit() {
+    if (!server.budget().isWithinLimit()) {
+      server.reclaim().get().evictSoon();
+    }
   }
 
   private boolean build(LiveIndex live, IndexScan scan, long beganNanos) {
