@@ -16,11 +16,11 @@ import io.hydrion.security.tls.SelfSignedCertificate;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.FileDisk;
+import io.hydrion.util.io.ReservedPorts;
 import io.hydrion.util.time.OffsetClock;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -60,6 +60,7 @@ public final class LocalDeployment implements AutoCloseable {
   private final int shardCount;
   private final int replicaCount;
   private final Path directory;
+  private final ReservedPorts ports = new ReservedPorts(InetAddress.getByName(HOST));
   private final @Nullable SelfSignedCertificate certificate;
   private final @Nullable LocalQuorum quorum;
   private final String secret = Node.randomId(Server.randomGenerator());
@@ -208,16 +209,16 @@ public final class LocalDeployment implements AutoCloseable {
   }
 
   private void startWitness() {
-    List<Integer> ports = freePorts(4);
+    int proxyPort = ports.reserve();
     witness =
         startServer(
-            ports.get(0),
-            ports.get(1),
+            0,
+            0,
             "cluster-witness yes",
-            "cluster-proxy-port " + ports.get(2),
-            "sentinel-port " + ports.get(3),
+            "cluster-proxy-port " + proxyPort,
+            "sentinel-port " + ports.reserve(),
             "sentinel-auth no");
-    addresses.add(HOST + ":" + ports.get(2));
+    addresses.add(HOST + ":" + proxyPort);
   }
 
   /** Adds a server on these ports; 0 picks a free one. */
@@ -231,7 +232,7 @@ public final class LocalDeployment implements AutoCloseable {
       Config.Builder config =
           Config.builder()
               .baseDirectory(Files.createTempDirectory(directory, "server"))
-              .port(port)
+              .port(port != 0 ? port : ports.reserve())
               .bind(HOST)
               .set("repl-diskless-sync-delay", "0")
               .set("search-timeout", "0"); // or tests would fail on a busy machine
@@ -244,7 +245,7 @@ public final class LocalDeployment implements AutoCloseable {
       }
       if (certificate != null) {
         config
-            .set("tls-port", Integer.toString(tlsPort != 0 ? tlsPort : freePorts(1).getFirst()))
+            .set("tls-port", Integer.toString(tlsPort != 0 ? tlsPort : ports.reserve()))
             .set("tls-cert-file", certificate.file().toString())
             .set("tls-key-file", certificate.keyFile().toString())
             .set("tls-ca-cert-file", certificate.file().toString())
@@ -254,17 +255,6 @@ public final class LocalDeployment implements AutoCloseable {
       directives.forEach(config::line);
       return new Hydrion(
           Server.start(config.build(), clock, Server.randomGenerator(), new FileDisk(), quorum));
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-  }
-
-  /** The ports differ, because each stays bound while the next is chosen. */
-  private static List<Integer> freePorts(int count) {
-    try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getByName(HOST))) {
-      List<Integer> ports = count == 1 ? new ArrayList<>() : freePorts(count - 1);
-      ports.add(socket.getLocalPort());
-      return ports;
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -567,6 +557,7 @@ public final class LocalDeployment implements AutoCloseable {
     }
     servers.reversed().forEach(Hydrion::close); // replicas first: they would miss their primaries
     servers.clear();
+    ports.close();
     FileDisk.deleteTemporary(directory);
   }
 
