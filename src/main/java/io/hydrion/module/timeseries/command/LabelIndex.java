@@ -92,10 +92,12 @@ public final class LabelIndex implements KeyListener {
 
   @Override
   public boolean wants(int database, Entry key, String event) {
+    if (OF_SAMPLES.contains(event)) {
+      return false;
+    }
     Partition partition = context.server().keyspace().shardOfSlot(key.slot()).partition(database);
     Indexed indexed = partition == null ? null : byPartition.get(partition);
-    return !OF_SAMPLES.contains(event)
-        && (ARRIVALS.contains(event) || (indexed != null && indexed.filter.mayContain(key)));
+    return ARRIVALS.contains(event) || (indexed != null && indexed.filter.mayContain(key));
   }
 
   @Override
