@@ -59,6 +59,7 @@ abstract class HostilePeersFixture {
     command.addAll(words("-XX:+ExplicitGCInvokesConcurrent -XX:+ExitOnOutOfMemoryError"));
     command.addAll(words("-XX:MinHeapFreeRatio=1 -XX:MaxHeapFreeRatio=2 -XX:TieredStopAtLevel=1"));
     command.add("--enable-native-access=ALL-UNNAMED");
+    command.add("-Xlog:gc:file=gc.log::filecount=0");
     command.addAll(List.of("-cp", System.getProperty("java.class.path"), Main.class.getName()));
     command.addAll(List.of("server", "--save", "", "--bind", "127.0.0.1"));
     command.addAll(words("--requirepass secret --port " + port + " --http-port " + httpPort));
@@ -132,6 +133,13 @@ abstract class HostilePeersFixture {
       socket.getOutputStream().write(body);
       return Bytes.string(socket.getInputStream().readAllBytes());
     }
+  }
+
+  /** How many collections of the whole heap the server has asked for. */
+  long requestedCollections() throws IOException {
+    return Files.readAllLines(directory.resolve("gc.log")).stream()
+        .filter(line -> line.contains("System.gc()"))
+        .count();
   }
 
   long info(String field) {

@@ -260,6 +260,7 @@ class SurvivalTest extends HostilePeersFixture {
 
   private void survive(Case attack) throws IOException {
     fillMost();
+    long collectionsBefore = requestedCollections();
     long evictedBefore = info("evicted_clients");
     ByteArrayOutputStream replies = new ByteArrayOutputStream();
     attack(
@@ -276,6 +277,8 @@ class SurvivalTest extends HostilePeersFixture {
     List.of("FLUSHALL", "SCRIPT FLUSH", "SLOWLOG RESET", "ACL LOG RESET").forEach(this::command);
     assertThat(isEvicted ? EVICTED : Bytes.string(replies.toByteArray()).replace("\r\n", " "))
         .contains(attack.replies);
+    // A client waits for each of these, so hundreds of them would stall the server.
+    assertThat(requestedCollections() - collectionsBefore).isLessThan(100);
   }
 
   @Test

@@ -23,6 +23,9 @@ public final class Heap {
   /** What an empty server keeps on the heap. */
   private static final long BASE_BYTES = YOUNG_BYTES + (16L << 20);
 
+  private static final long HEADROOM_BYTES =
+      Math.min(YOUNG_BYTES / 2, Runtime.getRuntime().maxMemory() / 32);
+
   private static final List<MemoryBudget> BUDGETS = new CopyOnWriteArrayList<>();
 
   /** Bytes of the arrays that have been found to fit, and are being allocated. */
@@ -59,9 +62,12 @@ public final class Heap {
     return (bytes >= 0 && bytes <= UNCHECKED_MAX) || fits(bytes, bytes);
   }
 
-  /** Whether the limit has been reached, by whatever: those who keep allocating have to stop. */
+  /**
+   * Whether the limit has been reached, by whatever: those who keep allocating have to stop. A
+   * collection must leave some headroom, or they would need another one after each allocation.
+   */
   public static boolean isExhausted() {
-    return !fits(0, 0);
+    return !fits(0, fitsBesideGarbage(0) ? 0 : HEADROOM_BYTES);
   }
 
   /**
@@ -73,7 +79,7 @@ public final class Heap {
   public static boolean fits(long totalBytes, long newBytes) {
     if (sum(MemoryBudget::storedBytes) + totalBytes > capacity()) {
       return false;
-    } else if (HeapTrimmer.collectUnless(() -> fitsBesideGarbage(newBytes))) {
+    } else if (HeapTrimmer.collectUnless(freed -> fitsBesideGarbage(newBytes - freed))) {
       return true;
     }
     // Stalled clients may be what fills the heap, and they are closed only during a shortage.
@@ -174,6 +180,11 @@ public final class Heap {
   /** About how much of the heap the servers' data and idle buffers take. */
   static long heldBytes() {
     return BufferPool.idleBytes() + sum(MemoryBudget::heapBytes);
+  }
+
+  /** As {@link #heldBytes}, with the work that is under way. */
+  static long countedBytes() {
+    return heldBytes() + sum(budget -> budget.work().used());
   }
 
   /** Bytes of all objects, live or not. */

@@ -5,6 +5,7 @@ import java.lang.management.ManagementFactory;
 import java.lang.ref.WeakReference;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,11 +16,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class HeapTrimmer {
   private static final long PERIOD_NANOS = 100_000_000;
-
-  /**
-   * After a collection that has not helped, the next one waits for so long, unless data is deleted.
-   */
-  private static final long BACKOFF_NANOS = 250_000_000;
 
   /** The heap may exceed what the server holds by this much more than after the last cycle. */
   private static final long SLACK_BYTES = 16L << 20;
@@ -42,8 +38,7 @@ public final class HeapTrimmer {
   // Guarded by the class's lock.
   private static long endNanos = System.nanoTime();
   private static long durationNanos;
-  private static long heldWhenFailed;
-  private static long failedNanos = endNanos - BACKOFF_NANOS;
+  private static final CollectionBackoff BACKOFF = new CollectionBackoff();
 
   /** By how much the heap has exceeded what the server holds after the last cycle. */
   private static long level = USUAL_BYTES;
@@ -91,20 +86,26 @@ public final class HeapTrimmer {
   /**
    * Frees what it can until a condition holds, and returns whether it does. An embedded server
    * leaves that to the JVM, and gets true.
+   *
+   * @param wouldBeEnough whether the condition would hold if this many more bytes of garbage were
+   *     freed
    */
-  public static boolean collectUnless(BooleanSupplier isEnough) {
-    return !isRunning || isEnough.getAsBoolean() || collectUntil(isEnough);
+  public static boolean collectUnless(LongPredicate wouldBeEnough) {
+    return !isRunning || wouldBeEnough.test(0) || collectUntil(wouldBeEnough);
   }
 
-  private static synchronized boolean collectUntil(BooleanSupplier isEnough) {
+  private static synchronized boolean collectUntil(LongPredicate wouldBeEnough) {
+    BooleanSupplier isEnough = () -> wouldBeEnough.test(0);
     if (!isEnough.getAsBoolean()) { // it may have waited for another thread's collection
       Heap.dropIdle();
     }
-    if (System.nanoTime() - failedNanos < BACKOFF_NANOS
-        && Heap.heldBytes() > heldWhenFailed - Heap.UNCHECKED_MAX) {
+    long counted = Heap.countedBytes(); // what is released during the cycles may survive them
+    if (!BACKOFF.allows(usage(counted), wouldBeEnough)) {
       return isEnough.getAsBoolean();
     }
-    long held = Heap.heldBytes();
+    if (!isEnough.getAsBoolean() && wouldBeEnough.test(Heap.YOUNG_BYTES)) {
+      collectYoung(); // most garbage is there, and this takes a fraction of a cycle's time
+    }
     // The second cycle finds floating garbage, and gives back what the first has emptied.
     for (int cycles = 0; cycles < 2 && !isEnough.getAsBoolean(); cycles++) {
       collect();
@@ -113,9 +114,12 @@ public final class HeapTrimmer {
     if (isEnough.getAsBoolean()) {
       return true;
     }
-    failedNanos = System.nanoTime();
-    heldWhenFailed = held;
+    BACKOFF.recordFailure(usage(counted));
     return false;
+  }
+
+  private static CollectionBackoff.Usage usage(long counted) {
+    return new CollectionBackoff.Usage(System.nanoTime(), Heap.usedBytes(), counted);
   }
 
   /**
@@ -126,13 +130,18 @@ public final class HeapTrimmer {
   private static void awaitMixedCollections(BooleanSupplier isEnough) {
     long least = Long.MAX_VALUE;
     for (int i = 0, futile = 0; i < MIXED_MAX && futile < 2 && !isEnough.getAsBoolean(); i++) {
-      WeakReference<Object> young = new WeakReference<>(new Object());
-      for (long filled = 0; !young.refersTo(null) && filled < USUAL_BYTES; filled += FILLER_BYTES) {
-        filler = new byte[FILLER_BYTES];
-      }
+      collectYoung();
       long used = Heap.usedBytes();
       futile = used < least - FILLER_BYTES * 16 ? 0 : futile + 1;
       least = Math.min(least, used);
+    }
+  }
+
+  /** Fills the young generation until the JVM collects it. */
+  private static void collectYoung() {
+    WeakReference<Object> young = new WeakReference<>(new Object());
+    for (long filled = 0; !young.refersTo(null) && filled < USUAL_BYTES; filled += FILLER_BYTES) {
+      filler = new byte[FILLER_BYTES];
     }
   }
 

@@ -156,7 +156,7 @@ final class LuaHost {
   private void end(ScriptRun run, String error) {
     if (caller.run() == run) {
       kill(run, error);
-      throw ScriptErrors.raise(ScriptErrors.of(lua, error));
+      throw ScriptErrors.raise(ScriptErrors.ofReply(lua, error));
     }
   }
 }

@@ -5,6 +5,7 @@ import static io.hydrion.config.Directives.BUSY_REPLY_THRESHOLD;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.memory.Heap;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.util.Scheduler;
 import java.util.Comparator;
 import java.util.List;
@@ -28,8 +29,7 @@ final class RunningScripts {
   static final String BUSY_FUNCTION =
       "BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.";
 
-  private static final String KILLED = "Script killed by user with SCRIPT KILL...";
-  private static final String NO_MEMORY = "not enough memory";
+  private static final String KILLED = "ERR Script killed by user with SCRIPT KILL...";
 
   private static final Logger LOG = LogManager.getLogger(RunningScripts.class);
   private static final long LOOK_MILLIS = 20;
@@ -94,7 +94,7 @@ final class RunningScripts {
           context.budget().work().available() >= 0 && !context.budget().isWithinLimit();
       suspects.stream()
           .filter(run -> !(run.hasWritten && isStoreAtFault))
-          .forEach(run -> run.kill(NO_MEMORY));
+          .forEach(run -> run.kill(NoMemoryException.WORK_ERROR));
     }
   }
 

@@ -91,7 +91,7 @@ final class ScriptRun {
     return killError != null;
   }
 
-  /** Kills the script after its current step. */
+  /** Kills the script after its current step, with an error reply that includes its code. */
   void kill(String error) {
     killError = error;
     if (host instanceof LuaHost current) {

@@ -248,7 +248,7 @@ public final class Reclaimer implements DirectReclaim {
     }
     if ((bytes >= BYTES_PER_ASSIST || isOvercommitted) && HeapTrimmer.isRunning()) {
       isOvercommitted = false;
-      boolean unused = HeapTrimmer.collectUnless(() -> !Heap.isOvercommitted());
+      boolean unused = HeapTrimmer.collectUnless(freed -> !Heap.isOvercommitted());
     }
   }
 

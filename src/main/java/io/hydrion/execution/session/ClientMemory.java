@@ -415,7 +415,7 @@ public final class ClientMemory {
   }
 
   /** Closes a client for the memory that it holds. */
-  private void evict(Session session, String reason) {
+  public void evict(Session session, String reason) {
     if (!session.isCutOff()) {
       evict(new Holder(session, session.heldBytes.get()), reason);
     }
@@ -430,9 +430,9 @@ public final class ClientMemory {
         session.address(),
         new UserData(Printable.line(name.substring(0, Math.min(name.length(), LOGGED_NAME_MAX)))),
         holder.bytes + ", because " + reason);
+    countEvicted();
     session.cutOff();
     stopCounting(session);
-    countEvicted();
     session.output().close(false);
   }
 }

@@ -314,10 +314,8 @@ final class QueryBuffer {
     byte[] larger = session.isCutOff() || size < needed ? null : BufferPool.tryTake(size);
     if (larger != null) {
       replace(larger);
-    } else if (!session.isCutOff()) {
-      LOG.warn("Closing client {}: no memory for its query buffer", session.address());
-      session.cutOff();
-      channel.close();
+    } else {
+      context.clientMemory().evict(session, "there is no memory for its query buffer");
     }
     return larger != null;
   }

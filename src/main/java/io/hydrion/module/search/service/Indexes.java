@@ -342,9 +342,8 @@ final class Indexes implements KeyListener {
   @Override
   public void keyChanged(KeyChange change, ChangeOrigin origin) {
     byte[] key = change.key().bytes();
-    for (IndexesByPrefix.Match match = byPrefix.find(change.database(), key, 0, key.length);
-        match != null;
-        match = match.outer()) {
+    IndexesByPrefix.Match first = byPrefix.find(change.database(), key, 0, key.length);
+    for (IndexesByPrefix.Match match = first; match != null; match = match.outer()) {
       LiveIndex live = match.live();
       if (!(context.isLoading() && live.scan() instanceof IndexScan scan && scan.progress() == 0)) {
         if (origin.isCompound()) {
@@ -355,7 +354,11 @@ final class Indexes implements KeyListener {
         // Eviction follows only after the command, which may write thousands of documents.
         if (server.budget().machineExcess() > server.budget().work().limit() / 2
             && Heap.isExhausted()) {
-          fail(live, NoMemoryException.forData(0));
+          // Any index that stayed open would fill the heap again, at the cost of more collections.
+          for (IndexesByPrefix.Match each = first; each != null; each = each.outer()) {
+            fail(each.live(), NoMemoryException.forData(0));
+          }
+          return;
         }
       }
     }
