@@ -212,9 +212,7 @@ public final class SegmentWriter {
   public void sync() throws IOException {
     syncLock.lock();
     try {
-      if (failure instanceof IOException before) {
-        throw new IOException(before.getMessage(), before);
-      }
+      checkNotFailed();
       long upTo = size;
       if (upTo > syncedSize) {
         syncFile();
@@ -222,6 +220,13 @@ public final class SegmentWriter {
       }
     } finally {
       syncLock.unlock();
+    }
+  }
+
+  /** After a failed sync, the kernel may report success without having saved the earlier bytes. */
+  private void checkNotFailed() throws IOException {
+    if (failure instanceof IOException before) {
+      throw new IOException(before.getMessage(), before);
     }
   }
 
@@ -254,6 +259,7 @@ public final class SegmentWriter {
   public boolean rotateNow(long next) throws IOException {
     syncLock.lock();
     try {
+      checkNotFailed();
       EventSegment made = EventSegment.of(segments.directory(), next, 0);
       Disk.Output old = out;
       try {
