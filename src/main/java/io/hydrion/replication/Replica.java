@@ -1,8 +1,14 @@
 package io.hydrion.replication;
 
+import static java.util.Objects.requireNonNull;
+
 import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.Session;
+import io.hydrion.persistence.rdb.RdbDialect;
 import io.hydrion.replication.Backlog.Position;
+import io.hydrion.store.Keyspace;
+import io.hydrion.store.Partition;
+import io.hydrion.util.io.Addresses;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
@@ -46,6 +52,8 @@ public final class Replica {
   private volatile boolean knowsNewIds;
   private volatile boolean knowsEvents;
   private volatile boolean findsEnd;
+  private volatile @Nullable RdbDialect announcedDialect;
+  private volatile boolean wasSentCopy;
   private volatile boolean wantsFileOnly;
   private volatile boolean wantsFunctionsOnly;
   private volatile boolean isReady;
@@ -65,8 +73,7 @@ public final class Replica {
   Replica(Session session, LongConsumer onSent) {
     this.onSent = onSent;
     this.session = session;
-    String from = session.address();
-    address = from.substring(0, Math.max(0, from.lastIndexOf(':')));
+    address = Addresses.hostOf(session.address());
   }
 
   public Session session() {
@@ -79,6 +86,9 @@ public final class Replica {
 
   void enter(State next) {
     state = next;
+    if (next == State.COPYING) {
+      wasSentCopy = true;
+    }
   }
 
   public boolean isOnline() {
@@ -127,6 +137,42 @@ public final class Replica {
 
   public void setKnowsEvents(boolean value) {
     knowsEvents = value;
+  }
+
+  /** Records the version of Valkey that it has announced. */
+  public void setValkeyVersion(String version) {
+    announcedDialect = RdbDialect.ofValkey(version);
+  }
+
+  /** Whether it is Valkey 8 or later. Hydrion and its tools announce such a version too. */
+  private boolean isValkey() {
+    return announcedDialect != null && !knowsEvents && port > 0;
+  }
+
+  /** The dialect of its full syncs. */
+  RdbDialect dialect() {
+    return isValkey() ? requireNonNull(announcedDialect) : RdbDialect.REDIS;
+  }
+
+  /**
+   * Names data that this replica cannot store; null if none is known. Redis announces no version.
+   */
+  public @Nullable String unsupportedData(Keyspace keyspace) {
+    if (!isValkey()) {
+      return null;
+    } else if (keyspace.sum(Partition::newer) > 0) {
+      return "arrays, or streams with features of Redis 8.8";
+    }
+    return dialect() == RdbDialect.REDIS && keyspace.sum(Partition::fieldExpiring) > 0
+        ? "hash fields with a TTL"
+        : null;
+  }
+
+  /**
+   * Whether it is a server that has been sent a copy, or a part of one, and has not confirmed it.
+   */
+  boolean hasUnconfirmedCopy() {
+    return wasSentCopy && !hasAcknowledged && acknowledges && !wantsFileOnly && port > 0;
   }
 
   /** Whether it takes a copy of unknown length, which ends with a mark (capa eof). */

@@ -20,6 +20,7 @@ import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.persistence.lifecycle.SnapshotService;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.persistence.rdb.RdbFileWriter;
+import io.hydrion.persistence.snapshot.Snapshot;
 import io.hydrion.replication.Backlog.Position;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -66,6 +67,7 @@ public final class Replicas {
   /** The replicas that are receiving the stream. */
   private volatile Replica[] online = {};
 
+  private final FailedSyncs failedSyncs = new FailedSyncs();
   private final AtomicLong copied = new AtomicLong();
   private final AtomicLong resumed = new AtomicLong();
   private final AtomicLong refused = new AtomicLong();
@@ -135,6 +137,9 @@ public final class Replicas {
   public void forget(Session session) {
     waiting.remove(session);
     if (bySession.remove(session) instanceof Replica replica) {
+      if (replica.hasUnconfirmedCopy()) {
+        failedSyncs.failed(replica, now());
+      }
       boolean hasSpace = away.size() < AWAY_MAX && settings.get(REPL_LOG_RETENTION) > 0;
       if (replica.isOnline() && replica.port() > 0 && hasSpace) {
         replica.leave(now());
@@ -180,6 +185,11 @@ public final class Replicas {
         .filter(replica -> replica.state() != Replica.State.NEW)
         .sorted(Comparator.comparingLong(replica -> replica.session().id()))
         .toList();
+  }
+
+  /** The addresses of the replicas that have recently failed to load a full sync. */
+  public List<String> failedSyncs() {
+    return failedSyncs.addresses(now());
   }
 
   /** The number of full syncs requested. */
@@ -302,6 +312,11 @@ public final class Replicas {
     }
 
     @Override
+    public Snapshot.Purpose purpose() {
+      return new Snapshot.Purpose(false, replica.dialect());
+    }
+
+    @Override
     public boolean wantsKeys() {
       return !replica.wantsFunctionsOnly();
     }
@@ -394,6 +409,7 @@ public final class Replicas {
     if (bySession.get(session) instanceof Replica replica) {
       if (replica.acknowledge(offset, synced, now())) {
         LOG.info("Synchronization with replica {} succeeded", session.address());
+        failedSyncs.succeeded(replica);
       }
       countGoodReplicas();
       serveWaiting();

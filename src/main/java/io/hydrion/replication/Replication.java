@@ -23,6 +23,7 @@ import io.hydrion.persistence.lifecycle.Quarantine;
 import io.hydrion.persistence.lifecycle.RdbSaver;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.util.Slots;
+import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.Network;
 import java.io.IOException;
@@ -379,7 +380,7 @@ public final class Replication implements AutoCloseable {
 
   private synchronized boolean replicaOf(String host, int port, boolean handsOver) {
     PrimaryLink old = link;
-    if (isClosed || (old != null && old.host().equalsIgnoreCase(host) && old.port() == port)) {
+    if (isClosed || (old != null && Addresses.isSameHost(old.host(), host) && old.port() == port)) {
       return false;
     }
     if (old != null) {

@@ -401,7 +401,8 @@ public final class Keyspace {
     return sums;
   }
 
-  private long sum(ToLongFunction<Partition> of) {
+  /** Adds up a figure of all partitions, without their locks. */
+  public long sum(ToLongFunction<Partition> of) {
     long sum = 0;
     for (int db = 0; db < databases(); db++) {
       sum += sum(db, of);

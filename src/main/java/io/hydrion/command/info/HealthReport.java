@@ -23,6 +23,7 @@ import io.hydrion.store.NamedStore;
 import io.hydrion.store.tier.DiskTier;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Addresses;
 import io.hydrion.util.text.Printable;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -107,8 +108,8 @@ final class HealthReport {
       found.add(
           critical(
               "primary-down",
-              "This replica does not follow its primary %s:%s, so its data may be old."
-                  .formatted(link.host(), link.port()),
+              "This replica does not follow its primary %s, so its data may be old."
+                  .formatted(Addresses.text(link.host(), link.port())),
               "Wait if a full sync is under way. Otherwise check that the primary runs, and"
                   + " accepts this replica's login."));
     }
@@ -124,14 +125,30 @@ final class HealthReport {
               "Fewer replicas are up to date than min-replicas-to-write, so writes are refused.",
               "Start the replicas that are down, or lower that setting."));
     }
+    for (String address : sources.replication().replicas().failedSyncs()) {
+      found.add(
+          warning(
+              "replica-sync-failed",
+              "The replica " + address + " has disconnected without loading its full sync.",
+              "Its log has the reason. It may lack memory, or not know a type that is used here,"
+                  + " such as expiring hash fields, arrays, JSON or tables."));
+    }
     for (Replica replica : sources.replication().replicas().connected()) {
+      if (replica.unsupportedData(context.keyspace()) instanceof String data) {
+        found.add(
+            warning(
+                "replica-lacks-type",
+                "The replica %s runs a Valkey that cannot store some of this server's data: %s."
+                    .formatted(Addresses.text(replica.address(), replica.port()), data),
+                "Remove that data before you switch to the replica."));
+      }
       long silent = context.clock().millis() - replica.lastContactMillis();
       if (replica.isOnline() && silent >= SILENT_MILLIS) {
         found.add(
             warning(
                 "replica-silent",
-                "The replica %s:%s has acknowledged nothing for %s seconds."
-                    .formatted(replica.address(), replica.port(), silent / 1000),
+                "The replica %s has acknowledged nothing for %s seconds."
+                    .formatted(Addresses.text(replica.address(), replica.port()), silent / 1000),
                 "Check its load, its disk and the network."));
       }
     }

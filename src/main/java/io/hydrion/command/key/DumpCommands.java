@@ -210,13 +210,13 @@ public final class DumpCommands {
     }
     ValueType old = Database.typeOf(entry);
     request.db().storeDraft(entry, draft, expireAt == 0 ? Partition.NEVER : expireAt);
+    request.db().changed(entry, KeyspaceEvents.GENERIC, "restore");
     EvictionPolicy policy = request.db().policy();
     long now = request.now();
     if ((options.frequency >= 0 && policy.frequency(0, now) >= 0)
         || (options.idleSeconds >= 0 && policy.idleSeconds(0, now) >= 0)) {
       entry.setAccess(policy.restored(options.idleSeconds, (int) options.frequency, now));
     }
-    request.db().changed(entry, KeyspaceEvents.GENERIC, "restore");
     request.db().signalOverwritten(entry, old);
     if (ttl != 0 && !options.isAbsolute) {
       Effects effect =
@@ -225,14 +225,17 @@ public final class DumpCommands {
     }
   }
 
-  /** Whether a payload has a known version and, if that is checked, a valid checksum. */
+  /** Whether a payload has a valid version and, if that is checked, a valid checksum. */
   public static boolean isWhole(byte[] a, int off, int len, boolean skipsSum) {
     if (len < FOOT_BYTES) {
       return false;
     }
     int foot = off + len - FOOT_BYTES;
     long sum = Bytes.getLong(a, foot + 2);
-    return RdbVersion.isKnown(Bytes.getShort(a, foot))
-        && (skipsSum || sum == Crc64.update(0, a, off, len - FOOT_BYTES + 2));
+    int version = Bytes.getShort(a, foot);
+    // Redis 8.10 replicates HIMPORT as a RESTORE without a checksum.
+    boolean hasNoSum = sum == 0 && RdbVersion.hasTemplates(version);
+    return RdbVersion.isValid(version)
+        && (skipsSum || hasNoSum || sum == Crc64.update(0, a, off, len - FOOT_BYTES + 2));
   }
 }

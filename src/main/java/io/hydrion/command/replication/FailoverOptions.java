@@ -6,6 +6,7 @@ import io.hydrion.replication.Failover;
 import io.hydrion.replication.Replica;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Addresses;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -67,7 +68,7 @@ final class FailoverOptions {
       return null;
     }
     for (Replica replica : replicas) {
-      if (replica.address().equalsIgnoreCase(host) && replica.port() == port) {
+      if (Addresses.isSameHost(replica.address(), host) && replica.port() == port) {
         target = replica;
         return replica.isOnline() ? null : "ERR FAILOVER target replica is not online.";
       }

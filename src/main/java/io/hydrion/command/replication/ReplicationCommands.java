@@ -347,6 +347,7 @@ public final class ReplicationCommands {
             ? null
             : "ERR This node lacks some of that";
       case "version":
+        replica.setValkeyVersion(request.text(value));
         return null;
       default:
         return "ERR Unrecognized REPLCONF option: " + request.textOfC(i);

@@ -84,8 +84,8 @@ public final class SnapshotService {
   /** The files of the copies that exist, named or not, each by a token of its own. */
   private final Map<Object, Path> copyFiles = new ConcurrentHashMap<>();
 
-  /** The latest copy for other servers, which may be gone. */
-  private volatile @Nullable FullSyncSnapshot shared;
+  /** The latest copy for each kind of other server, which may be gone. */
+  private final Map<Snapshot.Purpose, FullSyncSnapshot> shared = new ConcurrentHashMap<>();
 
   private final List<Runnable> afterSave = new CopyOnWriteArrayList<>();
   private volatile Supplier<Replication> replicationOffset = () -> Replication.NONE;
@@ -241,7 +241,7 @@ public final class SnapshotService {
 
   /** Begins a snapshot for the server's own files; {@link #write} must follow. */
   Snapshot begin(Runnable atMoment) {
-    Snapshot snapshot = newSnapshot(null, true, atMoment);
+    Snapshot snapshot = newSnapshot(null, Snapshot.Purpose.FILE, atMoment);
     if (settings.get(TIER_SKIP_DAMAGED)) {
       snapshot.skipDamage();
     }
@@ -249,7 +249,8 @@ public final class SnapshotService {
     return snapshot;
   }
 
-  private Snapshot newSnapshot(@Nullable BitSet slots, boolean isDurable, Runnable atMoment) {
+  private Snapshot newSnapshot(
+      @Nullable BitSet slots, Snapshot.Purpose purpose, Runnable atMoment) {
     Replication[] at = {Replication.NONE};
     List<byte[]> libraries = new ArrayList<>();
     Snapshot snapshot =
@@ -258,7 +259,7 @@ public final class SnapshotService {
             settings.get(RDBCOMPRESSION),
             usage(),
             slots,
-            isDurable,
+            purpose,
             () -> {
               atMoment.run();
               at[0] = replicationOffset.get();
@@ -320,6 +321,8 @@ public final class SnapshotService {
   public interface Taker {
     Session session();
 
+    Snapshot.Purpose purpose();
+
     /** Whether there are not only functions in it. */
     boolean wantsKeys();
 
@@ -379,7 +382,7 @@ public final class SnapshotService {
     Object token = new Object();
     copyFiles.put(token, file);
     try {
-      writeKeys(newSnapshot(slots, false, atMoment), file);
+      writeKeys(newSnapshot(slots, Snapshot.Purpose.TRANSFER, atMoment), file);
       try (Disk.Input input = disk.open(file)) {
         RdbToCommands.convert(input, to, -1, isAborted);
       }
@@ -413,7 +416,7 @@ public final class SnapshotService {
     try {
       disk.delete(to);
       try (Disk.Output output = disk.create(to)) {
-        Snapshot snapshot = newSnapshot(slots, true, () -> {});
+        Snapshot snapshot = newSnapshot(slots, Snapshot.Purpose.FILE, () -> {});
         snapshot.setReplicationOffset(Replication.NONE); // nobody may continue from it
         snapshot.delayKeys(
             () -> {
@@ -469,7 +472,7 @@ public final class SnapshotService {
   private FullSyncSnapshot.Reader copyFor(Taker to) throws IOException {
     while (true) {
       synchronized (copies) {
-        FullSyncSnapshot current = shared;
+        FullSyncSnapshot current = shared.get(to.purpose());
         if (current != null
             && to.wantsKeys()
             && to.wantsRest() == current.hasRest()
@@ -504,7 +507,7 @@ public final class SnapshotService {
               to.wantsRest(),
               () -> copyFiles.remove(token));
       FullSyncSnapshot.Reader reader = copy.open(to.findsEnd());
-      Snapshot snapshot = to.wantsKeys() ? newSnapshot(null, false, to::atMoment) : null;
+      Snapshot snapshot = to.wantsKeys() ? newSnapshot(null, to.purpose(), to::atMoment) : null;
       if (snapshot != null) {
         copy.begin(snapshot.replicationOffset(), snapshot::abort);
         snapshot.delayKeys(
@@ -512,7 +515,7 @@ public final class SnapshotService {
               copy.awaitReaders();
               return settings.get(RDB_KEY_SAVE_DELAY);
             });
-        shared = copy;
+        shared.put(to.purpose(), copy);
       }
       Thread thread = new Thread(() -> write(snapshot, copy, to::writeRest), "hydrion-copy-" + id);
       thread.setDaemon(true);

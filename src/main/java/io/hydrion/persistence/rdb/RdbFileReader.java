@@ -14,8 +14,8 @@ import java.io.UncheckedIOException;
 import java.util.BitSet;
 
 /**
- * Reads an RDB file of Redis 2.6 to 8.8 or Valkey 7.2 to 9.1 sequentially, through a window of
- * bounded size. Belongs to one thread.
+ * Reads an RDB file of Redis (since 2.6) or Valkey sequentially, through a window of bounded size.
+ * Belongs to one thread.
  */
 public final class RdbFileReader {
   /** How many bytes to fetch at once by default. */
@@ -166,7 +166,7 @@ public final class RdbFileReader {
       }
       number = number * 10 + (c - '0');
     }
-    if (number == 0 || !RdbVersion.isKnown(number) || RdbVersion.isValkey(number) != isValkey) {
+    if (number == 0 || !RdbVersion.isValid(number) || RdbVersion.isValkey(number) != isValkey) {
       throw new RdbFormatException("Can't handle RDB format version " + number);
     }
     version = number;
@@ -176,6 +176,11 @@ public final class RdbFileReader {
   private boolean readPart(RdbFileSink sink) {
     state = "read-type";
     int opcode = in.u8();
+    if (opcode == RdbOpcode.HASH_TEMPLATE && RdbVersion.hasTemplates(version)) {
+      state = "read-hash-template";
+      values.templates().readDefinition();
+      return true;
+    }
     switch (opcode) {
       case RdbOpcode.EXPIRY -> {
         state = "read-expire";
@@ -275,9 +280,7 @@ public final class RdbFileReader {
   }
 
   private void readKey(int kind, RdbFileSink sink) {
-    if (!RdbType.isKnown(kind, version)) {
-      throw new RdbFormatException("Invalid object type: " + kind);
-    }
+    RdbType.requireKnown(kind, version);
     state = "read-key";
     in.string(name);
     type = kind;

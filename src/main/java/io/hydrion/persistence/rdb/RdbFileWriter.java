@@ -7,7 +7,6 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.util.Locale;
 
 /**
  * Writes an RDB file: header, functions, keys that other threads have encoded, end. Belongs to one
@@ -64,7 +63,7 @@ public final class RdbFileWriter {
 
   /** Writes the header. */
   public void head(int version) throws IOException {
-    byte[] magic = Bytes.of(String.format(Locale.ROOT, "REDIS%04d", version));
+    byte[] magic = RdbVersion.header(version);
     run(() -> out.bytes(magic, 0, magic.length));
   }
 

@@ -24,6 +24,11 @@ public final class RdbKeyWriter {
     values = new RdbWriter(out);
   }
 
+  /** Chooses the encodings of values. The default is {@link RdbDialect#REDIS}. */
+  public void setDialect(RdbDialect dialect) {
+    values.setDialect(dialect);
+  }
+
   /** Makes the next key name its database, since it need not follow the previous key. */
   public void begin() {
     database = NONE;

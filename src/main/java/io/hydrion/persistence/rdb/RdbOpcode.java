@@ -2,6 +2,9 @@ package io.hydrion.persistence.rdb;
 
 /** The opcodes between the keys of an RDB file. */
 final class RdbOpcode {
+  /** Field names that several hashes share; since Redis 8.10. */
+  static final int HASH_TEMPLATE = 242;
+
   /** What modules of Redis say about the next key; for Valkey, slots that were being moved. */
   static final int KEY_METADATA = 243;
 

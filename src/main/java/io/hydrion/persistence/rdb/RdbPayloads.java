@@ -11,7 +11,6 @@ import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Arrays;
-import java.util.Locale;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -84,8 +83,7 @@ public final class RdbPayloads {
     public void writeCommands(Disk.Output to) throws IOException {
       int end = payload.size() - FOOT;
       int version = Bytes.getShort(payload.array(), end);
-      String magic = RdbVersion.isValkey(version) ? "VALKEY%03d" : "REDIS%04d";
-      byte[] head = Bytes.of(String.format(Locale.ROOT, magic, version));
+      byte[] head = RdbVersion.header(version);
       RdbOutput file = new RdbOutput(false, payload.size() + name.length + 64, null);
       file.bytes(head, 0, head.length);
       file.u8(RdbOpcode.EXPIRY_MILLIS);
@@ -180,10 +178,30 @@ public final class RdbPayloads {
     void run() throws IOException;
   }
 
+  /** Encodes a hash without its template, which may be elsewhere in the file. */
+  private static final class PlainHash extends IgnoredValue {
+    private final RdbOutput fields = new RdbOutput(false);
+    private long count;
+
+    @Override
+    public void hashField(RdbString field, RdbString value, long expireAt) {
+      fields.string(field.bytes(), field.offset(), field.length());
+      fields.string(value.bytes(), value.offset(), value.length());
+      count++;
+    }
+
+    void writeTo(RdbOutput payload) {
+      payload.u8(RdbType.HASH);
+      payload.length(count);
+      payload.bytes(fields.array(), 0, fields.size());
+    }
+  }
+
   private final class Keys implements RdbFileSink {
     private final Predicate<byte[]> wanted;
     private final Sink sink;
     private @Nullable Key key;
+    private @Nullable PlainHash plainHash;
     private byte[] contentType = Bytes.EMPTY;
 
     Keys(Predicate<byte[]> wanted, Sink sink) {
@@ -198,6 +216,10 @@ public final class RdbPayloads {
       if (wanted.test(copy)) {
         key = new Key(database, copy, expireAt, idleSeconds, frequency, new RdbOutput(false));
         contentType = reader.isString() ? reader.contentType() : Bytes.EMPTY;
+        if (RdbType.isTemplateHash(reader.type())) {
+          plainHash = new PlainHash();
+          return plainHash;
+        }
         valueFrom = reader.offset();
       }
       return IgnoredValue.INSTANCE;
@@ -214,9 +236,13 @@ public final class RdbPayloads {
     @Override
     public void endKey() {
       if (key instanceof Key whole) {
-        whole.payload.u8(reader.type());
-        whole.payload.bytes(
-            kept, (int) (valueFrom - keptFrom), (int) (reader.offset() - valueFrom));
+        if (plainHash != null) {
+          plainHash.writeTo(whole.payload);
+        } else {
+          whole.payload.u8(reader.type());
+          whole.payload.bytes(
+              kept, (int) (valueFrom - keptFrom), (int) (reader.offset() - valueFrom));
+        }
         ContentTypes.write(whole.payload, contentType);
         RdbWriter.endPayload(whole.payload, reader.version());
         dropKey();
@@ -227,6 +253,7 @@ public final class RdbPayloads {
     @Override
     public void dropKey() {
       key = null;
+      plainHash = null;
       valueFrom = -1;
     }
 

@@ -11,6 +11,7 @@ import io.hydrion.persistence.rdb.encoding.Zipmap;
 import io.hydrion.store.Partition;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.DoubleText;
+import org.jspecify.annotations.Nullable;
 
 /** Reads values in all encodings of every {@link RdbVersion}, and trusts none of them. */
 public final class RdbReader {
@@ -30,6 +31,7 @@ public final class RdbReader {
   private final RdbInput in;
   private int version;
   private ValueSink sink;
+  private @Nullable HashTemplates templates;
   private final RdbString first = new RdbString();
   private final RdbString second = new RdbString();
   private final RdbString third = new RdbString();
@@ -62,6 +64,7 @@ public final class RdbReader {
    */
   public void readValueWithElementsUpTo(long elementBytes) {
     int type = in.u8();
+    RdbType.requireKnown(type, version);
     if (type != RdbType.STRING && type != RdbType.MODULE_2) {
       in.limitStrings(elementBytes);
     }
@@ -125,6 +128,13 @@ public final class RdbReader {
         yield true;
       }
       case RdbType.ARRAY -> array() > 0;
+      case RdbType.HASH_TEMPLATE_LISTPACK,
+          RdbType.HASH_TEMPLATE_LISTPACK_REFERENCE,
+          RdbType.HASH_TEMPLATE_ARRAY,
+          RdbType.HASH_TEMPLATE_ARRAY_REFERENCE -> {
+        templates().readHash(type, sink);
+        yield true;
+      }
       case RdbType.MODULE_2 -> {
         RdbModules.read(in, in.length(), sink::object);
         yield true;
@@ -134,6 +144,13 @@ public final class RdbReader {
         yield packed(type) > 0;
       }
     };
+  }
+
+  HashTemplates templates() {
+    if (templates == null) {
+      templates = new HashTemplates(in);
+    }
+    return templates;
   }
 
   /** A value that is encoded as one string, in one of the packed encodings. */

@@ -41,7 +41,7 @@ public final class RdbSerializer implements ColdRecord.Serializer {
     out.bytes(new byte[Integer.BYTES], 0, Integer.BYTES);
     int end;
     if (partition.valueOf(entry) instanceof StreamValue stream) {
-      new RdbStreamWriter(out).writeWithoutEntries(stream);
+      new RdbStreamWriter(out, false).writeWithoutEntries(stream);
       end = out.size();
       stream.exportBlocks(block -> out.bytes(block, 0, block.length));
     } else {

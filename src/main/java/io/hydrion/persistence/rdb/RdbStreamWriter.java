@@ -30,7 +30,7 @@ final class RdbStreamWriter {
   static final int UNUSED = 100;
 
   private final RdbOutput out;
-  private final ListpackWriter pack = new ListpackWriter();
+  private final ListpackWriter pack;
 
   /** The fields with which those of all entries of a node are compared. */
   private final RdbOutput common = new RdbOutput(false);
@@ -44,7 +44,8 @@ final class RdbStreamWriter {
   private boolean isWhole;
   private boolean hasAll;
 
-  RdbStreamWriter(RdbOutput out) {
+  RdbStreamWriter(RdbOutput out, boolean padsListpacks) {
+    pack = new ListpackWriter(padsListpacks);
     this.out = out;
   }
 
@@ -134,7 +135,7 @@ final class RdbStreamWriter {
         isWhole = false;
         if (nodes == out) {
           nodeId(out, at.ms(), at.seq());
-          ListpackWriter.writeThrough(out, node -> longNode(at, node));
+          pack.writeThrough(out, node -> longNode(at, node));
         }
         count++;
         continue;

@@ -1,5 +1,7 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+
 /** The value types of the RDB format. */
 final class RdbType {
   static final int STRING = 0;
@@ -35,6 +37,10 @@ final class RdbType {
   static final int STREAM_LISTPACKS_4 = 26;
   static final int STREAM_LISTPACKS_5 = 27;
   static final int ARRAY = 28;
+  static final int HASH_TEMPLATE_LISTPACK = 29;
+  static final int HASH_TEMPLATE_LISTPACK_REFERENCE = 30;
+  static final int HASH_TEMPLATE_ARRAY = 31;
+  static final int HASH_TEMPLATE_ARRAY_REFERENCE = 32;
 
   /** redis-check-rdb's names, in the order of the numbers. */
   private static final String[] NAMES = {
@@ -66,15 +72,36 @@ final class RdbType {
     "hash-listpack-md",
     "stream-v4",
     "stream-v5",
-    "array"
+    "array",
+    "hash-template-listpack",
+    "hash-template-listpack-ref",
+    "hash-template-array",
+    "hash-template-array-ref"
   };
 
   private RdbType() {}
 
   /** Whether a byte is the type of a value in this version of the format. */
-  static boolean isKnown(int type, int version) {
+  private static boolean isKnown(int type, int version) {
     int last = RdbVersion.isValkey(version) ? VALKEY_HASH : ARRAY;
-    return type >= 0 && type <= last && type != NAMELESS;
+    return isTemplateHash(type)
+        ? RdbVersion.hasTemplates(version)
+        : type >= 0 && type <= last && type != NAMELESS;
+  }
+
+  static boolean isTemplateHash(int type) {
+    return type >= HASH_TEMPLATE_LISTPACK && type <= HASH_TEMPLATE_ARRAY_REFERENCE;
+  }
+
+  /** Fails unless a byte is the type of a value in this version of the format. */
+  static void requireKnown(int type, int version) {
+    if (!isKnown(type, version)) {
+      String cause =
+          RdbVersion.isNewer(version)
+              ? " (a type or opcode of RDB version " + version + " that Hydrion does not know)"
+              : "";
+      throw new RdbFormatException("Invalid object type: " + type + cause);
+    }
   }
 
   static String name(int type, int version) {

@@ -50,6 +50,7 @@ public final class RdbWriter {
   private final RdbOutput out;
   private int version = VERSION;
   private boolean hasLinks = true;
+  private RdbDialect dialect = RdbDialect.REDIS;
 
   /** The entry whose key goes between type and value; null: none. */
   private @Nullable Entry named;
@@ -61,6 +62,10 @@ public final class RdbWriter {
   /** Leaves the {@linkplain ObjectValue#links links} of objects out from now on. */
   public void omitLinks() {
     hasLinks = false;
+  }
+
+  void setDialect(RdbDialect value) {
+    dialect = value;
   }
 
   /** The RDB version that a reader of everything written so far must support. */
@@ -151,7 +156,8 @@ public final class RdbWriter {
       version = Math.max(version, VERSION_OF_ACTIVE_TIMES);
     }
     begin(type);
-    new RdbStreamWriter(out).write(stream, type == RdbType.STREAM_LISTPACKS_5);
+    new RdbStreamWriter(out, dialect.padsListpacks() && !stream.isNewer())
+        .write(stream, type == RdbType.STREAM_LISTPACKS_5);
   }
 
   private void sortedSet(SortedSetValue set) {
@@ -170,11 +176,27 @@ public final class RdbWriter {
     set.forEach(out::string);
   }
 
+  private void valkeyHash(HashValue hash) {
+    begin(RdbType.VALKEY_HASH);
+    version = RdbVersion.VALKEY;
+    out.length(hash.size());
+    hash.forEach(
+        (a, f, fl, v, vl, at) -> {
+          out.string(a, f, fl);
+          out.string(a, v, vl);
+          out.int64(at == Partition.NEVER ? -1 : at);
+        });
+  }
+
   /** Fields with an expiry need a type of a later version. */
   private void hash(HashValue hash) {
     long[] earliest = {Partition.NEVER};
     hash.forEach((a, f, fl, v, vl, at) -> earliest[0] = Math.min(earliest[0], at));
     boolean hasExpiries = earliest[0] != Partition.NEVER;
+    if (hasExpiries && dialect.isValkey()) {
+      valkeyHash(hash);
+      return;
+    }
     begin(hasExpiries ? RdbType.HASH_METADATA : RdbType.HASH);
     if (hasExpiries) {
       version = Math.max(version, VERSION_OF_FIELD_EXPIRIES);

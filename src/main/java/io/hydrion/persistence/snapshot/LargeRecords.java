@@ -1,6 +1,7 @@
 package io.hydrion.persistence.snapshot;
 
 import io.hydrion.memory.NoMemoryException;
+import io.hydrion.persistence.rdb.RdbDialect;
 import io.hydrion.persistence.rdb.RdbKeyWriter;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.store.BeforeImage;
@@ -95,6 +96,10 @@ final class LargeRecords {
     mayImage = imaging.compareAndSet(false, true);
     out = new RdbOutput(compresses, SnapshotQueue.PIECE_MAX, this::drain);
     keys = new RdbKeyWriter(out);
+  }
+
+  void setDialect(RdbDialect dialect) {
+    keys.setDialect(dialect);
   }
 
   /**

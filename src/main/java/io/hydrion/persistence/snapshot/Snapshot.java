@@ -1,6 +1,7 @@
 package io.hydrion.persistence.snapshot;
 
 import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.persistence.rdb.RdbDialect;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
 import io.hydrion.persistence.rdb.RdbKeyWriter;
@@ -81,6 +82,17 @@ public final class Snapshot {
 
   private static final long REST_NANOS_MAX = 1_000_000;
 
+  /**
+   * What a snapshot is made for.
+   *
+   * @param isDurable whether it stays on disk, and so leaves out the stores that are not persisted
+   * @param dialect that of the server that will load it
+   */
+  public record Purpose(boolean isDurable, RdbDialect dialect) {
+    public static final Purpose FILE = new Purpose(true, RdbDialect.REDIS);
+    public static final Purpose TRANSFER = new Purpose(false, RdbDialect.REDIS);
+  }
+
   /** Access statistics of keys, if they are to be saved. */
   public interface Usage {
     /** A key's idle time in seconds; -1: not saved. */
@@ -116,6 +128,7 @@ public final class Snapshot {
   private final BitSet omitted = new BitSet();
 
   private long size;
+  private RdbDialect dialect = RdbDialect.REDIS;
   private int version;
   private Replication replicationOffset = Replication.NONE;
   private List<byte[]> functions = List.of();
@@ -168,12 +181,12 @@ public final class Snapshot {
   }
 
   /** Starts the snapshot at this moment: the locks of all shards are held. */
-  private void begin(boolean isDurable) {
+  private void begin(Purpose purpose) {
     keysOf = new long[keyspace.databases()];
     expiringOf = new long[keyspace.databases()];
     stores = keyspace.stores().definitions();
     for (StoreDefinition store : stores) {
-      omitted.set(store.number(), isDurable && !store.options().persists());
+      omitted.set(store.number(), purpose.isDurable() && !store.options().persists());
     }
     catalog =
         keyspace.catalog().entries().stream()
@@ -199,7 +212,10 @@ public final class Snapshot {
       }
       part.shard.beginSnapshot(number, part);
     }
-    version = needed;
+    dialect = purpose.dialect().forData(needed);
+    version = dialect.fileVersion(needed);
+    parts.forEach(part -> part.keys.setDialect(dialect));
+    large.setDialect(dialect);
     try {
       disk = coldParts.isEmpty() ? null : keyspace.stores().openTier().disk().snapshot();
     } catch (TierException e) {
@@ -216,21 +232,20 @@ public final class Snapshot {
    */
   public static @Nullable Snapshot begin(
       Keyspace keyspace, boolean compresses, Usage usage, Runnable atMoment) {
-    return begin(keyspace, compresses, usage, null, false, atMoment);
+    return begin(keyspace, compresses, usage, null, Purpose.TRANSFER, atMoment);
   }
 
   /**
    * As above, with the keys of some slots only.
    *
    * @param slots null: all
-   * @param isDurable whether it stays on disk, and so leaves out the stores that are not persisted
    */
   public static @Nullable Snapshot begin(
       Keyspace keyspace,
       boolean compresses,
       Usage usage,
       @Nullable BitSet slots,
-      boolean isDurable,
+      Purpose purpose,
       Runnable atMoment) {
     int number = keyspace.acquireSnapshotNumber();
     if (number < 0) {
@@ -239,7 +254,7 @@ public final class Snapshot {
     Snapshot snapshot = new Snapshot(keyspace, number, compresses, usage, slots);
     keyspace.locks().lock(keyspace.allShards());
     try {
-      snapshot.begin(isDurable);
+      snapshot.begin(purpose);
       atMoment.run();
       return snapshot;
     } finally {
@@ -409,6 +424,7 @@ public final class Snapshot {
       return;
     }
     Part writer = new Part(cold.shard);
+    writer.keys.setDialect(dialect);
     Pace pace = new Pace();
     try {
       cold.keys.forEach(

@@ -30,10 +30,50 @@ public final class Addresses {
   /** An address in the form in which CLIENT LIST shows it. */
   public static String text(SocketAddress address) {
     if (address instanceof InetSocketAddress inet) {
-      String host = inet.getAddress().getHostAddress();
-      return (host.indexOf(':') >= 0 ? "[" + host + "]" : host) + ":" + inet.getPort();
+      return text(host(inet.getAddress()), inet.getPort());
     }
     return "?:0";
+  }
+
+  /** A host and a port; an IPv6 address gets brackets. */
+  public static String text(String host, int port) {
+    return (host.indexOf(':') >= 0 ? "[" + host + "]" : host) + ":" + port;
+  }
+
+  /** An IP address in its shortest notation (RFC 5952), which Redis uses too. */
+  public static String host(InetAddress address) {
+    return canonicalHost(address.getHostAddress());
+  }
+
+  /**
+   * An IPv6 address as {@link #host} writes it, without brackets. Any other text stays as it is.
+   */
+  public static String canonicalHost(String host) {
+    InetAddress ip =
+        host.indexOf(':') < 0 ? null : NetUtil.createInetAddressFromIpAddressString(host);
+    if (ip == null) {
+      return host;
+    }
+    int percent = host.indexOf('%');
+    boolean needsScope = percent >= 0 && ip.isLinkLocalAddress();
+    return NetUtil.toAddressString(ip)
+        + (needsScope ? host.substring(percent).replace("]", "") : "");
+  }
+
+  /** The {@link #canonicalHost} in a {@code host:port}. */
+  public static String hostOf(String text) {
+    return canonicalHost(text.substring(0, Math.max(0, text.lastIndexOf(':'))));
+  }
+
+  /** Whether two texts are the same name, or the same IP address in any notation. */
+  public static boolean isSameHost(String a, String b) {
+    return canonicalHost(a).equalsIgnoreCase(canonicalHost(b));
+  }
+
+  /** Whether two texts are the same {@code host:port} in any notation. No name is looked up. */
+  public static boolean isSame(String a, String b) {
+    int colon = a.lastIndexOf(':');
+    return colon < 0 ? a.equals(b) : b.endsWith(a.substring(colon)) && hostOf(a).equals(hostOf(b));
   }
 
   /** The IP address in a {@link #text}; null for any other text. No name is looked up. */
@@ -98,7 +138,7 @@ public final class Addresses {
                 listening.contains(address)
                     || (isAnywhere
                         && (address instanceof Inet4Address || !address.isLinkLocalAddress())))
-        .map(InetAddress::getHostAddress)
+        .map(Addresses::host)
         .findFirst()
         .orElse(isAnywhere || hosts.isEmpty() ? "127.0.0.1" : hosts.getFirst());
   }

@@ -19,6 +19,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
@@ -238,12 +239,10 @@ class RdbFileTest {
 
   @ParameterizedTest
   @CsvSource({
-    "REDIS0015,Can't handle RDB format version 15",
     "REDIS0000,Can't handle RDB format version 0",
     "REDISabcd,Can't handle RDB format version 0",
     "REDIS0080,Can't handle RDB format version 80",
     "VALKEY011,Can't handle RDB format version 11",
-    "VALKEY081,Can't handle RDB format version 81",
     "VALKYR080,Wrong signature trying to load DB from file",
     "REDIS00,the data ends too early"
   })
@@ -263,6 +262,98 @@ class RdbFileTest {
           .hasMessageContaining("Invalid object type: " + type)
           .satisfies(e -> assertThat(((RdbFormatException) e).offset()).isEqualTo(15));
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"16, 33", "79, 241", "81, 23", "81, 29", "81, 242"})
+  void newerVersion_isRead_untilSomethingIsUnknown(int version, int unknown) throws IOException {
+    assertThat(keys(summed(file(version, 0, 1, "k", 1, "v", 255)))).containsOnlyKeys("0:k");
+    assertThatThrownBy(() -> RdbContent.of(file(version, unknown, 1, "k")))
+        .hasMessageContainingAll("type: " + unknown, "RDB version " + version);
+  }
+
+  private static byte[] listpack(String... elements) {
+    return listpack(false, elements);
+  }
+
+  private static byte[] listpack(boolean isPadded, String... elements) {
+    ListpackWriter pack = new ListpackWriter(isPadded);
+    pack.begin();
+    for (String element : elements) {
+      pack.text(ByteBuffer.wrap(Bytes.of(element)), 0, element.length());
+    }
+    RdbOutput out = new RdbOutput(false);
+    pack.writeTo(out);
+    return Arrays.copyOf(out.array(), out.size());
+  }
+
+  /** A file with template 7, which has the fields a and b, and with the key h. */
+  private static byte[] withTemplate(int type, Object... value) {
+    List<Object> parts = new ArrayList<>(List.of(242, 7, 2, "\1a\1b", type, "\1h"));
+    parts.addAll(List.of(value));
+    parts.add(255);
+    return summed(file(15, parts.toArray()));
+  }
+
+  @Test
+  void hashesWithTemplates_becomePlainHashes_alsoAsPayloads() throws IOException {
+    for (byte[] file :
+        List.of(
+            withTemplate(29, 0, listpack("a", "b"), listpack("3", "x", "5")),
+            withTemplate(29, 1, 2, "\1a\1b", listpack("3", "x", "5")),
+            withTemplate(30, listpack("7", "x", "5")),
+            withTemplate(31, 0, listpack("a", "b"), "\1x", 0xc0, 5),
+            withTemplate(31, 1, 2, "\1a\1b", "\1x", 0xc0, 5),
+            withTemplate(32, 7, "\1x", 0xc0, 5))) {
+      assertThat(keys(file)).containsExactly(Map.entry("0:h", "hash[a=x, b=5]"));
+      MemoryFile commands = new MemoryFile();
+      RdbPayloads.Sink sink =
+          new RdbPayloads.Sink() {
+            @Override
+            public void key(RdbPayloads.Key key) throws IOException {
+              key.writeCommands(commands);
+            }
+
+            @Override
+            public void function(byte[] code) {}
+
+            @Override
+            public void auxField(String name, RdbString value) {}
+          };
+      RdbPayloads.read(MemoryFile.input(file, 3), name -> true, sink).close();
+      assertThat(Bytes.string(commands.bytes()).lines())
+          .containsSubsequence("h", "a", "x", "b", "5");
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"16377, 0", "16378, 1", "16379, 0", "2097146, 1"})
+  void listpack_isRead_withAndWithoutPadding(int length, int padding) throws IOException {
+    String value = "v".repeat(length);
+    byte[] padded = listpack(true, "f", value);
+    byte[] compact = listpack("f", value);
+    assertThat(padded).hasSize(compact.length + padding);
+    for (byte[] pack : List.of(padded, compact)) {
+      assertThat(keys(summed(file(15, 16, 1, "h", pack, 255))))
+          .containsEntry("0:h", "hash[f=" + value + "]");
+    }
+  }
+
+  @Test
+  void damagedTemplates_areRefused() {
+    Map.of(
+            "unknown hash template 8", withTemplate(32, 8, "\1x\1y"),
+            "is not a number", withTemplate(30, listpack("id", "x", "y")),
+            "an element is missing", withTemplate(30, listpack("7", "x")),
+            "more values", withTemplate(30, listpack("7", "x", "y", "z")),
+            "no fields", withTemplate(31, 1, 0),
+            "unknown format", withTemplate(31, 2),
+            "defined twice", file(15, 242, 7, 1, "\1a", 242, 7, 1, "\1a"))
+        .forEach(
+            (message, file) ->
+                assertThatThrownBy(() -> RdbContent.of(file))
+                    .isInstanceOf(RdbFormatException.class)
+                    .hasMessageContaining(message));
   }
 
   @Test
@@ -579,7 +670,7 @@ class RdbFileTest {
     byte[] value = new byte[200];
     for (int i = 0; i < nodes; i++) {
       random.nextBytes(value);
-      ListpackWriter pack = new ListpackWriter();
+      ListpackWriter pack = new ListpackWriter(true);
       pack.begin();
       for (int n : new int[] {1, 0, 1}) {
         pack.number(n);
@@ -613,7 +704,7 @@ class RdbFileTest {
     for (int length : new int[] {126, 127, 128, 16_382, 16_383, 16_384, 2_097_151, 2_097_152}) {
       int head = length < 1 << 12 ? 2 : 5; // in front of the text: together they are the element
       byte[] text = new byte[length - head];
-      ListpackWriter pack = new ListpackWriter();
+      ListpackWriter pack = new ListpackWriter(true);
       pack.begin();
       pack.text(ByteBuffer.wrap(text), 0, text.length);
       int behind =

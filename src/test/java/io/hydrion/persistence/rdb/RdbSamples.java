@@ -368,7 +368,7 @@ final class RdbSamples {
   }
 
   private void listpack(List<String> words) {
-    ListpackWriter pack = new ListpackWriter();
+    ListpackWriter pack = new ListpackWriter(true);
     pack.begin();
     for (String word : words) {
       byte[] a = Bytes.of(word);
@@ -527,7 +527,7 @@ final class RdbSamples {
     out.length(16);
     out.int64(Long.reverseBytes(ms));
     out.int64(0);
-    ListpackWriter pack = new ListpackWriter();
+    ListpackWriter pack = new ListpackWriter(true);
     pack.begin();
     int entries = 1 + random.nextInt(10);
     boolean[] isDeleted = new boolean[entries];

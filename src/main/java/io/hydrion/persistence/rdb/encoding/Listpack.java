@@ -121,19 +121,23 @@ public final class Listpack implements PackedInput {
   }
 
   /**
-   * How many bytes an element's trailing length takes: seven bits each, except that the largest
-   * number that would fit takes one more, apart from 127.
+   * How many bytes an element's trailing length takes, at seven bits each.
+   *
+   * @param isPadded whether the largest number that fits in two or more bytes takes one more, as it
+   *     does before Redis 8.8 and Valkey 9.1
    */
-  static int lengthBytes(int length) {
+  static int lengthBytes(int length, boolean isPadded) {
     if (length < 1 << 7) {
       return 1;
     }
-    return length < (1 << 14) - 1 ? 2 : length < (1 << 21) - 1 ? 3 : length < (1 << 28) - 1 ? 4 : 5;
+    long n = isPadded ? length + 1L : length;
+    return n < 1 << 14 ? 2 : n < 1 << 21 ? 3 : n < 1 << 28 ? 4 : 5;
   }
 
   /** Each element is followed by its length, to be read backwards, seven bits per byte. */
   private void skipLength(int length) {
-    int bytes = lengthBytes(length);
+    // A leading zero is the padding of older servers.
+    int bytes = lengthBytes(length, a[at] == 0);
     int from = at;
     take(bytes);
     long n = 0;

@@ -13,13 +13,18 @@ public final class ListpackWriter {
   private static final int FRAME = 7;
 
   private final RdbOutput out;
+  private final boolean isPadded;
   private int elements;
 
-  public ListpackWriter() {
-    this(new RdbOutput(false));
+  /**
+   * @param isPadded see {@link Listpack#lengthBytes}; other servers only read their own form
+   */
+  public ListpackWriter(boolean isPadded) {
+    this(new RdbOutput(false), isPadded);
   }
 
-  private ListpackWriter(RdbOutput out) {
+  private ListpackWriter(RdbOutput out, boolean isPadded) {
+    this.isPadded = isPadded;
     this.out = out;
   }
 
@@ -28,14 +33,15 @@ public final class ListpackWriter {
    *
    * @param content adds the elements; it is called twice, first to measure them
    */
-  public static void writeThrough(RdbOutput to, Consumer<ListpackWriter> content) {
-    ListpackWriter measured = new ListpackWriter(new RdbOutput(false, 4096, (a, length) -> {}));
+  public void writeThrough(RdbOutput to, Consumer<ListpackWriter> content) {
+    ListpackWriter measured =
+        new ListpackWriter(new RdbOutput(false, 4096, (a, length) -> {}), isPadded);
     content.accept(measured);
     long bytes = FRAME + measured.out.position();
     to.length(bytes);
     to.int32((int) bytes);
     to.int16(Math.min(measured.elements, MANY));
-    content.accept(new ListpackWriter(to));
+    content.accept(new ListpackWriter(to, isPadded));
     to.u8(0xff);
   }
 
@@ -94,7 +100,7 @@ public final class ListpackWriter {
 
   /** Writes an element's trailing length. */
   private void end(int length) {
-    int shift = 7 * (Listpack.lengthBytes(length) - 1);
+    int shift = 7 * (Listpack.lengthBytes(length, isPadded) - 1);
     out.u8(length >> shift & 0x7f);
     while (shift > 0) {
       shift -= 7;

@@ -332,7 +332,8 @@ public final class RdbInput {
     stringMax = bytes;
   }
 
-  private void checkLength(long length) {
+  /** Fails if so many bytes exceed the limit of {@link #limitStrings}. */
+  public void checkLength(long length) {
     if (length > stringMax) {
       throw NoMemoryException.forWork(length);
     }
