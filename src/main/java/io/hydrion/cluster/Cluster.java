@@ -13,6 +13,7 @@ import static io.hydrion.config.Directives.CLUSTER_SECRET;
 import static io.hydrion.config.Directives.CLUSTER_SEEDS;
 import static io.hydrion.config.Directives.CLUSTER_SPLIT_COMMANDS;
 import static io.hydrion.config.Directives.CLUSTER_WEIGHT;
+import static io.hydrion.config.Directives.CLUSTER_ZONE;
 import static io.hydrion.config.Directives.PORT;
 import static io.hydrion.config.Directives.REPLICA_ANNOUNCED;
 import static io.hydrion.config.Directives.REPLICA_PRIORITY;
@@ -48,6 +49,7 @@ import io.hydrion.store.Shard;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import io.hydrion.util.Slots;
+import io.hydrion.util.io.Addresses;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.LinkedHashMap;
@@ -200,6 +202,7 @@ public final class Cluster implements AutoCloseable {
         CLUSTER_ANNOUNCE_BUS_PORT,
         CLUSTER_ANNOUNCE_TLS_PORT,
         CLUSTER_REPLICA_NO_FAILOVER,
+        CLUSTER_ZONE,
         PORT,
         REPLICA_ANNOUNCED,
         REPLICA_PRIORITY,
@@ -264,7 +267,7 @@ public final class Cluster implements AutoCloseable {
 
   /** Whether other nodes know this one by a {@code host:port}, or soon will. */
   public boolean isAt(String address) {
-    Predicate<NodeInfo> isThere = info -> address.equals(info.address());
+    Predicate<NodeInfo> isThere = info -> Addresses.isSame(address, info.address());
     return isThere.test(announced)
         || (view.self() instanceof Node self && isThere.test(self.info()));
   }

@@ -11,6 +11,7 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.Slots;
+import io.hydrion.util.io.Addresses;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -82,8 +83,8 @@ public final class NodeProblems {
     return replication.link() instanceof PrimaryLink link
             && link.failure() instanceof PrimaryLink.Failure failure
             && hasLasted(failure.sinceMillis())
-        ? "cannot follow its primary %s:%s, and keeps trying. The last error is: %s"
-            .formatted(link.host(), link.port(), failure.reason())
+        ? "cannot follow its primary %s, and keeps trying. The last error is: %s"
+            .formatted(Addresses.text(link.host(), link.port()), failure.reason())
         : null;
   }
 

@@ -3,6 +3,7 @@ package io.hydrion.command;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
+import io.hydrion.util.Slots;
 import org.jspecify.annotations.Nullable;
 
 /** The cursor and options of SCAN, SSCAN, HSCAN and ZSCAN, and the limits of a call. */
@@ -10,6 +11,7 @@ public final class ScanOptions {
   /** What is scanned, which determines the options allowed. */
   public enum Of {
     KEYS,
+    CLUSTER_KEYS,
     FIELDS,
     MEMBERS,
     SCORED_MEMBERS
@@ -30,6 +32,7 @@ public final class ScanOptions {
   private long count = DEFAULT_COUNT;
   private @Nullable String type;
   private boolean noValues;
+  private int slot = -1;
 
   /**
    * @param cursorAt the position of the cursor; the options follow it
@@ -57,8 +60,12 @@ public final class ScanOptions {
       } else if (hasValue && request.is(i, "match")) {
         i++;
         pattern.set(request.bytes(i), request.offset(i), request.length(i));
-      } else if (hasValue && what == Of.KEYS && request.is(i, "type")) {
+      } else if (hasValue
+          && (what == Of.KEYS || what == Of.CLUSTER_KEYS)
+          && request.is(i, "type")) {
         type = request.text(++i);
+      } else if (hasValue && what == Of.CLUSTER_KEYS && request.is(i, "slot")) {
+        error = readSlot(++i);
       } else if (request.is(i, "novalues")) {
         error = what == Of.FIELDS ? null : "ERR NOVALUES option can only be used in HSCAN";
         noValues = true;
@@ -79,6 +86,21 @@ public final class ScanOptions {
     }
     count = request.longAt(i);
     return count < 1 ? Errors.SYNTAX : null;
+  }
+
+  private @Nullable String readSlot(int i) {
+    if (slot >= 0) {
+      return "ERR SLOT option can only be specified once";
+    } else if (!request.isLong(i) || request.longAt(i) < 0 || request.longAt(i) >= Slots.COUNT) {
+      return Errors.BAD_SLOT;
+    }
+    slot = (int) request.longAt(i);
+    return null;
+  }
+
+  /** The only slot to scan; -1 for all. */
+  public int slot() {
+    return slot;
   }
 
   public MatchPattern pattern() {

@@ -22,6 +22,11 @@ final class Checks {
     return null;
   }
 
+  /** Every node of a cluster stores the zones of all others. */
+  static @Nullable String zone(String text) {
+    return text.length() > HOSTNAME_MAX ? "Zones must be less than 256 characters" : null;
+  }
+
   static @Nullable String fraction(String text) {
     try {
       double value = Double.parseDouble(text);

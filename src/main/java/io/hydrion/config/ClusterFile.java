@@ -9,6 +9,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -145,7 +146,7 @@ public record ClusterFile(String name, List<Member> members) {
   /** The entry of a node; null when it has none. */
   public @Nullable Member member(String host) {
     return members.stream()
-        .filter(member -> member.host.equalsIgnoreCase(host))
+        .filter(member -> Addresses.isSameHost(member.host, host))
         .findFirst()
         .orElse(null);
   }

@@ -349,7 +349,7 @@ public final class Directives {
               "allkeys-lfu",
               "allkeys-random",
               "noeviction")
-          .alsoAccepts("allkeys-adaptive");
+          .alsoAccepts("allkeys-adaptive", "volatile-lrm", "allkeys-lrm");
   public static final Directive<String> STORAGE_ENGINE =
       text("storage-engine", "rocksdb").immutable().hiddenName();
   public static final Directive<String> TIER_DIRNAME =
@@ -671,7 +671,7 @@ public final class Directives {
   public static final Directive<String> CLUSTER_ACKS =
       choice("cluster-acks", "async", "async", "in-sync").hiddenName();
   public static final Directive<String> CLUSTER_ZONE =
-      text("cluster-zone", "").immutable().hiddenName();
+      text("cluster-zone", "", Checks::zone).alias("availability-zone").hiddenName();
   public static final Directive<Integer> CLUSTER_WEIGHT =
       integer("cluster-weight", 0, 1000, 1).immutable().hiddenName();
   public static final Directive<Long> CLUSTER_PING_INTERVAL =

@@ -25,7 +25,6 @@ final class NewerDirectives {
 
           // Features.
           count("aof-load-corrupt-tail-max-size", 0).accepted(),
-          textOrNone("availability-zone").accepted(),
           textOrNone("cluster-announce-client-ipv4").accepted(),
           textOrNone("cluster-announce-client-ipv6").accepted(),
           count("cluster-announce-client-port", 0).accepted(),

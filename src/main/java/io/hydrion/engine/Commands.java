@@ -18,6 +18,7 @@ import io.hydrion.command.info.CommandLogCommands;
 import io.hydrion.command.info.DiagnosticCommands;
 import io.hydrion.command.info.HotKeysCommands;
 import io.hydrion.command.info.InfoCommands;
+import io.hydrion.command.key.ClusterScanCommand;
 import io.hydrion.command.key.DumpCommands;
 import io.hydrion.command.key.ExpireCommands;
 import io.hydrion.command.key.GenericCommands;
@@ -101,6 +102,7 @@ public final class Commands {
             new MigrateCommand(engine.context.sessions(), engine::migrationNetwork).table(),
             ExpireCommands.TABLE,
             ScanCommands.TABLE,
+            new ClusterScanCommand(engine::shardedCluster).table(),
             new KeyTreeCommand(engine::shardedCluster).table(),
             ObjectCommands.TABLE,
             ArrayCommands.TABLE,

@@ -241,6 +241,7 @@ public final class Engine implements AutoCloseable {
             scripts,
             persistence,
             replication,
+            tls,
             modules.info,
             modules.healthChecks,
             this::cluster);

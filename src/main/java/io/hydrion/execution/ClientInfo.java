@@ -75,6 +75,10 @@ public final class ClientInfo {
     to.append(" lib-name=").append(Printable.upToZero(session.labels().libraryName()));
     to.append(" lib-ver=").append(Printable.upToZero(session.labels().libraryVersion()));
     to.append(" io-thread=").append(session.output().ioThread());
+    to.append(" tot-net-in=").append(session.totals().inputBytes);
+    to.append(" tot-net-out=").append(session.totals().allOutputBytes());
+    long uncounted = self ? request.worker().commandsInTurn() : 0;
+    to.append(" tot-cmds=").append(session.totals().allCommands() + uncounted);
     return to.toString();
   }
 

@@ -736,7 +736,15 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
     signal(entry, Reason.WRITE, eventClass, event);
   }
 
+  /** Looks the key up again, because its change may have moved or removed the record. */
+  private void renew(Entry entry) {
+    if (policy().renewsOnChange() && entry.exists() && partition(entry).findInMemory(entry)) {
+      entry.setAccess(added(entry));
+    }
+  }
+
   private void written(Entry entry) {
+    renew(entry);
     sample(entry, false, entry.exists());
     NamedStore store = stores.of(index);
     if (store != null && !worker.isReplaying()) {
@@ -770,6 +778,7 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
    */
   public void changedGroups(Entry entry, String event) {
     worker.stats().dirty++;
+    renew(entry);
     record(entry, Reason.METADATA, event);
     if (!event.isEmpty()) {
       notifyEvent(entry, KeyspaceEvents.STREAM, event);

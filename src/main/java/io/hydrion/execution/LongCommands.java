@@ -170,6 +170,7 @@ public final class LongCommands {
       request.point(command, session);
       return executor.offload(worker, request);
     } finally {
+      session.totals().addCommands(worker.commandsInTurn());
       worker.end();
     }
   }

@@ -80,6 +80,7 @@ public final class Worker implements MessageSender {
 
   private int inputBytes;
   private int inputFree;
+  private long commandsBeforeTurn;
 
   private @Nullable EvictionPool evictionPool;
   private @Nullable StoreRules storeRules;
@@ -255,8 +256,14 @@ public final class Worker implements MessageSender {
     timer.begin(sinceNanos);
   }
 
+  /** How many commands have run since the turn of the current client began. */
+  public long commandsInTurn() {
+    return stats.commands - commandsBeforeTurn;
+  }
+
   /** Clears the state left by a client whose commands ended in an internal failure. */
   private void reset() {
+    commandsBeforeTurn = stats.commands;
     out.clear();
     out.setMuted(false);
     changes.clear();

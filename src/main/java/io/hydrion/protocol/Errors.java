@@ -66,4 +66,5 @@ public final class Errors {
   }
 
   public static final String CLUSTER_DISABLED = "ERR This instance has cluster support disabled";
+  public static final String BAD_SLOT = "ERR Invalid or out of range slot";
 }

@@ -33,10 +33,8 @@ final class DeclaredKeys {
    */
   static boolean areAllOf(CommandTable commands, List<AbstractValue> arguments, boolean isOpen) {
     CommandSpec command = command(commands, arguments);
-    if (command == null || command.has(UNFIT)) {
+    if (command == null || command.has(UNFIT) || command.mayWalk()) {
       return false;
-    } else if (command.keySpecs().isEmpty()) {
-      return !command.mayWalk();
     }
     for (KeySpec spec : command.keySpecs()) {
       if (spec.isKey() && !fits(spec, arguments, isOpen)) {

@@ -190,6 +190,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     Call call = new Call(request, length);
     executor.execute(
         () -> {
+          session.totals().inputBytes += length;
           calls.add(call);
           if (calls.size() == 1) {
             run();
@@ -385,6 +386,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       repliesBytes = 0;
       backend.context().clientMemory().update(session); // or it would pass for a slow reader
     }
+    session.totals().outputBytes += call.repliesLength;
     OwnedBytes replies = new OwnedBytes(call.replies, call.repliesLength, true);
     PendingReplies pending = call.pendingReplies;
     if (session.isCutOff() || (session.isClosing() && isTruncated(replies))) {
@@ -510,6 +512,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   @Override
   public void send(byte[] bytes) {
+    session.totals().addOutputBytes(bytes.length);
     user.send(bytes);
   }
 

@@ -52,6 +52,29 @@ class ClusterMonitoringTest extends TwoNodes {
   }
 
   @Test
+  void forwardedCommands_countForTheirClient() {
+    try (Jedis client = connect(first)) {
+      call(client, "SET a 1");
+      long before = Long.parseLong(client.clientInfo().strip().replaceAll(".*tot-cmds=", ""));
+      List.of("GET a", "GET b", "INCR a").forEach(command -> call(client, command));
+      assertThat(client.clientInfo()).endsWith("tot-cmds=" + (before + 4) + "\n");
+    }
+  }
+
+  @Test
+  void availabilityZone_isReportedAsByValkey() {
+    assertThat(call(second, "HELLO") + call(first, "CLUSTER SHARDS")).doesNotContain("zone");
+    assertThat(call(second, "CONFIG SET availability-zone west")).isEqualTo("OK");
+    assertThat(call(second, "CONFIG GET cluster-zone")).isEqualTo("[cluster-zone, west]");
+    assertThat(call(second, "CONFIG GET availability-zone")).isEqualTo("[availability-zone, west]");
+    assertThat(call(second, "INFO server").lines()).contains("availability_zone:west");
+    assertThat(call(second, "HELLO")).endsWith("availability_zone, west]");
+    awaitReply(first, "CLUSTER SLOTS", id(second) + ", [availability-zone, west]");
+    awaitReply(first, "CLUSTER SHARDS", "online, availability-zone, west]");
+    assertThat(call(second, "CONFIG SET availability-zone " + "z".repeat(300))).startsWith("ERR");
+  }
+
+  @Test
   void keyTree_walksAllNodes_withTheCallersPermissionsAndStore() throws IOException {
     Hydrion replica = replicaOfFirst();
     call(first, "STORE.CREATE s");

@@ -1,5 +1,6 @@
 package io.hydrion.cluster.bus;
 
+import io.hydrion.util.io.Addresses;
 import io.netty.channel.Channel;
 import java.util.Collections;
 import java.util.HashMap;
@@ -53,7 +54,7 @@ final class AcceptedLinks {
       Channel largest = Collections.max(held.entrySet(), Map.Entry.comparingByValue()).getKey();
       LOG.warn(
           "Closing the connection from node {}: the bus holds too much memory",
-          largest.remoteAddress());
+          Addresses.text(largest.remoteAddress()));
       forget(largest);
       largest.close();
     }

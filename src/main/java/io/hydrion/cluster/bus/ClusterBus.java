@@ -348,7 +348,7 @@ public final class ClusterBus implements AutoCloseable {
       nextWarningMillis = now + WARNING_MILLIS;
       LOG.warn(
           "Authentication with node {} failed: {}. This is logged at most once a minute.",
-          other,
+          Addresses.text(other),
           advice);
     }
   }
@@ -484,9 +484,15 @@ public final class ClusterBus implements AutoCloseable {
     if (failure instanceof SSLException || failure.getCause() instanceof SSLException) {
       warn(context.channel().remoteAddress(), "check tls-cluster and the certificates");
     } else if (failure instanceof DecoderException) {
-      LOG.warn("Node {} has sent {}", context.channel().remoteAddress(), failure.toString());
+      LOG.warn(
+          "Node {} has sent {}",
+          Addresses.text(context.channel().remoteAddress()),
+          failure.toString());
     } else if (!(failure instanceof IOException)) {
-      LOG.warn("Closing the connection to node {}", context.channel().remoteAddress(), failure);
+      LOG.warn(
+          "Closing the connection to node {}",
+          Addresses.text(context.channel().remoteAddress()),
+          failure);
     }
     context.close();
   }

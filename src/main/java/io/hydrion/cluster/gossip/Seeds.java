@@ -151,7 +151,7 @@ public final class Seeds {
         }
         for (InetAddress address : addresses) {
           if (found.size() < ADDRESSES_MAX) {
-            found.add(address.getHostAddress() + ':' + port);
+            found.add(Addresses.host(address) + ':' + port);
           }
         }
       }

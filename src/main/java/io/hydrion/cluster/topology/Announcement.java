@@ -85,6 +85,6 @@ public final class Announcement {
 
   private String host() {
     String given = settings.get(CLUSTER_ANNOUNCE_IP);
-    return given.isEmpty() ? ownHost : given;
+    return Addresses.canonicalHost(given.isEmpty() ? ownHost : given);
   }
 }

@@ -3,6 +3,7 @@ package io.hydrion.cluster.topology;
 import static io.hydrion.config.Directives.TLS_PORT;
 
 import io.hydrion.config.Settings;
+import io.hydrion.util.io.Addresses;
 
 /** Where the clients of {@code sentinel-port} are told to connect to a node. */
 public record SentinelAddress(String host, int port) {
@@ -16,7 +17,7 @@ public record SentinelAddress(String host, int port) {
 
   /** As {@code host:port}, with an IPv6 address in brackets. */
   public String name() {
-    return (host.contains(":") ? "[" + host + "]" : host) + ":" + port;
+    return Addresses.text(host, port);
   }
 
   /** As {@code host port}, the form that events have. */

@@ -49,7 +49,7 @@ import org.jspecify.annotations.Nullable;
 
 /** CLUSTER, and what clients of a cluster say about their connection. */
 public final class ClusterCommands {
-  static final String BAD_SLOT = "ERR Invalid or out of range slot";
+
   private static final int CHANGES_CLUSTER = ADMIN | STALE | NO_ASYNC_LOADING;
   private static final int WORD_MAX = 128;
   private static final int CALL_BYTES_MAX = 4096;
@@ -525,7 +525,7 @@ public final class ClusterCommands {
     BitSet slots = new BitSet(Slots.COUNT);
     for (int i = 2; i < request.argc(); i++) {
       if (!request.isLong(i) || !isSlot(request.longAt(i))) {
-        throw new CommandError(BAD_SLOT);
+        throw new CommandError(Errors.BAD_SLOT);
       }
     }
     for (int i = 2; i < request.argc(); i++) {
@@ -555,7 +555,7 @@ public final class ClusterCommands {
           || !isSlot(request.longAt(i))
           || !request.isLong(i + 1)
           || !isSlot(request.longAt(i + 1))) {
-        throw new CommandError(BAD_SLOT);
+        throw new CommandError(Errors.BAD_SLOT);
       } else if (request.longAt(i) > request.longAt(i + 1)) {
         throw new CommandError(
             "ERR start slot number "
@@ -852,7 +852,7 @@ public final class ClusterCommands {
 
   private void setSlot(Cluster cluster, Request request, RespWriter out) {
     if (!request.isLong(2) || !isSlot(request.longAt(2))) {
-      throw new CommandError(BAD_SLOT);
+      throw new CommandError(Errors.BAD_SLOT);
     }
     int slot = (int) request.longAt(2);
     if (request.is(3, "stable") && request.argc() == 4) {

@@ -16,6 +16,7 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
+import io.hydrion.util.text.ConfigText;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
@@ -240,7 +241,7 @@ final class ClusterReport {
     out.bulk(node.id());
     boolean hasIp = endpoint != Endpoint.IP;
     boolean hasHostname = endpoint != Endpoint.HOSTNAME && !info.hostname().isEmpty();
-    out.map((hasIp ? 1 : 0) + (hasHostname ? 1 : 0));
+    out.map((hasIp ? 1 : 0) + (hasHostname ? 1 : 0) + (info.zone().isEmpty() ? 0 : 1));
     if (hasIp) {
       out.bulk("ip");
       out.bulk(info.host());
@@ -248,6 +249,14 @@ final class ClusterReport {
     if (hasHostname) {
       out.bulk("hostname");
       out.bulk(info.hostname());
+    }
+    zone(info, out);
+  }
+
+  private static void zone(NodeInfo info, RespWriter out) {
+    if (!info.zone().isEmpty()) {
+      out.bulk("availability-zone");
+      out.bulk(ConfigText.encode(info.zone()));
     }
   }
 
@@ -284,7 +293,7 @@ final class ClusterReport {
     NodeInfo info = node.info();
     boolean hasHostname = !info.hostname().isEmpty();
     int ports = Integer.signum(info.plainPort()) + Integer.signum(info.tlsPort());
-    out.map(ports + (hasHostname ? 7 : 6));
+    out.map(ports + (hasHostname ? 7 : 6) + (info.zone().isEmpty() ? 0 : 1));
     out.bulk("id");
     out.bulk(node.id());
     if (info.plainPort() != 0) {
@@ -312,6 +321,7 @@ final class ClusterReport {
             : cluster.quorum().offset(node.id()));
     out.bulk("health");
     out.bulk(health(cluster, node));
+    zone(info, out);
   }
 
   /** A replica that is not in sync may not become the primary, and clients should not read it. */

@@ -39,7 +39,7 @@ final class SlotStats {
 
   private static void range(Cluster cluster, Request request, RespWriter out) {
     if (!isBetween(request, 3, 0, Slots.COUNT - 1) || !isBetween(request, 4, 0, Slots.COUNT - 1)) {
-      throw new CommandError(ClusterCommands.BAD_SLOT);
+      throw new CommandError(Errors.BAD_SLOT);
     }
     long first = request.longAt(3);
     long last = request.longAt(4);

@@ -5,6 +5,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.Errors;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Addresses;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
@@ -64,7 +65,7 @@ final class ClientFilter {
 
   /** Adds a filter for an address. */
   void address(String wanted) {
-    tests.put("addr", session -> wanted.equals(session.address()));
+    tests.put("addr", session -> Addresses.isSame(wanted, session.address()));
   }
 
   boolean matches(Session session) {
@@ -107,9 +108,12 @@ final class ClientFilter {
         Kind kind = kind(request, i);
         yield kind == null ? wrong(unknownKind(request, i)) : session -> Kind.of(session) == kind;
       }
-      case "addr" -> session -> value.equals(session.address());
-      case "laddr" -> session -> value.equals(session.addresses().local());
-      case "ip" -> session -> value.equals(ip(session));
+      case "addr" -> session -> Addresses.isSame(value, session.address());
+      case "laddr" -> session -> Addresses.isSame(value, session.addresses().local());
+      case "ip" ->
+          session ->
+              !session.addresses().isUnix()
+                  && Addresses.isSameHost(value, Addresses.hostOf(session.address()));
       case "user" ->
           request.worker().context().users().find(value) != null
               ? session -> value.equals(session.user())
@@ -150,15 +154,6 @@ final class ClientFilter {
       ids.add(request.longAt(next));
     }
     return session -> ids.contains(session.id());
-  }
-
-  private static @Nullable String ip(Session session) {
-    String address = session.address();
-    int end = address.lastIndexOf(':');
-    if (session.addresses().isUnix() || end < 0) {
-      return null;
-    }
-    return address.startsWith("[") ? address.substring(1, end - 1) : address.substring(0, end);
   }
 
   /** A client without such a text never matches. */

@@ -1,5 +1,6 @@
 package io.hydrion.command.connection;
 
+import static io.hydrion.config.Directives.CLUSTER_ZONE;
 import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 
@@ -24,6 +25,7 @@ import io.hydrion.security.acl.User;
 import io.hydrion.security.acl.Users;
 import io.hydrion.security.limits.Logins;
 import io.hydrion.util.Version;
+import io.hydrion.util.text.ConfigText;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -263,7 +265,8 @@ public final class ConnectionCommands {
   }
 
   private void greet(Session session, RespWriter out) {
-    out.map(session.isSentinel() ? 6 : 7);
+    String zone = context.settings().get(CLUSTER_ZONE);
+    out.map((session.isSentinel() ? 6 : 7) + (zone.isEmpty() ? 0 : 1));
     out.bulk("server");
     out.bulk("redis");
     out.bulk("version");
@@ -282,6 +285,10 @@ public final class ConnectionCommands {
     }
     out.bulk("modules");
     ModuleList.write(context.commands(), out);
+    if (!zone.isEmpty()) {
+      out.bulk("availability_zone");
+      out.bulk(ConfigText.encode(zone));
+    }
   }
 
   private static void ping(Request request, RespWriter out) {

@@ -1,6 +1,7 @@
 package io.hydrion.command.info;
 
 import static io.hydrion.config.Directives.BIND;
+import static io.hydrion.config.Directives.CLUSTER_ZONE;
 import static io.hydrion.config.Directives.HZ;
 import static io.hydrion.config.Directives.LATENCY_TRACKING;
 import static io.hydrion.config.Directives.LATENCY_TRACKING_INFO_PERCENTILES;
@@ -48,17 +49,20 @@ import io.hydrion.script.Scripts;
 import io.hydrion.security.acl.AclLog;
 import io.hydrion.security.acl.Denial;
 import io.hydrion.security.audit.AuditLog;
+import io.hydrion.security.tls.Tls;
 import io.hydrion.store.Defragmenter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.Version;
 import io.hydrion.util.io.ProcessStats;
 import java.lang.management.ManagementFactory;
 import java.lang.management.MemoryUsage;
 import java.nio.file.Path;
+import java.security.cert.X509Certificate;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -121,6 +125,7 @@ public final class InfoSections {
   private List<InfoSection> sections() {
     return List.of(
         section("Server", this::server),
+        new InfoSection("TLS", Shown.WITH_ALL, sink -> tls()),
         section("Clients", this::clients),
         section("Memory", this::memory),
         section("Persistence", this::persistence),
@@ -218,6 +223,7 @@ public final class InfoSections {
     if (shutdownMillis >= 0) {
       out.field("shutdown_in_milliseconds", shutdownMillis);
     }
+    out.field("availability_zone", settings.get(CLUSTER_ZONE));
     listeners();
     out.field("shards", context.keyspace().stripeCount());
     out.field("shards_max", context.keyspace().shardCount());
@@ -261,6 +267,28 @@ public final class InfoSections {
     if (settings.get(TLS_PORT) != 0) {
       out.field("listener" + number, "name=tls" + addresses + ",port=" + settings.get(TLS_PORT));
     }
+  }
+
+  private void tls() {
+    Tls.Certificates loaded = sources.tls().certificates();
+    certificate(
+        "tls_server_cert_serial", Metric.TLS_SERVER_CERT_EXPIRES_IN_SECONDS, loaded.server());
+    certificate(
+        "tls_client_cert_serial", Metric.TLS_CLIENT_CERT_EXPIRES_IN_SECONDS, loaded.client());
+    certificate("tls_ca_cert_serial", Metric.TLS_CA_CERT_EXPIRES_IN_SECONDS, loaded.authority());
+  }
+
+  private void certificate(
+      String serialField, Metric expiry, @Nullable X509Certificate certificate) {
+    if (certificate == null) {
+      out.field(serialField, "none");
+      out.field(expiry.field(), 0); // as a sample, this would set off alerts
+      return;
+    }
+    String serial = Bytes.upper(certificate.getSerialNumber().toString(16));
+    out.field(serialField, serial.length() % 2 == 0 ? serial : "0" + serial);
+    long millis = certificate.getNotAfter().toInstant().toEpochMilli() - context.clock().millis();
+    out.put(expiry, Math.max(0, millis / 1000));
   }
 
   private String transport() {

@@ -12,6 +12,7 @@ import io.hydrion.execution.state.Pause;
 import io.hydrion.persistence.lifecycle.Persistence;
 import io.hydrion.replication.Replication;
 import io.hydrion.script.Scripts;
+import io.hydrion.security.tls.Tls;
 import java.util.List;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -34,6 +35,7 @@ public record InfoSources(
     Scripts scripts,
     Persistence persistence,
     Replication replication,
+    Tls tls,
     List<InfoSection> moduleSections,
     List<Supplier<@Nullable HealthWarning>> moduleChecks,
     Supplier<@Nullable Cluster> cluster) {

@@ -47,7 +47,7 @@ public final class ScanCommands {
    * the start. A slot is walked to its end before the next one begins; a slot that is empty counts
    * for nothing, so a small database is walked in one call, as in Redis.
    */
-  private static final int SLOT_BITS = 14;
+  static final int SLOT_BITS = 14;
 
   /** The maximum number of buckets that a call scans per requested key. */
   private static final int BUCKETS_A_KEY = 10;
@@ -217,7 +217,7 @@ public final class ScanCommands {
   }
 
   /** Continues from a cursor, and returns the next one; 0 at the end. */
-  private static long scan(Request request, KeyFilter filter, long from, int count) {
+  static long scan(Request request, KeyFilter filter, long from, int count) {
     Keyspace keyspace = request.keyspace();
     int slot = (int) from & Slots.COUNT - 1;
     long bucket = from >>> SLOT_BITS;

@@ -9,6 +9,8 @@ public enum MaxmemoryPolicy {
   ALLKEYS_LRU(true, true, false),
   ALLKEYS_LFU(true, false, true),
   ALLKEYS_RANDOM(true, false, false),
+  VOLATILE_LRM(false, true, false),
+  ALLKEYS_LRM(true, true, false),
   ALLKEYS_ADAPTIVE(true, false, false),
   NOEVICTION(false, false, false);
 
@@ -27,7 +29,7 @@ public enum MaxmemoryPolicy {
     return allKeys;
   }
 
-  /** Whether the least recently used key is evicted first. */
+  /** Whether the least recently used or modified key is evicted first. */
   public boolean lru() {
     return lru;
   }

@@ -138,6 +138,7 @@ public final class Dispatcher {
                 worker.nowMillis(),
                 sessions.replyPeakResetMillis());
       }
+      session.totals().commands += worker.commandsInTurn();
       worker.end();
       if (end - from > COUNTED_FROM) {
         context.clientMemory().update(session); // it may have kept some of that

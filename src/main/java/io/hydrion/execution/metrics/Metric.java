@@ -16,6 +16,11 @@ public enum Metric implements MetricFamily {
   IO_THREADS_ACTIVE(GAUGE, "1 with several I/O threads"),
   HZ(GAUGE, "Runs of periodic tasks per second"),
   CONFIGURED_HZ(GAUGE, "The directive hz"),
+  TLS_SERVER_CERT_EXPIRES_IN_SECONDS(GAUGE, "Time until tls-cert-file expires, if it is loaded"),
+  TLS_CLIENT_CERT_EXPIRES_IN_SECONDS(
+      GAUGE, "Time until tls-client-cert-file expires, if it is loaded"),
+  TLS_CA_CERT_EXPIRES_IN_SECONDS(
+      GAUGE, "Time until the first CA certificate expires, if any is loaded"),
   CONNECTED_CLIENTS(GAUGE, "Connections, without replicas"),
   BLOCKED_CLIENTS(GAUGE, "Clients in a blocking command"),
   CLIENTS_WAITING_FOR_MEMORY(GAUGE, "Clients whose large requests or replies wait for memory"),

@@ -221,6 +221,7 @@ public final class ParallelBatch {
           refuse("a command cannot be decoded");
         }
       } finally {
+        session.totals().addCommands(worker.commandsInTurn());
         worker.end();
       }
     }

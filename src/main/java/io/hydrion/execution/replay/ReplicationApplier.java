@@ -169,6 +169,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
    * @throws IOException when the bytes are no commands, or a command is too long
    */
   public void receive(byte[] a, int off, int len) throws IOException {
+    session.totals().inputBytes += len;
     int ofArgument = Math.min(len, unfilled.remaining());
     if (ofArgument > 0) {
       unfilled.put(a, off, ofArgument);
@@ -219,6 +220,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       diverge(e.toString());
       throw e;
     } finally {
+      session.totals().commands += worker.commandsInTurn();
       worker.end();
     }
     if (passesOn) { // the primary's writers do, or this heap would be the more fragmented one

@@ -75,6 +75,7 @@ public final class Session implements LogTags.Source {
   private final ClusterState cluster = new ClusterState();
   private final ReplyControl replies = new ReplyControl(this);
   private final BufferStats buffers = new BufferStats();
+  private final ClientTotals totals = new ClientTotals();
   private final SubscriptionState subscriptions = new SubscriptionState(this);
   private final WatchState watched = new WatchState();
   private final ClientLabels labels = new ClientLabels();
@@ -165,6 +166,10 @@ public final class Session implements LogTags.Source {
 
   public BufferStats buffers() {
     return buffers;
+  }
+
+  public ClientTotals totals() {
+    return totals;
   }
 
   public SubscriptionState subscriptions() {

@@ -43,6 +43,7 @@ public final class CommandSpec {
   private final int lastKey;
   private final int keyStep;
   private final boolean oneKey;
+  private final boolean namesKeys;
   private int id = -1;
 
   /** A version in which a command's behaviour changed, and how. */
@@ -91,6 +92,7 @@ public final class CommandSpec {
     firstKey = first;
     lastKey = last;
     keyStep = step;
+    namesKeys = keySpecs.stream().anyMatch(KeySpec::isKey);
     oneKey =
         first == 1
             && last == 1
@@ -252,7 +254,9 @@ public final class CommandSpec {
     return fits;
   }
 
-  /** As {@link #keys}, with the arguments that are only routed like keys: shard channels. */
+  /**
+   * As {@link #keys}, with the arguments that are only routed like keys, such as shard channels.
+   */
   public boolean route(Arguments arguments, KeyFinder.Keys to) {
     boolean fits = keys(arguments, to);
     for (KeySpec spec : keySpecs) {
@@ -356,7 +360,7 @@ public final class CommandSpec {
 
   /** Whether the command names no keys but may scan some. */
   public boolean mayWalk() {
-    return keySpecs.isEmpty()
+    return !namesKeys
         && (has(CommandFlags.READONLY | CommandFlags.WRITE) || !has(CommandFlags.FAST))
         && !has(CommandFlags.PUBSUB);
   }

@@ -18,6 +18,7 @@ import io.hydrion.util.io.SocketNetwork;
 import io.hydrion.util.time.Clock;
 import io.netty.channel.Channel;
 import java.io.IOException;
+import java.security.cert.X509Certificate;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
@@ -46,6 +47,16 @@ public final class Tls {
     NODE_SERVER,
     NODE_CLIENT
   }
+
+  /**
+   * The certificates that are loaded; null where none is configured.
+   *
+   * @param authority of all authorities, the one that expires first
+   */
+  public record Certificates(
+      @Nullable X509Certificate server,
+      @Nullable X509Certificate client,
+      @Nullable X509Certificate authority) {}
 
   private final Settings settings;
   private final Clock clock;
@@ -118,6 +129,11 @@ public final class Tls {
       throw new SSLException("TLS is not configured yet");
     }
     return current;
+  }
+
+  public Certificates certificates() {
+    TlsContexts current = contexts;
+    return current == null ? new Certificates(null, null, null) : current.certificates();
   }
 
   // ---- what is encrypted

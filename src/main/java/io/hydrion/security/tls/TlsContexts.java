@@ -43,7 +43,9 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.cert.CertificateParsingException;
+import java.security.cert.X509Certificate;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -66,6 +68,7 @@ final class TlsContexts {
   private static final String HASHED_NAME = "[0-9a-f]{8}\\.[0-9]+";
 
   private final CertifiedKey own;
+  private final Tls.Certificates certificates;
   private final List<Authority> authorities;
   private final TrustManagerFactory trust;
   private final List<String> protocols;
@@ -95,6 +98,14 @@ final class TlsContexts {
     authorities = authorities(settings);
     trust = PeerVerifier.trusting(authorities);
     own = asServer.completedFrom(authorities);
+    certificates =
+        new Tls.Certificates(
+            asServer.chain().getFirst(),
+            settings.get(TLS_CLIENT_CERT_FILE).isEmpty() ? null : asClient.chain().getFirst(),
+            authorities.stream()
+                .map(Authority::certificate)
+                .min(Comparator.comparing(X509Certificate::getNotAfter))
+                .orElse(null));
     protocols = protocols(settings.get(TLS_PROTOCOLS));
     handshakeMillisMax = settings.get(TLS_HANDSHAKE_TIMEOUT) * 1000L;
     prefersOwnOrder = settings.get(TLS_PREFER_SERVER_CIPHERS);
@@ -134,6 +145,10 @@ final class TlsContexts {
                   e.getMessage(),
                   e.getCause() instanceof Throwable cause ? ": " + cause.getMessage() : ""));
     }
+  }
+
+  Tls.Certificates certificates() {
+    return certificates;
   }
 
   /** Whether Netty can hand this kind of key to BoringSSL. */

@@ -111,7 +111,7 @@ public final class HttpAuthenticator {
   private User authenticate(HttpServerRequest request, @Nullable Credentials given) {
     List<String> names = HttpClientConnection.of(request).certifiedNames();
     if (given == null && !names.isEmpty()) {
-      User certified = users.loginByCertificate(names, "" + request.remoteAddress());
+      User certified = users.loginByCertificate(names, HttpClientConnection.of(request).address());
       if (certified != null) {
         return certified;
       }
@@ -122,7 +122,7 @@ public final class HttpAuthenticator {
     User user = given == null ? null : login(given);
     if (user == null) {
       if (given != null) {
-        String client = "addr=" + request.remoteAddress();
+        String client = "addr=" + HttpClientConnection.of(request).address();
         users.refusedLogin(given.user, "HTTP", client);
       }
       throw new HttpException(401, WRONG_PASSWORD);

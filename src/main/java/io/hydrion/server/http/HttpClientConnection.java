@@ -388,6 +388,11 @@ public final class HttpClientConnection extends ChannelDuplexHandler
 
   // ---- its sessions
 
+  /** The client's address, as CLIENT LIST shows it. */
+  public String address() {
+    return requireNonNull(addresses).remote();
+  }
+
   /** The client's IP address. */
   @Nullable InetAddress ip() {
     return ip;

@@ -221,6 +221,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
     ByteBuf in = (ByteBuf) msg;
     int n = in.readableBytes();
     loop.worker.stats().netInputBytes += n;
+    session.totals().inputBytes += n;
     loop.worker.stats().reads++;
     boolean isInArgument = input.isInArgument();
     try {

@@ -314,6 +314,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   private void enqueue(ByteBuf buffer, ChannelPromise promise) {
     loop.worker.stats().netOutputBytes += buffer.readableBytes();
+    session.totals().outputBytes += buffer.readableBytes();
     channel.write(buffer, promise);
   }
 

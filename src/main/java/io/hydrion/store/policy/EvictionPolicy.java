@@ -79,6 +79,11 @@ public interface EvictionPolicy {
   /** The bits of a key that is read or written. */
   int used(int hash, int bits, long now);
 
+  /** Whether every change of a key gives it the bits of a new key again. */
+  default boolean renewsOnChange() {
+    return false;
+  }
+
   /**
    * The highest score goes first. A key whose score has fallen since it was sampled stays, so a
    * score should only fall when its key is used.

@@ -4,8 +4,8 @@ import io.hydrion.config.value.MaxmemoryPolicy;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Redis's eight policies. For LFU, the bits are a logarithmic counter (8) below the minute of its
- * last decay (16), for all others the second of the last use, as in Redis's "Using Redis as an LRU
+ * Redis's policies. For LFU, the bits are a logarithmic counter (8) below the minute of its last
+ * decay (16), for all others the second of the last use, as in Redis's "Using Redis as an LRU
  * cache".
  */
 public final class RedisPolicy implements EvictionPolicy {
@@ -17,6 +17,10 @@ public final class RedisPolicy implements EvictionPolicy {
 
   private final MaxmemoryPolicy kind;
   private final boolean lfu;
+
+  /** Whether only changes count as uses: least recently modified. */
+  private final boolean lrm;
+
   private final long logFactor;
   private final long decayMinutes;
 
@@ -24,6 +28,7 @@ public final class RedisPolicy implements EvictionPolicy {
   public RedisPolicy(MaxmemoryPolicy kind, long logFactor, long decayMinutes) {
     this.kind = kind;
     lfu = kind.lfu();
+    lrm = kind == MaxmemoryPolicy.ALLKEYS_LRM || kind == MaxmemoryPolicy.VOLATILE_LRM;
     this.logFactor = logFactor;
     this.decayMinutes = decayMinutes;
   }
@@ -49,7 +54,15 @@ public final class RedisPolicy implements EvictionPolicy {
 
   @Override
   public int used(int hash, int bits, long now) {
+    if (lrm) {
+      return bits;
+    }
     return lfu ? minute(now) << 8 | increment(frequency(bits, now)) : second(now);
+  }
+
+  @Override
+  public boolean renewsOnChange() {
+    return lrm;
   }
 
   private int increment(int counter) {

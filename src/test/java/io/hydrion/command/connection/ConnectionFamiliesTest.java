@@ -44,7 +44,7 @@ class ConnectionFamiliesTest extends CommandTest {
         .isEqualTo(
             "id addr laddr fd name age idle flags db sub psub ssub multi watch qbuf qbuf-free"
                 + " argv-mem multi-mem rbs rbp obl oll omem tot-mem events cmd user redir resp"
-                + " lib-name lib-ver io-thread");
+                + " lib-name lib-ver io-thread tot-net-in tot-net-out tot-cmds");
     assertThat(field("cmd")).isEqualTo("client|info");
     assertThat(field("qbuf")).isEqualTo("26");
     assertThat(field("argv-mem")).isEqualTo("10");

@@ -71,7 +71,9 @@ class ReportedFieldsTest {
         Jedis redis = redis()) {
       String anyValue = "=\\S*";
       assertThat(hydrion.clientInfo().replaceAll(anyValue, ""))
-          .isEqualTo(redis.clientInfo().replaceAll(anyValue, ""));
+          .isEqualTo(
+              redis.clientInfo().replaceAll(anyValue, "").strip()
+                  + " tot-net-in tot-net-out tot-cmds\n");
     }
   }
 

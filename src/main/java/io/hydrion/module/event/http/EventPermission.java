@@ -11,6 +11,7 @@ import io.hydrion.security.acl.Denial;
 import io.hydrion.security.acl.User;
 import io.hydrion.server.Backend;
 import io.hydrion.server.http.Exchange;
+import io.hydrion.server.http.HttpClientConnection;
 import io.hydrion.util.Bytes;
 import io.vertx.ext.web.handler.HttpException;
 import java.util.List;
@@ -95,7 +96,7 @@ enum EventPermission {
           AclLog.Context.TOPLEVEL,
           denial.argument() == 0 ? command.fullName() : key,
           user.name(),
-          () -> "addr=" + exchange.request().remoteAddress(),
+          () -> "addr=" + HttpClientConnection.of(exchange.request()).address(),
           backend.context().clock().millis());
       backend
           .context()

@@ -12,6 +12,7 @@ const SAMPLE_SECONDS = 5;
 const TOP = 10;
 const POLICIES = [
   'auto', 'allkeys-adaptive', 'allkeys-lru', 'allkeys-lfu', 'allkeys-random', 'volatile-lru', 'volatile-lfu', 'volatile-random', 'volatile-ttl',
+  'allkeys-lrm', 'volatile-lrm',
   'noeviction', 'fifo', 'ttl', 'session',
 ];
 
