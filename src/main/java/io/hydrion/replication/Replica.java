@@ -162,6 +162,8 @@ public final class Replica {
       return null;
     } else if (keyspace.sum(Partition::newer) > 0) {
       return "arrays, or streams with features of Redis 8.8";
+    } else if (keyspace.sum(Partition::objectBytes) > 0) {
+      return "JSON, filters, time series or other values of modules, unless it has their module";
     }
     return dialect() == RdbDialect.REDIS && keyspace.sum(Partition::fieldExpiring) > 0
         ? "hash fields with a TTL"

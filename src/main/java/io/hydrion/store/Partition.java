@@ -290,6 +290,11 @@ public final class Partition {
     markObjectType(value.type().name());
   }
 
+  /** What the values of modules take, in bytes. */
+  public long objectBytes() {
+    return objects.bytes();
+  }
+
   void markObjectType(String name) {
     if (objectTypes.add(name) && shard.objectTasks.get(name) instanceof Runnable task) {
       task.run();

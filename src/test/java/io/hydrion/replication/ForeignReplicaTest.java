@@ -119,6 +119,9 @@ class ForeignReplicaTest extends StoreServers {
       run(client, "ARSET array 0 v");
       assertThat(run(client, "INFO.WARNINGS")).asString().contains("replica-lacks-type", "arrays");
       run(client, "DEL h array");
+      run(client, "JSON.SET json $ 1");
+      assertThat(run(client, "INFO.WARNINGS")).asString().contains("replica-lacks-type", "JSON");
+      run(client, "DEL json");
       assertThat(run(client, "INFO.WARNINGS")).asString().doesNotContain("replica-lacks-type");
     }
   }
