@@ -36,22 +36,28 @@ public final class VectorSetValue implements ObjectValue {
   private final long id = NEXT_ID.getAndIncrement();
   private final VectorSetShape shape;
   private final NodeTable nodes;
+  private final SortedNames names;
   private long elementBytes;
   private int attributes;
   private long insertions;
 
   /** An empty set. */
   public VectorSetValue(VectorSetShape shape) {
-    this(shape, new NodeTable(Hnsw.linksMax(shape.m())));
+    this(shape, new NodeTable(Hnsw.linksMax(shape.m())), new SortedNames());
   }
 
-  private VectorSetValue(VectorSetShape shape, NodeTable nodes) {
+  private VectorSetValue(VectorSetShape shape, NodeTable nodes, SortedNames names) {
     this.shape = shape;
     this.nodes = nodes;
+    this.names = names;
   }
 
   public VectorSetShape shape() {
     return shape;
+  }
+
+  public SortedNames names() {
+    return names;
   }
 
   /** A number that no other set of this process has. */
@@ -123,11 +129,13 @@ public final class VectorSetValue implements ObjectValue {
     count(get(slot), -1);
     count(element, 1);
     nodes.setContent(slot, nodeOf(element));
+    names.put(element.name());
   }
 
   /** Adds an element with a new name, and leaves it to the caller to link it. */
   void append(VectorElement element) {
     nodes.append(nodeOf(element));
+    names.put(element.name());
     count(element, 1);
     insertions++;
   }
@@ -145,12 +153,13 @@ public final class VectorSetValue implements ObjectValue {
     if (slot != NONE) {
       count(get(slot), -1);
       graph().remove(slot);
+      names.remove(name);
     }
     return slot != NONE;
   }
 
   private void count(VectorElement element, int sign) {
-    elementBytes += sign * element.bytes();
+    elementBytes += sign * (element.bytes() + SortedNames.NAME_BYTES);
     attributes += element.attribute() == null ? 0 : sign;
   }
 
@@ -196,7 +205,8 @@ public final class VectorSetValue implements ObjectValue {
 
   @Override
   public ObjectValue copy() {
-    VectorSetValue copy = new VectorSetValue(shape, Copies.make(bytes(), nodes::copy));
+    VectorSetValue copy =
+        new VectorSetValue(shape, Copies.make(bytes(), nodes::copy), new SortedNames(names));
     copy.elementBytes = elementBytes;
     copy.attributes = attributes;
     copy.insertions = size();

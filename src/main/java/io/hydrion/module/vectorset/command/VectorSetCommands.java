@@ -15,6 +15,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.execution.query.QueryRunner;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.vectorset.Quantization;
+import io.hydrion.module.vectorset.SortedNames;
 import io.hydrion.module.vectorset.VectorElement;
 import io.hydrion.module.vectorset.VectorElement.Embedding;
 import io.hydrion.module.vectorset.VectorProjection;
@@ -106,7 +107,14 @@ final class VectorSetCommands {
             .tips("nondeterministic_output")
             .complexity("O(N), N = count")
             .summary("Returns random elements of a vector set.")
-            .run(VectorSetCommands::randomMembers));
+            .run(VectorSetCommands::randomMembers),
+        CommandDefinition.row("VRANGE", -4, "vectorset", "8.4.0", READONLY | MODULE)
+            .keys(1, 1, 1, "RO ACCESS")
+            .acl()
+            .syntax("key start:string end:string [count]")
+            .complexity("O(log N + M), N = elements, M = returned elements")
+            .summary("Returns the elements of a vector set within a lexicographical range.")
+            .run(VectorSetCommands::range));
   }
 
   private VectorSetCommands() {}
@@ -312,5 +320,33 @@ final class VectorSetCommands {
       out.bulk(set.get(moved.getOrDefault(drawn, drawn)).name());
       moved.put(drawn, moved.getOrDefault(i, i));
     }
+  }
+
+  private static void range(Request request, RespWriter out) {
+    requireArity(request, request.argc() <= 5);
+    long count = request.argc() == 5 ? request.integer(4, "ERR invalid COUNT value") : -1;
+    SortedNames.Limit min = limit(request, 2, "ERR invalid start range format");
+    SortedNames.Limit max = limit(request, 3, "ERR invalid end range format");
+    require(
+        !request.is(2, "+") && !request.is(3, "-"),
+        "ERR '-' can only be used as first argument, '+' only as second");
+    List<byte[]> names =
+        read(request) instanceof VectorSetValue set
+            ? set.names().range(min, max, count < 0 ? Long.MAX_VALUE : count, request.budget())
+            : List.of();
+    out.array(names.size());
+    names.forEach(out::bulk);
+  }
+
+  /** Parses a name after a bracket or a parenthesis; returns null for a minus or a plus. */
+  private static SortedNames.@Nullable Limit limit(Request request, int i, String error) {
+    if (request.is(i, "-") || request.is(i, "+")) {
+      return null;
+    }
+    String kind = request.text(i, 1);
+    require(kind.equals("[") || kind.equals("("), error);
+    byte[] name = request.budget().allocate(request.length(i) - 1);
+    request.buffer(i).get(request.offset(i) + 1, name);
+    return new SortedNames.Limit(name, kind.equals("["));
   }
 }

@@ -185,4 +185,31 @@ class VectorSetCommandsTest extends StoreServers {
     clock.advanceMillis(1001);
     check(client, "VCARD w", 0L);
   }
+
+  @Test
+  void range_listsNamesInOrder_alsoOfCopies() {
+    HydrionClient client = start("a").client();
+    fill(client, 11);
+    check(client, "VRANGE v - + 3", List.of("e0", "e1", "e10"));
+    check(client, "VRANGE v (e10 [e3 -1", List.of("e2", "e3"));
+    check(client, "VRANGE v - + 0", List.of());
+    check(client, "VRANGE none - +", List.of());
+    check(client, "COPY v w", 1L);
+    check(client, "VREM v e8", 1L);
+    check(client, "VSETATTR v e7 x", 1L);
+    check(client, "VADD v " + random.vector() + " e9", 0L);
+    check(client, "VRANGE v [e7 +", List.of("e7", "e9"));
+    check(client, "VRANGE w [e7 (e9", List.of("e7", "e8"));
+    check(client, "DEBUG RELOAD", "OK");
+    check(client, "VRANGE v [e7 +", List.of("e7", "e9"));
+
+    check(client, "VRANGE v e1 +", "-ERR invalid start range format");
+    check(client, "VRANGE v - e1", "-ERR invalid end range format");
+    check(
+        client, "VRANGE v + -", "-ERR '-' can only be used as first argument, '+' only as second");
+    check(client, "VRANGE v - + x", "-ERR invalid COUNT value");
+    check(client, "SET text 1", "OK");
+    assertThat(run(client, "VRANGE text - +")).asString().startsWith("-WRONGTYPE");
+    assertThat(run(client, "VRANGE v - + 1 2")).asString().startsWith("-ERR wrong number");
+  }
 }
