@@ -27,6 +27,20 @@ def read_csv(path):
     return [(int(datetime.datetime.fromisoformat(time).replace(tzinfo=utc).timestamp() * 1000), value) for time, value in rows]
 
 
+def grouped_ranges(server, rounds):
+    """Yields each TS.MRANGE with GROUPBY, and its CPU times in ms after 30 calls to warm up."""
+    pipe(server, (encode("TS.CREATE", f"host:{i}", "LABELS", "metric", "load", "rack", i % 100)
+                  + encode("TS.MADD", *(word for t in range(20) for word in (f"host:{i}", START_MS + 1000 * t, (i + t) % 97)))
+                  for i in range(50_000)))
+    for case, options in (("raw", ()), ("avg of 10 s", ("AGGREGATION", "avg", 10_000))):
+        times = []
+        for _ in range(30 + rounds):
+            before = server.cpu_ns()
+            server.call("TS.MRANGE", "-", "+", *options, "FILTER", "metric=load", "GROUPBY", "rack", "REDUCE", "max")
+            times.append((server.cpu_ns() - before) / 1e6)
+        yield f"TS.MRANGE GROUPBY, 50,000 series of 20 samples, {case}, ms", times[30:]
+
+
 def main():
     p = argparse.ArgumentParser(prog="benchmarks/timeseries", description=__doc__)
     p.add_argument("--csv", nargs="*", default=[], metavar="FOLDER", help="folders of CSV files with a time and a value, such as data/real* of numenta/NAB")
@@ -84,6 +98,8 @@ def main():
                     server.call("TS.RANGE", case, "-", "+", *query)
                 times.append((server.cpu_ns() - before) / count / 20)
             add(f"TS.RANGE of those with {query[1]}, ns a sample", times[a.rounds:])
+        for case, times in grouped_ranges(server, a.rounds):
+            add(case, times)
         files = sorted(path for folder in a.csv for path in pathlib.Path(folder).glob("*.csv"))
         if files:
             size, count = map(sum, zip(*(add_all(server, str(path), read_csv(path)) for path in files)))

@@ -34,6 +34,8 @@ class ClusterSeriesTest extends TwoNodes {
         .isEqualTo("[[{a}d, [[l, v]], []], [{b}s, [[l, v]], [0, 4]]]");
     assertThat(call(first, "TS.MRANGE - + LATEST FILTER l=v GROUPBY l REDUCE avg"))
         .isEqualTo("[[l=v, [], [[0, 3.5]]]]");
+    assertThat(call(first, "TS.MRANGE - + LATEST AGGREGATION max,countall 5 FILTER l=v"))
+        .isEqualTo("[[{a}d, [], [[0, 3, 1]]], [{b}s, [], [[0, 4, 1]]]]");
     call(first, "TS.ADD {a}s 10 1");
     assertThat(call(first, "TABLE.LOAD b FROM SERIES l=v")).isEqualTo("2");
     for (Hydrion node : List.of(first, second)) {

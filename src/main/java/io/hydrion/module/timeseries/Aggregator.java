@@ -29,6 +29,8 @@ public record Aggregator(Kind kind, double percent) {
     VAR_S(12),
     /** The time-weighted average. */
     TWA(13),
+    COUNTNAN(14),
+    COUNTALL(15),
     /** Interpolates between the two nearest ranks, as SQL's PERCENTILE_CONT does. */
     PERCENTILE(1000);
 
@@ -62,6 +64,16 @@ public record Aggregator(Kind kind, double percent) {
     return kind == Kind.PERCENTILE
         ? "p" + BigDecimal.valueOf(percent).stripTrailingZeros().toPlainString()
         : kind.label;
+  }
+
+  /** Whether a sample counts. NaN marks a missing value, which most aggregators skip. */
+  boolean accepts(double value) {
+    return kind == Kind.COUNTALL || Double.isNaN(value) == (kind == Kind.COUNTNAN);
+  }
+
+  /** Whether its result is a number of samples. */
+  boolean isCount() {
+    return kind == Kind.COUNT || kind == Kind.COUNTNAN || kind == Kind.COUNTALL;
   }
 
   /** The one that gives the same value if the samples come in reverse. */

@@ -87,7 +87,7 @@ final class BucketSummary {
 
   /** Before the first sample: a time-weighted average begins where the line to that crosses in. */
   void enter(long edge, @Nullable Sample outside, Sample inside) {
-    if (outside != null && aggregator.kind() == Aggregator.Kind.TWA) {
+    if (outside != null && interpolates(outside) && interpolates(inside)) {
       last = outside.interpolate(inside, edge);
       firstTime = edge;
       lastTime = edge;
@@ -97,12 +97,20 @@ final class BucketSummary {
 
   /** After the last sample: it ends where the line from that crosses out. */
   void leave(long edge, @Nullable Sample outside) {
-    if (outside != null && aggregator.kind() == Aggregator.Kind.TWA && lastTime != edge) {
+    if (outside != null && interpolates(outside) && lastTime != edge) {
       add(edge, new Sample(lastTime, last).interpolate(outside, edge));
     }
   }
 
+  private boolean interpolates(Sample sample) {
+    return aggregator.kind() == Aggregator.Kind.TWA && !Double.isNaN(sample.value());
+  }
+
+  /** Adds a sample, unless the aggregator skips its value. */
   void add(long time, double value) {
+    if (!aggregator.accepts(value)) {
+      return;
+    }
     switch (aggregator.kind()) {
       case MIN, MAX, RANGE -> {
         min = count == 0 || value < min ? value : min;
@@ -115,7 +123,7 @@ final class BucketSummary {
         squares += value * value;
       }
       case FIRST -> first = count == 0 ? value : first;
-      case LAST, COUNT -> {}
+      case LAST, COUNT, COUNTNAN, COUNTALL -> {}
       case TWA -> {
         if (count > 0 || hasEdge) {
           area += (last + value) * (double) Math.abs(time - lastTime) / 2;
@@ -158,7 +166,7 @@ final class BucketSummary {
   /** The aggregate. Without samples, that is 0 for a sum and a count, and else NaN. */
   double value() {
     Aggregator.Kind kind = aggregator.kind();
-    if (count == 0 && kind != Aggregator.Kind.SUM && kind != Aggregator.Kind.COUNT) {
+    if (count == 0 && kind != Aggregator.Kind.SUM && !aggregator.isCount()) {
       return Double.NaN;
     }
     return switch (kind) {
@@ -167,7 +175,7 @@ final class BucketSummary {
       case RANGE -> max - min;
       case SUM -> sum;
       case AVG -> isMean ? sum : sum / (double) count;
-      case COUNT -> (double) count;
+      case COUNT, COUNTNAN, COUNTALL -> (double) count;
       case FIRST -> first;
       case LAST -> last;
       case STD_P -> Math.sqrt(variance(count));
@@ -204,7 +212,7 @@ final class BucketSummary {
         out.real(min);
       }
       case SUM -> out.real(sum);
-      case COUNT -> out.real((double) count);
+      case COUNT, COUNTNAN, COUNTALL -> out.real((double) count);
       case LAST -> out.real(last);
       case FIRST -> {
         out.real(first);
@@ -245,7 +253,7 @@ final class BucketSummary {
         min = in.real();
       }
       case SUM -> sum = in.real();
-      case COUNT -> count = (long) in.real();
+      case COUNT, COUNTNAN, COUNTALL -> count = (long) in.real();
       case LAST -> last = in.real();
       case FIRST -> {
         first = in.real();

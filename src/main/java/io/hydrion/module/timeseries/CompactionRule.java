@@ -222,7 +222,12 @@ public final class CompactionRule {
     if (target != null) {
       long last = buckets.last(buckets.of(time));
       Sample next = isWeighted() ? source.view(last, last).after() : null;
-      write(buckets.of(time), summarize(source, time), next, target);
+      BucketSummary whole = summarize(source, time);
+      if (whole.isEmpty()) { // for COUNTNAN, a number may have replaced the only NaN
+        long start = buckets.start(buckets.of(time));
+        target.deleteSamples(start, start);
+      }
+      write(buckets.of(time), whole, next, target);
     }
   }
 
@@ -244,7 +249,7 @@ public final class CompactionRule {
     if (!isPercentile() && safe > begun.to && safe < time) {
       read(source.view(begun.to + 1, safe), begun.summary);
       begun = new Checkpoint(bucket, begun.from, safe, begun.summary);
-      checkpoint = begun.summary.isEmpty() ? null : begun;
+      checkpoint = isWeighted() && begun.summary.isEmpty() ? null : begun;
     }
     BucketSummary whole = begun.summary.copy();
     read(source.view(begun.to + 1, buckets.last(bucket)), whole);
@@ -281,7 +286,8 @@ public final class CompactionRule {
     if (isPercentile()) {
       out.real(aggregator.percent());
     }
-    boolean isOpen = open != NO_BUCKET;
+    // Redis 8.0's format cannot describe an open bucket whose samples have all been skipped.
+    boolean isOpen = open != NO_BUCKET && (isPercentile() || !summary.isEmpty());
     out.unsigned(isOpen ? buckets.start(open) : -1);
     summary.save(out, isOpen ? buckets.start(open) : 0, isOpen ? buckets.end(open) : 0);
   }
@@ -296,6 +302,7 @@ public final class CompactionRule {
             .orElseThrow(() -> new IOException("unknown aggregator " + id));
     double percent = kind == Aggregator.Kind.PERCENTILE ? in.real() : 0;
     long start = in.unsigned();
+    boolean hasSamples = in.version() < SeriesFormat.VERSION_WITH_NAN || in.unsigned() != 0;
     SeriesFormat.require(
         buckets.durationMillis() > 0
             && buckets.alignment() >= 0
@@ -305,7 +312,7 @@ public final class CompactionRule {
         "a rule");
     CompactionRule rule = new CompactionRule(destination, new Aggregator(kind, percent), buckets);
     rule.open = start < 0 ? NO_BUCKET : buckets.of(start);
-    rule.summary.load(in, start >= 0);
+    rule.summary.load(in, start >= 0 && hasSamples);
     return rule;
   }
 }

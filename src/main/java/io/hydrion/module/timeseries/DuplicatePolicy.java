@@ -28,10 +28,21 @@ public enum DuplicatePolicy {
     return null;
   }
 
+  /** Whether the two values may be merged. A number cannot be compared with NaN, or added to it. */
+  boolean allows(double old, double next) {
+    return switch (this) {
+      case BLOCK -> false;
+      case FIRST, LAST -> true;
+      case MIN, MAX, SUM -> Double.isNaN(old) == Double.isNaN(next);
+    };
+  }
+
+  /** The value to keep. FIRST and LAST both prefer a number to NaN. */
   double merge(double old, double next) {
     return switch (this) {
-      case BLOCK, FIRST -> old;
-      case LAST -> next;
+      case BLOCK -> old;
+      case FIRST -> Double.isNaN(old) ? next : old;
+      case LAST -> Double.isNaN(next) ? old : next;
       case MIN -> next < old ? next : old;
       case MAX -> next > old ? next : old;
       case SUM -> old + next;

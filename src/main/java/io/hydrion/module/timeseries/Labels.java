@@ -9,6 +9,7 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** The names and values of a series' labels, in their order, one character a byte. Immutable. */
 public final class Labels {
@@ -61,6 +62,17 @@ public final class Labels {
       at += length;
     }
     return words;
+  }
+
+  /** The first value of a name; null if it has none. */
+  public @Nullable String get(String name) {
+    List<String> words = words();
+    for (int i = 0; i < words.size(); i += 2) {
+      if (words.get(i).equals(name)) {
+        return words.get(i + 1);
+      }
+    }
+    return null;
   }
 
   /** The first value of each name. */

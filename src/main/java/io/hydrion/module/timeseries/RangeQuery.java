@@ -6,13 +6,14 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.PriorityQueue;
 import java.util.Queue;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** Selects samples of a range, and may aggregate them. Not changed once it is used. */
 public final class RangeQuery {
   /** The steps of a {@link Budget} for merging one sample. */
   private static final int REDUCE_STEPS = 8;
+
+  private static final long NO_TIME = -1;
 
   private final long from;
   private final long to;
@@ -32,7 +33,7 @@ public final class RangeQuery {
    * @param reportsEmpty whether the buckets between samples get results too
    */
   public record Aggregation(
-      Aggregator aggregator, TimeBuckets buckets, long offsetMillis, boolean reportsEmpty) {}
+      List<Aggregator> aggregators, TimeBuckets buckets, long offsetMillis, boolean reportsEmpty) {}
 
   /**
    * @param to inclusive
@@ -70,8 +71,15 @@ public final class RangeQuery {
     keepsTimeOrder = true;
   }
 
-  public @Nullable Aggregator aggregator() {
-    return aggregation == null ? null : aggregation.aggregator;
+  public List<Aggregator> aggregators() {
+    return aggregation == null ? List.of() : aggregation.aggregators;
+  }
+
+  /**
+   * The number of values for each time. A result has them as consecutive samples with that time.
+   */
+  public int width() {
+    return Math.max(1, aggregators().size());
   }
 
   /** What it reads of a series; see {@link TimeSeries#view(long, long, Sample)}. */
@@ -84,21 +92,21 @@ public final class RangeQuery {
     if (aggregation == null) {
       return view.countMax() <= most || (count <= most && times == null && !filtersValues);
     }
-    return view.countMax() <= most
+    return view.countMax() <= most / width()
         && (!aggregation.reportsEmpty
-            || view.spanMax() / aggregation.buckets.durationMillis() <= most);
+            || view.spanMax() / aggregation.buckets.durationMillis() <= most / width());
   }
 
   /** Computes the result, from what {@link #view} has returned. */
   public SampleList run(SampleView view, Budget budget) {
     SampleList result = new SampleList(budget);
-    SampleView.Cursor cursor = view.cursor(isReverse, budget);
     if (aggregation == null) {
+      SampleView.Cursor cursor = view.cursor(isReverse, budget);
       while (result.size() < count && next(cursor)) {
         result.add(cursor.time(), cursor.value());
       }
     } else if (from <= to) {
-      new Pass(aggregation, result).run(view, cursor, budget);
+      new Pass(aggregation, view, result, budget).run();
     }
     return result;
   }
@@ -113,83 +121,218 @@ public final class RangeQuery {
     return false;
   }
 
-  /** Combines the values that several of its results have at each time, apart from NaN. */
+  /** Combines the values that several of its results have at each time. */
   public SampleList reduce(List<SampleList> results, Aggregator reducer, Budget budget) {
-    int[] positions = new int[results.size()];
-    Comparator<Integer> byTime = Comparator.comparingLong(i -> results.get(i).time(positions[i]));
-    Queue<Integer> queue =
-        new PriorityQueue<>((isReverse ? byTime.reversed() : byTime).thenComparingInt(i -> i));
-    IntStream.range(0, positions.length).filter(i -> results.get(i).size() > 0).forEach(queue::add);
+    Comparator<AlignedResults> byTime = Comparator.comparingLong(aligned -> aligned.time);
+    Queue<AlignedResults> queue =
+        new PriorityQueue<>(
+            (isReverse ? byTime.reversed() : byTime).thenComparingInt(aligned -> aligned.start));
+    for (int start = 0, end; start < results.size(); start = end) {
+      SampleList first = results.get(start);
+      end = start + 1;
+      while (end < results.size() && first.hasSameTimes(results.get(end))) {
+        end++;
+      }
+      if (first.size() > 0) {
+        queue.add(new AlignedResults(start, end, first.time(0)));
+      }
+    }
     SampleList reduced = new SampleList(budget);
     BucketSummary summary = new BucketSummary(reducer, budget);
     while (!queue.isEmpty() && reduced.size() < count) {
-      int i = queue.remove();
-      long time = results.get(i).time(positions[i]);
-      double value = results.get(i).value(positions[i]);
-      if (!Double.isNaN(value)) {
-        summary.add(time, value);
+      AlignedResults aligned = queue.remove();
+      long time = aligned.time;
+      for (int i = aligned.start; i < aligned.end; i++) {
+        summary.add(time, results.get(i).value(aligned.position));
       }
-      if (++positions[i] < results.get(i).size()) {
-        queue.add(i);
+      if (++aligned.position < results.get(aligned.start).size()) {
+        aligned.time = results.get(aligned.start).time(aligned.position);
+        queue.add(aligned);
       }
-      if (!(queue.peek() instanceof Integer next)
-          || results.get(next).time(positions[next]) != time) {
-        boolean hasValue = !summary.isEmpty() || reducer.kind() == Aggregator.Kind.COUNT;
-        reduced.add(time, hasValue ? summary.value() : Double.NaN);
+      if (queue.isEmpty() || queue.element().time != time) {
+        reduced.add(time, !summary.isEmpty() || reducer.isCount() ? summary.value() : Double.NaN);
         summary.clear();
       }
-      budget.spend(REDUCE_STEPS);
+      budget.spend((long) REDUCE_STEPS + aligned.end - aligned.start);
     }
     return reduced;
   }
 
-  /** One aggregation of one series. "Previous" and "next" follow the direction of the query. */
+  /**
+   * Consecutive results with the same times, as is usual after an aggregation. They share one entry
+   * of the merge's heap.
+   */
+  private static final class AlignedResults {
+    final int start;
+    final int end;
+    int position;
+    long time;
+
+    AlignedResults(int start, int end, long time) {
+      this.start = start;
+      this.end = end;
+      this.time = time;
+    }
+  }
+
+  /**
+   * The aggregation of one series. A bucket is empty if no aggregator accepts any of its samples.
+   */
   private final class Pass {
     private final Aggregation how;
     private final TimeBuckets buckets;
+    private final BucketReader[] readers;
     private final SampleList result;
+    private final Budget budget;
     private final int step = isReverse ? -1 : 1;
-    private final boolean swapsEnds = isReverse && keepsTimeOrder;
+    private long left = count;
 
-    Pass(Aggregation how, SampleList result) {
+    Pass(Aggregation how, SampleView view, SampleList result, Budget budget) {
       this.how = how;
       this.result = result;
+      this.budget = budget;
       buckets = how.buckets;
+      readers = new BucketReader[how.aggregators.size()];
+      for (int i = 0; i < readers.length; i++) {
+        readers[i] = new BucketReader(how.aggregators.get(i), buckets, view, budget);
+      }
     }
 
-    void run(SampleView view, SampleView.Cursor cursor, Budget budget) {
-      // Only a time-weighted average looks beyond the range.
-      boolean isWeighted = how.aggregator.kind() == Aggregator.Kind.TWA;
-      Sample previous = !isWeighted ? null : isReverse ? view.after() : view.before();
-      Sample beyond = !isWeighted ? null : isReverse ? view.before() : view.after();
-      BucketSummary summary =
-          new BucketSummary(swapsEnds ? how.aggregator.mirrored() : how.aggregator, budget);
-      long unreported = buckets.of(isReverse ? to : from);
-      long last = buckets.of(isReverse ? from : to);
-      boolean hasNext = next(cursor);
-      while (hasNext && result.size() < count) {
-        long bucket = buckets.of(cursor.time());
-        fill(unreported, bucket - step, previous, cursor.sample());
-        long low = buckets.start(bucket);
-        long high = buckets.last(bucket);
-        summary.clear();
-        summary.enter(edge(bucket, isReverse), previous, cursor.sample());
-        long time;
-        double value;
-        do {
-          time = cursor.time();
-          value = cursor.value();
-          summary.add(time, value);
-          hasNext = next(cursor);
-        } while (hasNext && cursor.time() >= low && cursor.time() <= high);
-        summary.leave(edge(bucket, !isReverse), hasNext ? cursor.sample() : beyond);
-        report(bucket, summary.value());
-        previous = new Sample(time, value);
+    /**
+     * Empty buckets are reported from the first sample to the last, and wherever a time-weighted
+     * average can interpolate.
+     */
+    void run() {
+      long firstTime = isBetweenSamples() ? (isReverse ? to : from) : readers[0].firstTime;
+      if (firstTime == NO_TIME) {
+        return;
+      }
+      long unreported = buckets.of(firstTime);
+      for (long time = nextTime(); time != NO_TIME && left > 0; time = nextTime()) {
+        long bucket = buckets.of(time);
+        fill(unreported, bucket - step);
+        report(bucket);
         unreported = bucket + step;
       }
-      if (!hasNext) {
-        fill(unreported, last, previous, beyond);
+      long lastTime = isBetweenSamples() ? (isReverse ? from : to) : readers[0].lastSkippedTime;
+      if (lastTime != NO_TIME) {
+        fill(unreported, buckets.of(lastTime));
       }
+    }
+
+    private boolean isBetweenSamples() {
+      for (BucketReader reader : readers) {
+        if (reader.previous != null && reader.upcoming() != null) {
+          return true;
+        }
+      }
+      return false;
+    }
+
+    /** The time of the next sample that any aggregator accepts. */
+    private long nextTime() {
+      long time = NO_TIME;
+      for (BucketReader reader : readers) {
+        if (reader.hasNext && (time == NO_TIME || (reader.cursor.time() > time) == isReverse)) {
+          time = reader.cursor.time();
+        }
+      }
+      return time;
+    }
+
+    /** Reports the empty buckets from one to another, if they are wanted. */
+    private void fill(long first, long last) {
+      if (how.reportsEmpty) {
+        long distance = Math.clamp((last - first) * step, -1, Integer.MAX_VALUE);
+        long number = Math.min(distance + 1, left);
+        result.expect(number * readers.length);
+        for (long i = 0; i < number; i++) {
+          budget.spend(readers.length);
+          report(first + i * step);
+        }
+      }
+    }
+
+    private void report(long bucket) {
+      if (left > 0) {
+        left--;
+        for (BucketReader reader : readers) {
+          result.add(buckets.time(bucket, how.offsetMillis), reader.read(bucket));
+        }
+      }
+    }
+  }
+
+  /**
+   * Computes one aggregator, a bucket at a time. "First", "previous" and "next" follow the
+   * direction of the query.
+   */
+  private final class BucketReader {
+    final SampleView.Cursor cursor;
+
+    /** The time of the first sample, whether or not the aggregator accepts it. */
+    final long firstTime;
+
+    long lastSkippedTime = NO_TIME;
+    boolean hasNext;
+    @Nullable Sample previous;
+
+    private final Aggregator aggregator;
+    private final TimeBuckets buckets;
+    private final BucketSummary summary;
+    private final @Nullable Sample beyond;
+    private final boolean swapsEnds = isReverse && keepsTimeOrder;
+
+    BucketReader(Aggregator aggregator, TimeBuckets buckets, SampleView view, Budget budget) {
+      this.aggregator = aggregator;
+      this.buckets = buckets;
+      summary = new BucketSummary(swapsEnds ? aggregator.mirrored() : aggregator, budget);
+      // Only a time-weighted average looks beyond the range.
+      boolean isWeighted = aggregator.kind() == Aggregator.Kind.TWA;
+      previous = isWeighted ? view.nearestNumber(isReverse) : null;
+      beyond = isWeighted ? view.nearestNumber(!isReverse) : null;
+      cursor = view.cursor(isReverse, budget);
+      hasNext = next(cursor);
+      firstTime = hasNext ? cursor.time() : NO_TIME;
+      skipUnaccepted();
+    }
+
+    private void skipUnaccepted() {
+      while (hasNext && !aggregator.accepts(cursor.value())) {
+        lastSkippedTime = cursor.time();
+        hasNext = next(cursor);
+      }
+    }
+
+    @Nullable Sample upcoming() {
+      return hasNext ? cursor.sample() : beyond;
+    }
+
+    /** Consumes the samples of a bucket, and returns their aggregate. */
+    double read(long bucket) {
+      long low = buckets.start(bucket);
+      long high = buckets.last(bucket);
+      if (!isNextWithin(low, high)) {
+        return emptyValue(bucket);
+      }
+      summary.clear();
+      summary.enter(edge(bucket, isReverse), previous, cursor.sample());
+      long time;
+      double value;
+      do {
+        time = cursor.time();
+        value = cursor.value();
+        summary.add(time, value);
+        hasNext = next(cursor);
+        skipUnaccepted();
+      } while (isNextWithin(low, high));
+      summary.leave(edge(bucket, !isReverse), upcoming());
+      previous = new Sample(time, value);
+      return summary.value();
+    }
+
+    private boolean isNextWithin(long low, long high) {
+      return hasNext && cursor.time() >= low && cursor.time() <= high;
     }
 
     /** Where the part of a bucket that is in the range begins or ends. */
@@ -197,36 +340,20 @@ public final class RangeQuery {
       return isEnd ? Math.min(buckets.end(bucket), to) : Math.max(buckets.start(bucket), from);
     }
 
-    /** Reports the buckets from one to another as empty, if they lie between two samples. */
-    private void fill(long first, long last, @Nullable Sample previous, @Nullable Sample next) {
-      if (!how.reportsEmpty || previous == null || next == null) {
-        return;
-      }
-      long distance = Math.min((last - first) * step, Integer.MAX_VALUE);
-      long number = Math.min(distance + 1, count - result.size());
-      result.expect(number);
-      for (long i = 0; i < number; i++) {
-        long bucket = first + i * step;
-        report(bucket, emptyValue(bucket, previous, next));
-      }
-    }
-
-    private double emptyValue(long bucket, Sample previous, Sample next) {
-      return switch (how.aggregator.kind()) {
-        case SUM, COUNT -> 0;
-        case LAST -> (swapsEnds ? next : previous).value();
+    private double emptyValue(long bucket) {
+      Sample next = upcoming();
+      return switch (aggregator.kind()) {
+        case SUM, COUNT, COUNTNAN, COUNTALL -> 0;
+        case LAST ->
+            (swapsEnds ? next : previous) instanceof Sample last ? last.value() : Double.NaN;
         case TWA ->
-            (previous.interpolate(next, edge(bucket, false))
-                    + previous.interpolate(next, edge(bucket, true)))
-                / 2;
+            previous == null || next == null
+                ? Double.NaN
+                : (previous.interpolate(next, edge(bucket, false))
+                        + previous.interpolate(next, edge(bucket, true)))
+                    / 2;
         case MIN, MAX, AVG, FIRST, RANGE, STD_P, STD_S, VAR_P, VAR_S, PERCENTILE -> Double.NaN;
       };
-    }
-
-    private void report(long bucket, double value) {
-      if (result.size() < count) {
-        result.add(buckets.time(bucket, how.offsetMillis), value);
-      }
     }
   }
 }

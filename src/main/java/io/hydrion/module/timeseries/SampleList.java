@@ -77,6 +77,18 @@ public final class SampleList {
     }
   }
 
+  boolean hasSameTimes(SampleList other) {
+    if (size != other.size) {
+      return false;
+    }
+    for (int i = 0; i < size; i++) {
+      if (time(i) != other.time(i)) {
+        return false;
+      }
+    }
+    return true;
+  }
+
   /** Adds the samples of a chunk. */
   void add(SampleChunk chunk) {
     expect(chunk.count());

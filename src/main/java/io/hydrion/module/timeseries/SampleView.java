@@ -71,14 +71,32 @@ public final class SampleView {
 
   /** The last sample before the range. */
   @Nullable Sample before() {
-    return new Cursor(horizon, from - 1, true, Budget.NONE).first();
+    return outside(false).first();
   }
 
   /** The first sample after the range. */
   @Nullable Sample after() {
+    return outside(true).first();
+  }
+
+  /** The nearest sample outside the range that is not NaN, if the view's chunks have one. */
+  @Nullable Sample nearestNumber(boolean isAfter) {
+    for (Cursor cursor = outside(isAfter); cursor.next(); ) {
+      if (!Double.isNaN(cursor.value())) {
+        return cursor.sample();
+      }
+    }
+    return null;
+  }
+
+  /** A cursor that moves away from one end of the range. */
+  private Cursor outside(boolean isAfter) {
+    if (!isAfter) {
+      return new Cursor(horizon, from - 1, true, Budget.NONE);
+    }
     return to == Long.MAX_VALUE
-        ? null
-        : new Cursor(Math.max(horizon, to + 1), Long.MAX_VALUE, false, Budget.NONE).first();
+        ? new Cursor(0, -1, false, Budget.NONE)
+        : new Cursor(Math.max(horizon, to + 1), Long.MAX_VALUE, false, Budget.NONE);
   }
 
   /** Goes through the range, from the oldest sample on. */

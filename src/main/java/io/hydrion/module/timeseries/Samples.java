@@ -83,8 +83,9 @@ final class Samples {
       append(time, value);
       return true;
     } else if (time == lastTime) {
-      lastValue = policy.merge(lastValue, value);
-      return policy != DuplicatePolicy.BLOCK;
+      boolean isAllowed = policy.allows(lastValue, value);
+      lastValue = isAllowed ? policy.merge(lastValue, value) : lastValue;
+      return isAllowed;
     }
     boolean isNearEnd = isBeyondSealed(time);
     int chunk = isNearEnd ? sealed.size() : SampleChunk.search(sealed, time);
@@ -95,7 +96,7 @@ final class Samples {
     double merged = value;
     if (list.time(at) != time) {
       count++;
-    } else if (policy == DuplicatePolicy.BLOCK) {
+    } else if (!policy.allows(list.value(at), value)) {
       return false;
     } else {
       merged = policy.merge(list.value(at), value);

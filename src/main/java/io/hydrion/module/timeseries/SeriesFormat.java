@@ -6,6 +6,8 @@ import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ModuleOutput;
+import io.hydrion.store.object.ObjectType;
+import io.hydrion.store.object.ObjectValue;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
@@ -21,6 +23,12 @@ import java.util.List;
 final class SeriesFormat {
   /** The version of RedisTimeSeries 1.8 and 1.10, which lacks IGNORE. */
   private static final int VERSION_MIN = 7;
+
+  /**
+   * The version of Redis 8.6, where a rule records whether its open bucket has any samples that
+   * count.
+   */
+  static final int VERSION_WITH_NAN = 9;
 
   private static final int PLAIN = 1;
   private static final int COMPRESSED = 2;
@@ -230,6 +238,19 @@ final class SeriesFormat {
   static void require(boolean holds, String what) throws IOException {
     if (!holds) {
       throw new IOException(what + " is invalid");
+    }
+  }
+
+  /** Also reads the version of Redis 8.6. Hydrion writes that of Redis 8.0, which both can load. */
+  static final class Loader implements ObjectType.Loader {
+    @Override
+    public boolean readsLater(int version) {
+      return version == VERSION_WITH_NAN;
+    }
+
+    @Override
+    public ObjectValue load(ModuleInput in, long bytesMax) throws IOException {
+      return read(in, bytesMax);
     }
   }
 }

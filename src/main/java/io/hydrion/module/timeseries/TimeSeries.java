@@ -18,8 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TimeSeries implements ObjectValue {
   @SuppressWarnings("UnnecessaryLambda") // a server without series does not load the format
-  public static final ObjectType TYPE =
-      new ObjectType("TSDB-TYPE", 8, (in, bytesMax) -> SeriesFormat.read(in, bytesMax));
+  public static final ObjectType TYPE = new ObjectType("TSDB-TYPE", 8, new SeriesFormat.Loader());
 
   /** A late sample makes each rule read its bucket again, under the lock of the series. */
   public static final int RULES_MAX = 64;
@@ -37,7 +36,7 @@ public final class TimeSeries implements ObjectValue {
     IGNORED,
     /** It is older than the retention. */
     TOO_OLD,
-    /** Its time has a sample, and the policy is BLOCK. */
+    /** Its time has a sample, and the policy does not merge the two. */
     BLOCKED
   }
 

@@ -81,7 +81,10 @@ final class SeriesTable {
   private static List<byte[]> record(Match match) {
     List<byte[]> record = new ArrayList<>();
     record.add(Bytes.of(match.key()));
-    match.labels().words().forEach(word -> record.add(Bytes.of(word)));
+    match
+        .labels()
+        .toMap()
+        .forEach((name, value) -> record.addAll(List.of(Bytes.of(name), Bytes.of(value))));
     return record;
   }
 

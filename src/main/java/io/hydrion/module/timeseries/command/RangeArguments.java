@@ -210,7 +210,10 @@ final class RangeArguments {
   }
 
   private void aggregate(long alignedTo) {
-    Aggregator aggregator = SeriesArguments.aggregator(request, aggregation);
+    List<Aggregator> aggregators = SeriesArguments.aggregators(request, aggregation);
+    require(
+        grouping == null || aggregators.size() == 1,
+        "GROUPBY is not allowed when multiple aggregators are specified");
     long duration = request.longAt(aggregation + 1);
     int next = aggregation + 2;
     boolean reportsEmpty = is(next, "empty");
@@ -228,6 +231,6 @@ final class RangeArguments {
     }
     query.aggregate(
         new RangeQuery.Aggregation(
-            aggregator, new TimeBuckets(duration, alignedTo), offset, reportsEmpty));
+            aggregators, new TimeBuckets(duration, alignedTo), offset, reportsEmpty));
   }
 }

@@ -29,6 +29,8 @@ final class SeriesArguments {
   /** Longer words are no keywords, and no numbers. */
   static final int WORD_MAX = 1024;
 
+  private static final int AGGREGATORS_MAX = 16;
+
   private SeriesArguments() {}
 
   static CommandError error(String text) {
@@ -81,8 +83,15 @@ final class SeriesArguments {
     return request.text(i, WORD_MAX);
   }
 
-  /** The value of a sample: a number as JSON has them. */
-  static double value(Request request, int i, String error) {
+  /** The value of a sample: a {@link #number}, or NaN. */
+  static double value(Request request, int i) {
+    return request.is(i, "nan") || request.is(i, "-nan") || request.is(i, "+nan")
+        ? Double.NaN
+        : number(request, i, "invalid value");
+  }
+
+  /** A number as JSON has them. */
+  static double number(Request request, int i, String error) {
     double value = real(request, i, error);
     require(isJson(request.bytes(i), request.offset(i), request.length(i)), error);
     return value;
@@ -131,14 +140,21 @@ final class SeriesArguments {
     throw error("Unknown DUPLICATE_POLICY");
   }
 
-  /** The aggregator at an argument, which the duration of its buckets follows. */
-  static Aggregator aggregator(Request request, int i) {
+  /**
+   * The comma-separated aggregators at an argument, which the duration of their buckets follows.
+   */
+  static List<Aggregator> aggregators(Request request, int i) {
     long duration = integer(request, i + 1, "Couldn't parse AGGREGATION");
-    if (Aggregator.named(request.text(i, WORD_MAX)) instanceof Aggregator aggregator) {
-      require(duration > 0, "bucketDuration must be greater than zero");
-      return aggregator;
+    List<Aggregator> aggregators = new ArrayList<>();
+    for (String name : request.text(i, WORD_MAX).split(",", -1)) {
+      require(aggregators.size() < AGGREGATORS_MAX, "Too many aggregation types");
+      if (!(Aggregator.named(name) instanceof Aggregator aggregator)) {
+        throw error("Unknown aggregation type");
+      }
+      aggregators.add(aggregator);
     }
-    throw error("Unknown aggregation type");
+    require(duration > 0, "bucketDuration must be greater than zero");
+    return aggregators;
   }
 
   // ---- the options of a series

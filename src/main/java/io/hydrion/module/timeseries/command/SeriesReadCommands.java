@@ -168,6 +168,7 @@ final class SeriesReadCommands {
             request,
             out,
             query.isWithin(view, AT_ONCE_MAX) ? Long.MAX_VALUE : 0,
-            (running, to) -> SeriesReplies.samples(query.run(view, running.budget()), to));
+            (running, to) ->
+                SeriesReplies.samples(query.run(view, running.budget()), query.width(), to));
   }
 }

@@ -16,16 +16,25 @@ final class SeriesReplies {
 
   private SeriesReplies() {}
 
-  static void samples(SampleList samples, RespWriter out) {
-    out.array(samples.size());
-    for (int i = 0; i < samples.size(); i++) {
-      sample(samples.time(i), samples.value(i), out);
+  /** Writes each time with its values, which are {@code width} consecutive samples. */
+  static void samples(SampleList samples, int width, RespWriter out) {
+    out.array(samples.size() / width);
+    for (int i = 0; i < samples.size(); i += width) {
+      out.array(1L + width);
+      out.integer(samples.time(i));
+      for (int column = 0; column < width; column++) {
+        value(samples.value(i + column), out);
+      }
     }
   }
 
   static void sample(long time, double value, RespWriter out) {
     out.array(2);
     out.integer(time);
+    value(value, out);
+  }
+
+  private static void value(double value, RespWriter out) {
     if (!out.isResp3()) {
       out.simple(text(value));
     } else if (Double.isNaN(value)) {

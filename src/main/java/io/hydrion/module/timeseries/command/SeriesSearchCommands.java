@@ -29,7 +29,6 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The commands that find time series by their labels, on all shards of a cluster. */
@@ -183,7 +182,7 @@ final class SeriesSearchCommands {
   private static void writeRanges(
       Collection<Match> matches, RangeArguments arguments, RespWriter out) {
     List<String> aggregators =
-        Stream.ofNullable(arguments.query.aggregator()).map(Aggregator::name).toList();
+        arguments.query.aggregators().stream().map(Aggregator::name).toList();
     SeriesReplies.mapOrList(matches.size(), out);
     for (Match match : matches) {
       SeriesReplies.entry(match.key(), out.isResp3() ? 3 : 2, out);
@@ -191,7 +190,7 @@ final class SeriesSearchCommands {
       if (out.isResp3()) {
         writeNames("aggregators", aggregators, out);
       }
-      SeriesReplies.samples(match.samples(), out);
+      SeriesReplies.samples(match.samples(), arguments.query.width(), out);
     }
   }
 
@@ -205,7 +204,7 @@ final class SeriesSearchCommands {
       Budget budget) {
     SortedMap<String, List<Match>> byValue = new TreeMap<>();
     for (Match match : matches) {
-      if (match.labels().toMap().get(grouping.label()) instanceof String value) {
+      if (match.labels().get(grouping.label()) instanceof String value) {
         byValue.computeIfAbsent(value, any -> new ArrayList<>()).add(match);
       }
     }
@@ -235,10 +234,12 @@ final class SeriesSearchCommands {
       } else {
         List<String> words = new ArrayList<>(group.reduced.labels().words());
         words.addAll(List.of("__reducer__", reducer.name()));
-        words.addAll(List.of("__source__", String.join(",", group.sources)));
+        if (arguments.wantsAllLabels || arguments.selectedLabels.contains("__source__")) {
+          words.addAll(List.of("__source__", String.join(",", group.sources)));
+        }
         writeLabels(Labels.of(words), arguments, out);
       }
-      SeriesReplies.samples(group.reduced.samples(), out);
+      SeriesReplies.samples(group.reduced.samples(), 1, out);
     }
   }
 

@@ -37,6 +37,8 @@ import java.util.List;
 final class SeriesWriteCommands {
   private static final int ADDS = WRITE | DENYOOM | FOLLOWS_LINKS;
   private static final String NOT_A_SERIES = "the key is not a TSDB key";
+  private static final String NAN_CONFLICT =
+      ", or either current or new value is NaN and DUPLICATE_POLICY is MAX/MIN/SUM";
 
   /** How many samples the late ones of a TS.MADD may make rules read: about a second's worth. */
   private static final long READS_FREE = 1 << 24;
@@ -114,7 +116,7 @@ final class SeriesWriteCommands {
   }
 
   private void add(Request request, RespWriter out) {
-    double value = SeriesArguments.value(request, 3, "invalid value");
+    double value = SeriesArguments.value(request, 3);
     long time = SeriesArguments.time(request, 2);
     Entry entry = request.writeKey(1);
     if (!entry.exists()) {
@@ -161,7 +163,8 @@ final class SeriesWriteCommands {
       case BLOCKED ->
           throw error(
               "Error at upsert, update is not supported when DUPLICATE_POLICY is set to BLOCK"
-                  + " mode");
+                  + " mode"
+                  + (policy == DuplicatePolicy.BLOCK ? "" : NAN_CONFLICT));
     };
   }
 
@@ -195,7 +198,9 @@ final class SeriesWriteCommands {
 
   private void createRule(Request request, RespWriter out) {
     requireArity(request, request.argc() <= 7 && request.is(3, "aggregation"));
-    Aggregator aggregator = SeriesArguments.aggregator(request, 4);
+    List<Aggregator> aggregators = SeriesArguments.aggregators(request, 4);
+    require(aggregators.size() == 1, "CREATERULE requires exactly one aggregation type");
+    Aggregator aggregator = aggregators.getFirst();
     long alignment =
         request.argc() == 7
             ? SeriesArguments.integer(request, 6, "Couldn't parse alignTimestamp")
@@ -261,7 +266,7 @@ final class SeriesWriteCommands {
   }
 
   private void increment(Request request, RespWriter out, int sign) {
-    double amount = sign * SeriesArguments.value(request, 2, "invalid increase/decrease value");
+    double amount = sign * SeriesArguments.number(request, 2, "invalid increase/decrease value");
     int at = find(request, 3, "timestamp");
     require(at + 1 < request.argc(), "invalid timestamp");
     long time = at < 0 ? SeriesArguments.now(request) : SeriesArguments.time(request, at + 1);
@@ -274,6 +279,8 @@ final class SeriesWriteCommands {
     } else if (time < series.lastTime()) {
       throw new CommandError(
           "TSDB: timestamp must be equal to or higher than the maximum existing timestamp");
+    } else if (Double.isNaN(series.lastValue())) {
+      throw error("cannot increment/decrement NaN value");
     } else if (add(
         new SeriesLinks(context, request, 1),
         entry,
@@ -316,7 +323,7 @@ final class SeriesWriteCommands {
       Request request, int key, SeriesLinks links, boolean mayWork, RespWriter out) {
     try {
       require(mayWork, "too much work for one command; send the remaining samples again");
-      double value = SeriesArguments.value(request, key + 2, "invalid value");
+      double value = SeriesArguments.value(request, key + 2);
       long time = SeriesArguments.time(request, key + 1);
       Entry entry = request.writeKey(key);
       TimeSeries series = series(request, entry);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.execution.tier.TierDirectory;
+import io.hydrion.persistence.rdb.ModuleItems;
 import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.persistence.rdb.RdbWriter;
 import io.hydrion.persistence.rdb.encoding.Crc64;
@@ -155,8 +156,6 @@ class SeriesCopiesTest extends SeriesServers {
 
   /** A series whose counts and state are given, in the order in which they are read. */
   private static byte[] payload(long labels, long rules, long bucket, long chunks, long samples) {
-    RdbOutput out = new RdbOutput(false);
-    out.bytes(Bytes.of("\7\201M \301\3716\17\20\10"), 0, 10);
     Object[] items = {
       "k",
       0L,
@@ -192,21 +191,30 @@ class SeriesCopiesTest extends SeriesServers {
       0L,
       "\5\0\0\0\0\0\0\0"
     };
-    for (Object item : items) {
-      if (item instanceof Long number) {
-        out.length(2);
-        out.length(number);
-      } else if (item instanceof Double number) {
-        out.length(4);
-        out.binaryDouble(number);
-      } else {
-        out.length(5);
-        out.string(Bytes.of((String) item), 0, ((String) item).length());
-      }
-    }
+    return dump(8, items);
+  }
+
+  private static byte[] dump(int version, Object... items) {
+    RdbOutput out = new RdbOutput(false);
+    out.bytes(Bytes.of("\7\201M \301\3716\17\20"), 0, 9);
+    out.u8(version);
+    ModuleItems.write(out, items);
     out.length(0);
     RdbWriter.endPayload(out, RdbWriter.VERSION);
     return Arrays.copyOf(out.array(), out.size());
+  }
+
+  @Test
+  void seriesOfRedis86_loads_andItsRuleKnowsWhetherTheOpenBucketIsEmpty() {
+    HydrionClient client = start("a").client();
+    for (int hasSamples = 0; hasSamples <= 1; hasSamples++) {
+      script(client, "FLUSHALL; TS.CREATE r; TS.CREATE d; TS.CREATERULE r d AGGREGATION sum 10");
+      List<Object> settings = List.of("r", 0, 4096, 2, 0, 0.0, 0, 1, 0, 0, 0.0, 0);
+      List<Object> rule = List.of("d", 10, 0, 3, 0, hasSamples, 2.5);
+      List<Object> chunk = List.of(8, 3, 64, 0, 5, 0, 0, 0, 0, 0, "\5\0\0\0\0\0\0\0");
+      assertThat(restore(client, dump(9, settings, 1, rule, 1, chunk))).isEqualTo("OK");
+      script(client, "TS.ADD r 10 1; TS.GET d => " + (hasSamples == 1 ? "[0, 2.5]" : "[]"));
+    }
   }
 
   @Test
