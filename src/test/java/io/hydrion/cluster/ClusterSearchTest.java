@@ -72,7 +72,7 @@ class ClusterSearchTest extends TwoNodes {
     assertThat(call(first, "FLUSHALL")).isEqualTo("OK");
     assertThat(call(first, "FT.SEARCH other *")).isEqualTo("[0]");
     assertThat(call(first, "FT.DROPINDEX idx")).isEqualTo("OK");
-    assertThat(call(second, "FT.SEARCH idx *")).isEqualTo("No such index idx");
+    assertThat(call(second, "FT.SEARCH idx *")).isEqualTo("No such index idx: no such index");
   }
 
   @Test

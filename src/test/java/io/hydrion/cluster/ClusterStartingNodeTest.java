@@ -72,7 +72,7 @@ class ClusterStartingNodeTest {
         "STORE.FILTER s key",
         "SELECT s");
     isStarting = false;
-    assertThat(call(client, "FT.SEARCH idx *")).isEqualTo("No such index idx");
+    assertThat(call(client, "FT.SEARCH idx *")).isEqualTo("No such index idx: no such index");
   }
 
   @Test

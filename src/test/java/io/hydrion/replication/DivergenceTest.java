@@ -10,10 +10,13 @@ import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.LogLines;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.StoreServers;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -87,12 +90,16 @@ class DivergenceTest extends StoreServers {
 
   /** Sends commands, asks for an acknowledgement, and returns that. */
   private String replicate(String commands) throws IOException {
-    StringBuilder stream = new StringBuilder();
-    for (String command : (commands + "; REPLCONF GETACK *").split("; ", -1)) {
-      stream.append(new String(RawSocket.encode(command.split(" ", -1)), ISO_8859_1));
-    }
-    link.getOutputStream().write(stream.toString().getBytes(ISO_8859_1));
+    link.getOutputStream().write(encode(commands + "; REPLCONF GETACK *"));
     return receive();
+  }
+
+  private static byte[] encode(String commands) {
+    ByteArrayOutputStream stream = new ByteArrayOutputStream();
+    for (String command : commands.split("; ", -1)) {
+      stream.writeBytes(RawSocket.encode(command.split(" ", -1)));
+    }
+    return stream.toByteArray();
   }
 
   /** Waits until the replica pauses, and returns for how long. */
@@ -170,5 +177,28 @@ class DivergenceTest extends StoreServers {
     assertThat(replicate(commands + "; SET later 1")).matches("REPLCONF ACK [1-9].*");
     check(replica, "EXISTS later", 1L);
     assertThat(KeptServers.info(replica, "unexpected_error_replies")).isEqualTo(errors);
+  }
+
+  /** Commands in the form in which Redis's modules propagate them. */
+  @Test
+  void writesOfRedisModules_areAcknowledged_andLoadFromTheLog() throws IOException {
+    String commands =
+        """
+        FT.DICTADD d a b; _FT.DICTADD d c; MULTI; FT.DICTDEL d a; _FT.DICTDEL d b; EXEC; \
+        _FT._CREATEIFNX i ON JSON INDEXALL ENABLE SCHEMA $.v AS v NUMERIC; \
+        JSON.SET j $ {"v":[1.5]} FPHA FP16; TS.ADD s 1 nan; TS.CREATE t; \
+        TS.CREATERULE s t AGGREGATION countall 10; TS.MADD s 2 NaN s 10 1\
+        """;
+    follow("replica-read-only yes");
+    assertThat(replicate(commands)).startsWith("REPLCONF ACK");
+    Path log = Files.createDirectory(directory.resolve("loaded")).resolve("appendonly.aof");
+    Files.write(log, encode(commands));
+    HydrionClient loaded = start("loaded", "appendonly yes").client();
+    for (HydrionClient client : List.of(replica, loaded)) {
+      check(client, "FT.SEARCH i @v:[1,2] NOCONTENT", List.of(1L, "j"));
+      check(client, "TS.GET t", List.of(0L, "1"));
+    }
+    check(loaded, "FT.DICTADD d a", "-ERR Dictionaries for spell checking are not supported");
+    check(loaded, "JSON.SET j $ 1 FPHA FP8", "-ERR syntax error");
   }
 }

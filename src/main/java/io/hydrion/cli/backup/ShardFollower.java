@@ -315,6 +315,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
             when other.contains("ft.") && IndexCommands.idempotentName(other) != null ->
             changeIndexes(words);
         case "ft.dictadd", "ft.dictdel", "_ft.dictadd", "_ft.dictdel" -> {} // for spell checking
+        case "ft._restoreifnx", "_ft._restoreifnx" -> {} // another shard has reported this index
         case "ts.madd" -> {
           for (int i = 1; i + 2 < words.length; i += 3) {
             write(words[i], words[0], words[i], words[i + 1], words[i + 2]);

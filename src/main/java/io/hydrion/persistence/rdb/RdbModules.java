@@ -15,7 +15,7 @@ import java.nio.ByteBuffer;
 import java.util.function.Consumer;
 
 /** Module data in RDB files: an ID, then numbers and strings, each after a marker of its kind. */
-final class RdbModules {
+public final class RdbModules {
   /** The marker of an unsigned number. */
   static final int UNSIGNED = 2;
 
@@ -42,17 +42,26 @@ final class RdbModules {
 
   /** Writes a module value after its RDB type. */
   static void write(RdbOutput out, String module, int version, Items items) {
-    long id = 0;
-    for (int i = 0; i < NAME_LENGTH; i++) {
-      id = id << 6 | LETTERS.indexOf(module.charAt(i));
-    }
-    out.length(id << VERSION_BITS | version);
+    out.length(id(module, version));
     try {
       items.writeTo(new Output(out));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
     out.length(END);
+  }
+
+  private static long id(String module, int version) {
+    long id = 0;
+    for (int i = 0; i < NAME_LENGTH; i++) {
+      id = id << 6 | LETTERS.indexOf(module.charAt(i));
+    }
+    return id << VERSION_BITS | version;
+  }
+
+  /** Opens items that a module has serialized into a command, without an ID or an end marker. */
+  public static ModuleInput open(String module, int version, byte[] bytes, int from, int to) {
+    return new Input(new RdbInput(bytes, from, to), id(module, version));
   }
 
   private record Output(RdbOutput out) implements ModuleOutput {

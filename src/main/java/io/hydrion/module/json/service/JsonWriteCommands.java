@@ -24,18 +24,22 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.Entry;
 import io.hydrion.util.ByteKey;
+import io.hydrion.util.Bytes;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.BinaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /** The JSON.* commands that set and delete values of any type. */
 public final class JsonWriteCommands {
+  private static final Set<String> FLOAT_TYPES = Set.of("BF16", "FP16", "FP32", "FP64");
+
   public static final List<CommandDefinition> TABLE =
       List.of(
           row("JSON.SET", -4, "1.0.0", WRITE | DENYOOM)
-              .syntax("key path value [condition=<NX | XX>]")
+              .syntax("key path value [condition=<NX | XX>] [FPHA <BF16 | FP16 | FP32 | FP64>]")
               .summary("Sets a JSON document, or values in one.")
               .run(handler(JsonWriteCommands::set)),
           rowWithoutKey("JSON.MSET", -4, "2.6.0", WRITE | DENYOOM)
@@ -88,6 +92,10 @@ public final class JsonWriteCommands {
       } else if (JsonReplyFormat.isAt(request, i)
           && (request.is(i + 1, "json") || request.is(i + 1, "string"))) {
         i++;
+      } else if (request.is(i, "fpha")
+          && i + 1 < request.argc()
+          && FLOAT_TYPES.contains(Bytes.upper(request.text(i + 1, 5)))) {
+        i++; // Redis rounds arrays to this type to save memory; we keep all digits
       } else {
         throw new CommandError(Errors.SYNTAX);
       }

@@ -74,6 +74,18 @@ public final class AggregateSteps {
     return in.position();
   }
 
+  /**
+   * For WITHCOUNT: makes the first page count all rows, including those after its end. Call it
+   * after the last step has been parsed.
+   *
+   * @param isPaged whether a cursor reads the rows, which then have to be held until it does
+   */
+  public void countAll(boolean isPaged) {
+    if (sort != null || isPaged) {
+      sort().readAll();
+    }
+  }
+
   private SortStep sort() {
     if (sort == null) {
       sort = new SortStep();
@@ -187,6 +199,7 @@ public final class AggregateSteps {
       scope.load(SCORE, fusion.scoreName());
     }
     show(yields, scope);
+    sort().limitByDefault();
     sort().readAll();
     steps.forEach(scope::add);
     return scope.finish(HEAP_PER_BYTE * length);

@@ -76,7 +76,18 @@ public sealed interface Datum {
    * @param first what steps compute with: the first match
    * @param json what replies show: all matches as a JSON array
    */
-  record Matches(Datum first, byte[] json) implements Datum {}
+  record Matches(Datum first, byte[] json) implements Datum {
+    /** As in Redis, the first match decides which group a row belongs to. */
+    @Override
+    public boolean equals(Object other) {
+      return other instanceof Matches that && first.equals(that.first);
+    }
+
+    @Override
+    public int hashCode() {
+      return first.hashCode();
+    }
+  }
 
   static Datum of(double number) {
     return new Real(number);
@@ -99,6 +110,11 @@ public sealed interface Datum {
   /** Whether it is a number, or a text that spells one. */
   default boolean isNumeric() {
     return this instanceof Real || !Double.isNaN(toNumber());
+  }
+
+  /** The value for an expression that needs a number, where an empty text counts as 0. */
+  default Datum zeroIfEmpty() {
+    return this instanceof Text text && text.bytes.length == 0 ? of(0) : this;
   }
 
   /** NaN unless it {@link #isNumeric}. */

@@ -161,7 +161,7 @@ final class FormulaFunctions {
   }
 
   private static Definition numeric(DoubleUnaryOperator function) {
-    return unary(call -> Datum.of(function.applyAsDouble(call.get(0).toNumber())));
+    return unary(call -> Datum.of(function.applyAsDouble(call.get(0).zeroIfEmpty().toNumber())));
   }
 
   /** Exact for powers of two, which {@code floor(log2(x))} relies on. */
@@ -171,7 +171,7 @@ final class FormulaFunctions {
   }
 
   private static Datum toNumber(Call call) {
-    Datum value = call.get(0);
+    Datum value = call.get(0).zeroIfEmpty();
     if (!value.isNumeric()) {
       String shown = Printable.abbreviate(Bytes.string(show(value)), 200);
       throw new CommandError("to_number: cannot convert string '" + shown + "'");
@@ -252,7 +252,7 @@ final class FormulaFunctions {
     long offset = call.integer(1);
     long count = call.integer(2);
     int from = Math.clamp(offset < 0 ? length + offset : offset, 0, length);
-    int to = Math.clamp(count < 0 ? length + count + 1 : from + count, from, length);
+    int to = Math.clamp(count < 0 ? length + count : from + count, from, length);
     call.context().scratch(to - from);
     return new Datum.Text(Arrays.copyOfRange(text.bytes(), from, to));
   }
@@ -323,7 +323,7 @@ final class FormulaFunctions {
   // ---- times and places
 
   private static @Nullable LocalDateTime time(Datum value) {
-    double seconds = Math.floor(value.toNumber());
+    double seconds = Math.floor(value.zeroIfEmpty().toNumber());
     return Math.abs(seconds) < SECONDS_MAX
         ? LocalDateTime.ofEpochSecond((long) seconds, 0, UTC)
         : null;

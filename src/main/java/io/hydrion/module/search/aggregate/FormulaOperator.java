@@ -48,7 +48,8 @@ enum FormulaOperator {
     };
   }
 
-  static double number(Datum value) {
+  static double number(Datum operand) {
+    Datum value = operand.zeroIfEmpty();
     if (!value.isNumeric()) {
       throw new CommandError("Could not convert value to a number");
     }
@@ -80,8 +81,8 @@ enum FormulaOperator {
   private Datum beside(Datum value, Datum other) {
     if (!(value instanceof Datum.Text && other instanceof Datum.Real)) {
       return value;
-    } else if (value.isNumeric()) {
-      return Datum.of(value.toNumber());
+    } else if (value.zeroIfEmpty().isNumeric()) {
+      return Datum.of(number(value));
     } else if (this == EQUAL || this == NOT_EQUAL) {
       return value;
     }

@@ -156,7 +156,7 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
     }
 
     private Datum keyOf(Datum[] row, int i) {
-      Datum value = row[slots.keys[i]].operand();
+      Datum value = row[slots.keys[i]];
       if (value instanceof Datum.Text text && !slots.separators[i].isEmpty()) {
         value = FormulaFunctions.split(text.bytes(), slots.separators[i], " ", context);
       }

@@ -23,7 +23,7 @@ final class SortStep implements AggregateStep {
 
   private final List<Key> keys = new ArrayList<>();
   private long offset;
-  private long count = COUNT_DEFAULT;
+  private long count = Long.MAX_VALUE;
   private boolean isLimited;
   private boolean readsAll;
 
@@ -62,7 +62,14 @@ final class SortStep implements AggregateStep {
     if (max > 0) {
       count = max;
       isLimited = true;
+    } else if (!keys.isEmpty()) {
+      limitByDefault();
     }
+  }
+
+  /** Returns ten rows, unless the command gives a limit. */
+  void limitByDefault() {
+    count = isLimited ? count : COUNT_DEFAULT;
   }
 
   void parseLimit(StepArguments in) {

@@ -100,6 +100,11 @@ abstract class ClauseMatcher {
       void addPositions(IntArrayList to) {
         inner.addPositions(to);
       }
+
+      @Override
+      double spread() {
+        return inner.spread();
+      }
     };
   }
 }

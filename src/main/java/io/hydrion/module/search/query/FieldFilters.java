@@ -61,14 +61,15 @@ final class FieldFilters {
     }
     List<String> words = new ArrayList<>();
     while (words.size() <= 4 && !in.accept("]")) {
-      words.add(in.argument());
+      words.add(words.size() < 3 ? in.numericArgument() : in.argument()); // the fourth is a unit
+      if (words.size() == 1 && SHAPES.contains(Bytes.upper(words.getFirst()))) {
+        throw new CommandError("GEOSHAPE queries are not supported");
+      }
     }
     if (words.size() == 4) {
       return field.apply(Type.GEO) instanceof IndexField geo
           ? Clause.Circle.of(geo, words)
           : Clause.Constant.NOTHING;
-    } else if (words.size() == 2 && SHAPES.contains(Bytes.upper(words.getFirst()))) {
-      throw new CommandError("GEOSHAPE queries are not supported");
     } else if (words.size() != 2 && (words.size() != 1 || words.getFirst().startsWith("("))) {
       throw in.syntaxError();
     }
@@ -90,7 +91,7 @@ final class FieldFilters {
   Clause comparison(IndexField field) {
     for (String operator : List.of("==", "!=", ">=", "<=", ">", "<")) {
       if (in.accept(operator)) {
-        Bound bound = new Bound(bound(in.argument()).value(), operator.length() == 1);
+        Bound bound = new Bound(bound(in.numericArgument()).value(), operator.length() == 1);
         Clause range =
             new Clause.Range(
                 field,
@@ -127,15 +128,15 @@ final class FieldFilters {
     boolean isWildcard = in.peek() == 'w' && in.peek(1) == '\'' && in.accept("w");
     boolean isSuffix = !isWildcard && in.accept("*");
     String tag;
-    if (in.peek(0) == '"' || in.peek(0) == '\'') {
-      tag = isWildcard ? in.quoted() : TextTokenizer.unescape(in.quoted());
-    } else if (options.dialect > 1 && in.acceptHere("$")) {
-      tag = in.parameter();
+    boolean isQuoted = in.peek(0) == '"' || in.peek(0) == '\'';
+    if (isQuoted) {
+      tag = isWildcard ? in.wildcard() : TextTokenizer.unescape(in.quoted());
     } else {
       List<String> words = new ArrayList<>();
       do {
-        words.add(TextTokenizer.unescape(in.until(" \t\r\n|{}*")));
-        if (words.getLast().isEmpty()) {
+        boolean isParameter = options.dialect > 1 && in.acceptHere("$");
+        words.add(TextTokenizer.unescape(isParameter ? in.parameter() : in.until(" \t\r\n|{}*")));
+        if (!isParameter && words.getLast().isEmpty()) {
           throw in.syntaxError();
         }
       } while (in.peek(0) <= ' ' && "|{}*".indexOf(in.peek()) < 0);
@@ -147,7 +148,7 @@ final class FieldFilters {
     } else if (isWildcard || isPrefix || isSuffix) {
       TermPattern.Kind kind = isWildcard ? TermPattern.Kind.WILDCARD : affix(isPrefix, isSuffix);
       return pattern(kind, IndexTerms.tags(field), field.normalize(tag), 0, null);
-    } else if (tag.isEmpty() && !field.has(Flag.INDEXEMPTY)) {
+    } else if (isQuoted && tag.isEmpty() && !field.has(Flag.INDEXEMPTY)) {
       throw emptyNotIndexed();
     }
     return new Clause.Term(IndexTerms.tags(field) + field.normalize(tag), null);

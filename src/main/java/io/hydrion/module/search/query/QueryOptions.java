@@ -86,6 +86,9 @@ public final class QueryOptions {
   private void parseParameters(List<String> words) {
     if (words.isEmpty() || words.size() % 2 != 0) {
       throw new CommandError("Parameters must be specified in PARAM VALUE pairs");
+    } else if (!parameters.isEmpty()) {
+      throw new CommandError(
+          "Multiple PARAMS are not allowed. Parameters can be defined only once");
     }
     for (int i = 0; i < words.size(); i += 2) {
       if (parameters.put(words.get(i), words.get(i + 1)) != null) {

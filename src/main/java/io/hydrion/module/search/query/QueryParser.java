@@ -300,7 +300,7 @@ public final class QueryParser {
       in.expect("*");
       return Constant.ALL;
     } else if (!isLegacy && next == 'w' && in.peek(1) == '\'' && in.accept("w")) {
-      return words(TermPattern.Kind.WILDCARD, in.quoted(), 0);
+      return words(TermPattern.Kind.WILDCARD, in.wildcard(), 0);
     } else if (!isLegacy && in.accept("ismissing(")) {
       return missing();
     }
@@ -396,7 +396,7 @@ public final class QueryParser {
     while (distance < 3 && in.acceptHere("%")) {
       distance++;
     }
-    String word = in.word();
+    String word = in.acceptHere("''") || in.acceptHere("\"\"") ? "" : in.word();
     in.expect("%".repeat(distance));
     // Going from a word to its stem counts as one edit.
     Clause stems =

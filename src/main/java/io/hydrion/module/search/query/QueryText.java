@@ -1,6 +1,7 @@
 package io.hydrion.module.search.query;
 
 import io.hydrion.memory.Budget;
+import io.hydrion.module.search.aggregate.StepArguments;
 import io.hydrion.module.search.text.TextTokenizer;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.util.text.Printable;
@@ -18,6 +19,9 @@ final class QueryText {
   private final Budget budget;
   private int at;
   private String lastWord = "";
+
+  /** Whether the last {@link #argument} was a parameter. */
+  private boolean wasParameter;
 
   QueryText(String text, QueryOptions options, Budget budget) {
     this.text = text;
@@ -134,7 +138,7 @@ final class QueryText {
       at += length;
       return text.substring(at - length, at);
     }
-    return acceptHere("$") ? parameter() : name();
+    return acceptHere("$") ? TextTokenizer.unescape(parameter()) : name();
   }
 
   /** Reads the name of a parameter, after its dollar sign, and returns its value. */
@@ -161,6 +165,20 @@ final class QueryText {
     return text.substring(at - length, at - 1);
   }
 
+  /** Reads the quoted pattern of a wildcard, which may be a parameter: {@code w'$name'}. */
+  String wildcard() {
+    int end = 2;
+    while (isWordAt(end) && peek(end) != '\\') {
+      end++;
+    }
+    if (options.dialect == 1 || end == 2 || peek(end) != '\'' || !acceptHere("'$")) {
+      return quoted();
+    }
+    String pattern = parameter();
+    expect("'");
+    return pattern;
+  }
+
   /** Reads up to one of some characters, or to the end, with backslashes. */
   String until(String stops) {
     int start = at;
@@ -170,6 +188,19 @@ final class QueryText {
     return text.substring(start, at);
   }
 
+  /** Reads an {@link #argument}, and fails if that is a parameter whose value is not a number. */
+  String numericArgument() {
+    String argument = argument();
+    if (wasParameter && Clause.Bound.of(argument) == null) {
+      throw new CommandError(
+          "Invalid numeric value (%s) for parameter %s"
+              .formatted(
+                  Printable.abbreviate(options.parameter(lastWord), 100),
+                  StepArguments.quote(lastWord)));
+    }
+    return argument;
+  }
+
   /** Reads an argument within brackets or braces: a parameter, or anything up to a separator. */
   String argument() {
     while (peek() == ',') {
@@ -177,10 +208,10 @@ final class QueryText {
     }
     String before = accept("(") ? "(" : "";
     boolean isNegated = peek() == '-' && peek(1) == '$' && acceptHere("-");
-    if (acceptHere("$") || acceptHere("+$")) {
+    wasParameter = acceptHere("$") || acceptHere("+$");
+    if (wasParameter) {
       String value = parameter();
-      return before
-          + (!isNegated ? value : value.startsWith("-") ? value.substring(1) : "-" + value);
+      return before + (isNegated ? negate(value) : value);
     }
     String plain = until(" \t\r\n,;=()[]{}|");
     if (plain.isEmpty()) {
@@ -188,5 +219,11 @@ final class QueryText {
     }
     lastWord = TextTokenizer.unescape(plain);
     return before + lastWord;
+  }
+
+  private static String negate(String number) {
+    return number.startsWith("-")
+        ? number.substring(1)
+        : "-" + number.substring(number.startsWith("+") ? 1 : 0);
   }
 }

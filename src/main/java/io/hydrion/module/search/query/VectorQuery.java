@@ -51,9 +51,9 @@ public final class VectorQuery {
    */
   public void set(String option, String value) {
     switch (Bytes.upper(option)) {
-      case "K" -> k = (int) number(option, value);
+      case "K" -> k = integer(option, value);
       case "RADIUS" -> radius = number(option, value);
-      case "EF_RUNTIME" -> ef = (int) number(option, value);
+      case "EF_RUNTIME" -> ef = integer(option, value);
       case "EPSILON" -> epsilon = number(option, value);
       case "AS", "YIELD_DISTANCE_AS" -> name = value;
       // These tell Redis how to be fast. Here each shard gives its k best, and chooses its method.
@@ -65,13 +65,25 @@ public final class VectorQuery {
     }
   }
 
+  private static int integer(String option, String value) {
+    double number = number(option, value);
+    if (number != Math.rint(number)) {
+      throw invalid(option);
+    }
+    return (int) number;
+  }
+
   private static double number(String option, String value) {
     double number = Datum.of(value).toNumber();
     if (!(number >= 0)) {
-      throw new CommandError(
-          "Error parsing vector similarity parameters: Invalid value was given for " + option);
+      throw invalid(option);
     }
     return number;
+  }
+
+  private static CommandError invalid(String option) {
+    return new CommandError(
+        "Error parsing vector similarity parameters: Invalid value was given for " + option);
   }
 
   public int k() {

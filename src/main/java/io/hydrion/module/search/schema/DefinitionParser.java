@@ -85,6 +85,12 @@ final class DefinitionParser {
                 in.counted(option).stream().map(TextTokenizer::fold).collect(Collectors.toSet());
         case "NOFREQS", "NOFIELDS", "NOOFFSETS", "NOHL", "MAXTEXTFIELDS", "SKIPINITIALSCAN" ->
             flags.add(IndexOptions.Flag.valueOf(option));
+        case "INDEXALL" -> { // every index here can list all its documents
+          if (!in.accept("ENABLE") && !in.accept("DISABLE")) {
+            throw new CommandError("Invalid argument for `INDEXALL`, use ENABLE/DISABLE");
+          }
+        }
+        case "NOSCOREIDX", "ASYNC" -> {} // obsolete hints, which Redis still accepts
         case "TEMPORARY" ->
             throw new CommandError(
                 "TEMPORARY is not supported: let the keys expire, and drop the index");

@@ -59,8 +59,8 @@ public final class DocumentAnalysis {
   /** The field of a term that has no position. */
   public static final int NO_FIELD = -1;
 
-  /** The distance between the strings of a JSON array, in words. */
-  private static final int VALUE_GAP = 100;
+  /** The number of positions that are skipped between the strings of a JSON array. */
+  private static final int VALUE_GAP = 99;
 
   /** Shorter words get no stem. */
   private static final int STEMMED_MIN = 4;

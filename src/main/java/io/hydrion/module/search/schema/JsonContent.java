@@ -29,8 +29,10 @@ public record JsonContent(Json document, long expiresAt, IndexDefinition definit
   /** Larger integers lose digits as doubles. */
   private static final double EXACT_MAX = 0x1p53;
 
+  /** Unlike the JSON commands, search reads {@code $name} as {@code $.name}. */
   static JsonPath parse(String path) {
-    return JsonPath.parse(TextTokenizer.decode(path));
+    boolean lacksDot = path.startsWith("$") && JsonPath.isLegacy(path);
+    return JsonPath.parse(TextTokenizer.decode(lacksDot ? "$." + path.substring(1) : path));
   }
 
   @Override
@@ -103,7 +105,7 @@ public record JsonContent(Json document, long expiresAt, IndexDefinition definit
   /** None for a name that is no path. */
   private List<Json> matches(String text, LongConsumer memory) {
     JsonPath path = text.contains("?") ? null : definition.jsonPath(text); // filters have state
-    if (path == null && JsonPath.isLegacy(text) && definition.jsonPath(text) == null) {
+    if (path == null && !text.startsWith("$") && definition.jsonPath(text) == null) {
       return List.of();
     }
     List<Json> matches = new ArrayList<>(1);

@@ -49,14 +49,20 @@ final class AggregateJob implements QueryJob {
     idleMillisMax = call.settings().get(SearchModule.SEARCH_CURSOR_MAX_IDLE);
     AggregateSteps steps = new AggregateSteps();
     boolean addsScores = false;
+    boolean countsAll = false;
     for (StepArguments in = new StepArguments(call.words, at + 1); in.hasNext(); ) {
       if (in.accept("ADDSCORES")) {
         addsScores = true;
+      } else if (in.accept("WITHCOUNT")) {
+        countsAll = true;
       } else if (in.accept("WITHCURSOR")) {
         parseCursor(in);
       } else if (!in.accept("WITHOUTCOUNT") && !options.parse(in) && !call.parseTimeout(in)) {
         in = step(steps, call, in);
       }
+    }
+    if (countsAll) {
+      steps.countAll(hasCursor);
     }
     SearchQuery query =
         QueryParser.parse(call.words.get(at), call.definition, options, call.budget);

@@ -71,7 +71,10 @@ record IndexCatalog(List<CatalogEntry> entries, int database, boolean isCopy) {
     } else if (entries.size() >= INDEXES_MAX && !isCopy) {
       throw new CommandError("Maximum number of indexes (" + INDEXES_MAX + ") reached");
     }
-    CatalogEntry entry = checked(new CatalogEntry(database, command.get(1), List.of(command)));
+    return add(checked(new CatalogEntry(database, command.get(1), List.of(command))));
+  }
+
+  List<CatalogEntry> add(CatalogEntry entry) {
     return Stream.concat(entries.stream(), Stream.of(entry)).toList();
   }
 

@@ -14,6 +14,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.ModuleContext;
 import io.hydrion.module.search.schema.IndexDefinition;
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -21,17 +22,23 @@ import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.Shard;
 import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.util.Bytes;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /** The commands that create, change and drop indexes. */
 public final class IndexCommands {
+  private static final Logger LOG = LogManager.getLogger(IndexCommands.class);
+
   /** How much of the scan for a new index is done at once: a few hundred documents. */
   private static final int QUICK_SCAN_WORK = 32_768;
 
@@ -58,6 +65,7 @@ public final class IndexCommands {
   private final ModuleContext context;
   private final Indexes indexes;
   private final CatalogChanges changes;
+  private final AtomicBoolean hasSkippedDictionary = new AtomicBoolean();
 
   IndexCommands(ModuleContext context, Indexes indexes) {
     this.context = context;
@@ -137,7 +145,56 @@ public final class IndexCommands {
                 .run(row.handler()));
       }
     }
+    for (String name : List.of("FT.DICTADD", "FT.DICTDEL", "_FT.DICTADD", "_FT.DICTDEL")) {
+      rows.add(
+          row(name, -3, "dictionary term [term ...]")
+              .complexity("O(1)")
+              .summary("Fails for clients, and is skipped in the log or stream of a Redis.")
+              .run(this::skipDictionary));
+    }
+    for (String name : List.of("FT._RESTOREIFNX", "_FT._RESTOREIFNX")) {
+      rows.add(
+          row(name, 4, "SCHEMA version definition")
+              .summary("Fails for clients, and creates an index in the log or stream of a Redis.")
+              .run(this::restore));
+    }
     return rows;
+  }
+
+  /** Since version 8.4, a Redis that imports slots propagates the source's indexes in this form. */
+  private void restore(Request request, RespWriter out) {
+    if (!request.isCopying()) {
+      throw new CommandError(
+          "ERR Only the log or stream of a Redis may restore an index; use FT.CREATE");
+    }
+    List<List<String>> commands;
+    try {
+      commands =
+          RedisIndexDefinitions.commandsOfIndex(
+              Math.clamp(request.integer(2), 0, 1023),
+              request.bytes(3),
+              request.offset(3),
+              request.offset(3) + request.length(3));
+    } catch (IOException | RdbFormatException e) {
+      throw new CommandError("ERR The index cannot be restored: " + e.getMessage());
+    }
+    CatalogEntry entry =
+        new CatalogEntry(request.db().index(), commands.getFirst().get(1), commands);
+    change(
+        request,
+        out,
+        catalog -> catalog.named(entry.name()).isPresent(),
+        catalog -> catalog.add(entry));
+  }
+
+  /** Only spell checking reads dictionaries, so a migration loses nothing that would work here. */
+  private void skipDictionary(Request request, RespWriter out) {
+    if (!request.isCopying()) {
+      throw new CommandError("ERR Dictionaries for spell checking are not supported");
+    } else if (!hasSkippedDictionary.getAndSet(true)) {
+      LOG.warn("Skipping FT.DICTADD and FT.DICTDEL, because spell checking is not supported");
+    }
+    out.integer(0);
   }
 
   /** Whether the command succeeds if what it asks for has been done. */

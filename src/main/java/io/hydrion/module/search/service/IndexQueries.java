@@ -18,7 +18,6 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.text.Printable;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -67,9 +66,11 @@ final class IndexQueries {
     if (indexes.find(request, name, false) instanceof Indexes.Registration found) {
       return found.require();
     }
+    // Frameworks look for either Redis 8's wording or the older one, so the text contains both.
+    CommandError older = IndexCatalog.noSuchIndex(name);
     throw request.command().name().equals("ft.info")
-        ? IndexCatalog.noSuchIndex(name)
-        : new CommandError("No such index " + Printable.abbreviate(name, 200));
+        ? older
+        : new CommandError("No such index " + older.getMessage());
   }
 
   /** The handler of a command that covers all shards of a cluster. */

@@ -1,5 +1,6 @@
 package io.hydrion.module.search.service;
 
+import io.hydrion.persistence.rdb.RdbModules;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.DoubleText;
@@ -72,7 +73,12 @@ public final class RedisIndexDefinitions {
   private final List<List<String>> commands = new ArrayList<>();
   private long bytes;
 
-  private RedisIndexDefinitions(ModuleInput in) {
+  private RedisIndexDefinitions(ModuleInput in) throws IOException {
+    if (in.version() < VERSION_MIN || in.version() > VERSION_MAX) {
+      throw new IOException(
+          "search indexes have the encoding version %s; only %s to %s can be read"
+              .formatted(in.version(), VERSION_MIN, VERSION_MAX));
+    }
     this.in = in;
   }
 
@@ -87,16 +93,21 @@ public final class RedisIndexDefinitions {
   public static List<List<String>> commands(ModuleInput in) throws IOException {
     if (!in.moduleName().equals(INDEXES)) {
       return List.of();
-    } else if (in.version() < VERSION_MIN || in.version() > VERSION_MAX) {
-      throw new IOException(
-          "search indexes have the encoding version %s; only %s to %s can be read"
-              .formatted(in.version(), VERSION_MIN, VERSION_MAX));
     }
     RedisIndexDefinitions reader = new RedisIndexDefinitions(in);
     for (long left = reader.count(); left > 0; left--) {
       reader.index();
     }
     check(in.isAtEnd(), "data after the last index");
+    return reader.commands.stream().map(List::copyOf).toList();
+  }
+
+  /** The commands that recreate the one index in the argument of an FT._RESTOREIFNX. */
+  static List<List<String>> commandsOfIndex(int version, byte[] bytes, int from, int to)
+      throws IOException {
+    RedisIndexDefinitions reader =
+        new RedisIndexDefinitions(RdbModules.open(INDEXES, version, bytes, from, to));
+    reader.index();
     return reader.commands.stream().map(List::copyOf).toList();
   }
 

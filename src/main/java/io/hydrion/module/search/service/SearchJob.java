@@ -17,11 +17,13 @@ import io.hydrion.util.text.Printable;
 import it.unimi.dsi.fastutil.longs.LongOpenHashSet;
 import it.unimi.dsi.fastutil.longs.LongSet;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.SequencedSet;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -294,10 +296,12 @@ final class SearchJob implements QueryJob {
   /** The names and values that the reply shows of a row. */
   private List<Datum> content(Datum[] row) {
     List<Datum> content = new ArrayList<>();
+    Set<String> shown = new HashSet<>();
     int column = ResultPage.VALUES;
     for (String name : names) {
       if (row[column++] instanceof Datum value && value != Datum.None.MISSING) {
-        add(Datum.of(name), value, content);
+        shown.add(name);
+        add(Datum.of(name), normalize(name, value), content);
       }
     }
     if (hasContent
@@ -306,12 +310,26 @@ final class SearchJob implements QueryJob {
       String payload = definition.options().payloadField();
       for (int i = 0; i < all.items().size(); i += 2) {
         String name = all.items().get(i).toString();
-        if (!names.contains(name) && (payload.isEmpty() || !payload.equals(name))) {
+        if (!shown.contains(name) && (payload.isEmpty() || !payload.equals(name))) {
           add(all.items().get(i), all.items().get(i + 1), content);
         }
       }
     }
     return content;
+  }
+
+  /**
+   * Shows a NUMERIC attribute as a number, such as 1.5 for "1.50", unless that would lose digits.
+   */
+  private Datum normalize(String name, Datum value) {
+    String source = returned == null ? name : returned.getOrDefault(name, name);
+    if (definition.field(source) instanceof IndexField field
+        && field.type() == IndexField.Type.NUMERIC) {
+      double number = value.toNumber();
+      Datum shown = new Datum.Text(Datum.of(number).toBytes());
+      return Math.abs(number) < 0x1p53 && shown.toNumber() == number ? shown : value;
+    }
+    return value;
   }
 
   private void add(Datum name, Datum value, List<Datum> content) {

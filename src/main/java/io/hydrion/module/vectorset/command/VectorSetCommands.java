@@ -344,7 +344,7 @@ final class VectorSetCommands {
       return null;
     }
     String kind = request.text(i, 1);
-    require(kind.equals("[") || kind.equals("("), error);
+    require(request.length(i) > 1 && (kind.equals("[") || kind.equals("(")), error);
     byte[] name = request.budget().allocate(request.length(i) - 1);
     request.buffer(i).get(request.offset(i) + 1, name);
     return new SortedNames.Limit(name, kind.equals("["));

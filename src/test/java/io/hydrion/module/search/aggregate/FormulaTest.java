@@ -53,7 +53,12 @@ class FormulaTest {
           startswith('hello', 'he') + startswith('h', 'he') => 1
           contains('abbabb', 'bb') * 10 + contains('abc', '') => 24
           strlen(@t) => 10
-          substr('hello', -2, -1) => lo
+          substr('hello', -2, -1) => l
+          substr('hello', -2, 9) => lo
+          substr('report.pdf', 0, -4) => report
+          strlen(substr('hello', 4, -3)) => 0
+          '' < 1 && '' == 0 && '' != '0' => 1
+          '' + 2 + abs('') + to_number('') => 2
           substr('hello', 1, 3) => ell
           strlen(substr('hello', 9, 1e30)) => 0
           split('hello world,  foo,,,bar,') => [hello world, foo, bar]

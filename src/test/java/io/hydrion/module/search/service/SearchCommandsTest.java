@@ -15,6 +15,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -48,7 +49,7 @@ class SearchCommandsTest extends SearchServers {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"definitions", "queries", "json", "vectors"})
+  @ValueSource(strings = {"definitions", "queries", "json", "vectors", "parameters", "properties"})
   void transcript(String name) throws IOException {
     play(start("a").client(), resource(name + ".txt"));
   }
@@ -188,6 +189,39 @@ class SearchCommandsTest extends SearchServers {
   }
 
   @Test
+  void sortWithoutKeys_hasNoDefaultLimit() {
+    HydrionClient client = start("a").client();
+    check(client, "FT.CREATE i SCHEMA n NUMERIC", "OK");
+    IntStream.range(0, 12).forEach(i -> check(client, "HSET " + i + " n 1", 1L));
+    assertThat((List<?>) run(client, "FT.AGGREGATE i * SORTBY 0")).hasSize(1 + 12);
+    assertThat((List<?>) run(client, "FT.AGGREGATE i * SORTBY 1 @n")).hasSize(1 + 10);
+  }
+
+  @Test
+  void documentThatIsTooLargeForTheFilter_isCountedAsAFailure() {
+    HydrionClient client = start("a").client();
+    check(client, "FT.CREATE i FILTER strlen(format('%s%s%s',@t,@t,@t))>0 SCHEMA g TAG", "OK");
+    check(client, "HSET small t x", 1L);
+    check(client, "HSET large t " + "x".repeat(1 << 20), 1L);
+    assertThat(total(client, "i", "*")).isEqualTo(1);
+    assertThat(figure(client, "i", "hash_indexing_failures")).isEqualTo(1);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"TFIDF", "TFIDF.DOCNORM", "BM25"})
+  void weight_keepsThePenaltyForDistantWords(String scorer) {
+    HydrionClient client = start("a").client();
+    play(client, "FT.CREATE i SCHEMA t TEXT -> OK\nHSET k t 'red x y z shoe' -> 1");
+    String search = "FT.SEARCH i (red,shoe)=>{$weight:%d} WITHSCORES NOCONTENT SCORER " + scorer;
+    double[] scores =
+        IntStream.of(1, 2)
+            .mapToObj(weight -> (List<?>) requireNonNull(run(client, search.formatted(weight))))
+            .mapToDouble(reply -> Double.parseDouble(reply.getLast().toString()))
+            .toArray();
+    assertThat(scores[1]).isPositive().isEqualTo(2 * scores[0]);
+  }
+
+  @Test
   void dropWithDocuments_needsToWriteThem() {
     play(
         start("a").client(),
@@ -211,7 +245,7 @@ class SearchCommandsTest extends SearchServers {
         FT.CREATE i SCHEMA g TAG -> OK
         HSET k g x -> 1
         SELECT 0 -> OK
-        FT.SEARCH i * -> -No such index i
+        FT.SEARCH i * -> -No such index i: no such index
         HSET j g x -> 1
         MOVE j 3 -> 1
         FLUSHDB -> OK

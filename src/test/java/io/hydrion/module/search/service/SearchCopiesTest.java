@@ -5,10 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
+import io.hydrion.persistence.rdb.ModuleItems;
+import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.LogLines;
+import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.SearchModel;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
@@ -16,6 +19,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.Stream;
@@ -111,6 +115,30 @@ class SearchCopiesTest extends SearchServers {
     check(client, "_FT._DROPINDEXIFX shapes _FORCEKEEPDOCS", "OK");
     check(client, "_FT._DROPINDEXIFX shapes _FORCEKEEPDOCS", "OK");
     assertThat(run(client, "INFO.WARNINGS")).asString().doesNotContain("shapes");
+  }
+
+  @Test
+  void indexThatRedisHasReceivedWithSlots_loadsFromItsLog() throws IOException {
+    RdbOutput index = new RdbOutput(false);
+    List<Object> field = List.of("n\0", 0, 0x2, 0, -1);
+    List<Object> rule = List.of("HASH\0", 0, 0, 0, 0, 0, 1.0, 0, 0);
+    ModuleItems.write(index, "i\0", 0x53, 1, field, rule, 0, 1, "alias\0");
+    byte[] command =
+        RawSocket.encode(
+            "_FT._RESTOREIFNX",
+            "SCHEMA",
+            "25",
+            Bytes.string(Arrays.copyOf(index.array(), index.size())));
+    Files.write(
+        Files.createDirectory(directory.resolve("a")).resolve("appendonly.aof"),
+        Bytes.concat(command, command));
+    HydrionClient client = start("a", "appendonly yes").client();
+    check(client, "HSET k n 1", 1L);
+    check(client, "FT.SEARCH alias @n:[1,2] NOCONTENT", List.of(1L, "k"));
+    check(client, "FT._LIST", List.of("i"));
+    assertThat(run(client, "FT._RESTOREIFNX SCHEMA 25 x"))
+        .asString()
+        .startsWith("-ERR Only the log");
   }
 
   private List<Path> graphFiles(String server) throws IOException {

@@ -204,6 +204,7 @@ class VectorSetCommandsTest extends StoreServers {
     check(client, "VRANGE v [e7 +", List.of("e7", "e9"));
 
     check(client, "VRANGE v e1 +", "-ERR invalid start range format");
+    check(client, "VRANGE v [ +", "-ERR invalid start range format");
     check(client, "VRANGE v - e1", "-ERR invalid end range format");
     check(
         client, "VRANGE v + -", "-ERR '-' can only be used as first argument, '+' only as second");
