@@ -319,11 +319,12 @@ final class SearchJob implements QueryJob {
   }
 
   /**
-   * Shows a NUMERIC attribute as a number, such as 1.5 for "1.50", unless that would lose digits.
+   * RETURN shows a NUMERIC attribute as a number, such as 1.5 for "1.50", unless that would lose
+   * digits.
    */
   private Datum normalize(String name, Datum value) {
-    String source = returned == null ? name : returned.getOrDefault(name, name);
-    if (definition.field(source) instanceof IndexField field
+    if (returned != null
+        && definition.field(returned.getOrDefault(name, name)) instanceof IndexField field
         && field.type() == IndexField.Type.NUMERIC) {
       double number = value.toNumber();
       Datum shown = new Datum.Text(Datum.of(number).toBytes());
