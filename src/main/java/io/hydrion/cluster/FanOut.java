@@ -303,6 +303,10 @@ public final class FanOut {
       return moving.get(slot);
     }
 
+    public boolean hasMovingSlots() {
+      return moving.intersects(slots);
+    }
+
     /**
      * Checks that the slots have been here throughout. Call it after the last key has been read,
      * and before the reply is written.

@@ -65,6 +65,16 @@ class ClusterSearchTest extends TwoNodes {
   }
 
   @Test
+  void sortedAggregation_countsTheRowsThatShardsLeaveOut() {
+    assertThat(call(first, "FT.CREATE i SCHEMA n NUMERIC")).isEqualTo("OK");
+    for (int i = 0; i < 100; i++) {
+      CommandTest.run(first.client(), "HSET", "d:" + i, "n", "" + i, "title", "t" + i);
+    }
+    assertThat(call(second, "FT.AGGREGATE i * LOAD 1 @title SORTBY 2 @n DESC LIMIT 1 2"))
+        .isEqualTo("[100, [title, t98, n, 98], [title, t97, n, 97]]");
+  }
+
+  @Test
   void definitions_areShared_andOutliveAFlush() {
     filled();
     assertThat(call(second, "FT.CREATE idx SCHEMA a TAG")).isEqualTo("Index already exists");

@@ -3,7 +3,6 @@ package io.hydrion.module.search.aggregate;
 import static io.hydrion.module.search.aggregate.Datum.None.MISSING;
 
 import io.hydrion.memory.Budget;
-import java.util.Arrays;
 
 /** What the steps of a run share: its use of the budget, and the count that leads its reply. */
 final class AggregateContext {
@@ -14,14 +13,23 @@ final class AggregateContext {
 
   private static final long BYTES_PER_STEP = 32;
 
+  /** A row may take this much scratch memory without the cost of reserving it. */
+  private static final long SCRATCH_FREE = 1024;
+
   private final Budget budget;
   private final int width;
 
   private long held;
   private long scratch;
+  private long freeScratch;
 
   /** The documents or groups that the current page has seen, less those filtered out. */
   long total;
+
+  /**
+   * Whether a row was left out because its document changed before the deferred values were read.
+   */
+  boolean isStale;
 
   AggregateContext(Budget budget, int width) {
     this.budget = budget;
@@ -31,7 +39,9 @@ final class AggregateContext {
   /** A row without values. All rows of a run have a slot for each value of any step. */
   Datum[] newRow() {
     Datum[] row = new Datum[width];
-    Arrays.fill(row, MISSING);
+    for (int i = 0; i < row.length; i++) {
+      row[i] = MISSING; // unlike Arrays.fill, this needs no check of the array's type
+    }
     return row;
   }
 
@@ -58,8 +68,13 @@ final class AggregateContext {
 
   /** Charges memory until the next row begins. Whoever keeps the row must {@link #hold} it. */
   void scratch(long bytes) {
-    hold(bytes);
-    scratch += bytes;
+    if (freeScratch + bytes <= SCRATCH_FREE) {
+      work(bytes);
+      freeScratch += bytes;
+    } else {
+      hold(bytes);
+      scratch += bytes;
+    }
   }
 
   /** Called by each step that makes rows, before it makes one. */
@@ -67,6 +82,7 @@ final class AggregateContext {
     work(8L * width);
     drop(scratch);
     scratch = 0;
+    freeScratch = 0;
   }
 
   void close() {

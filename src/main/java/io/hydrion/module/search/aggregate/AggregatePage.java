@@ -37,6 +37,11 @@ public final class AggregatePage {
    * SORTBY, GROUPBY or {@code LIMIT 0 0}, and only on a cursor's first page.
    */
   public void writeTo(RespWriter out) {
+    writeTo(out, List.of());
+  }
+
+  /** Writes the reply of FT.AGGREGATE with warnings, which only RESP3 has a place for. */
+  public void writeTo(RespWriter out, List<String> warnings) {
     if (!out.isResp3()) {
       out.array(1L + rows.size());
       out.integer(total);
@@ -57,7 +62,9 @@ public final class AggregatePage {
     }
     out.simple("total_results");
     out.integer(total);
-    emptyList("warning", out);
+    out.simple("warning");
+    out.array(warnings.size());
+    warnings.forEach(out::simple);
   }
 
   /** Writes the reply of FT.HYBRID, which tells how long the command took. */

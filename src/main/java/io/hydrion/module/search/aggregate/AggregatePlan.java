@@ -1,8 +1,10 @@
 package io.hydrion.module.search.aggregate;
 
 import io.hydrion.memory.Budget;
+import java.util.BitSet;
 import java.util.List;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Steps that have been checked against a schema: what they need of each document, and a way to run
@@ -48,6 +50,14 @@ public final class AggregatePlan {
     }
   }
 
+  /**
+   * A stable sort that comes before all other steps except LOAD.
+   *
+   * @param load the index of its first key among the {@link AggregatePlan#loads}
+   * @param count how many rows it keeps
+   */
+  public record LeadingSort(int load, boolean isDescending, boolean hasMoreKeys, long count) {}
+
   /** A value of the source, and how it gets into its slot. */
   record Input(Load load, int slot, Attribute attribute, boolean isLowerCased) {
     Datum convert(Datum value, AggregateContext context) {
@@ -55,26 +65,33 @@ public final class AggregatePlan {
         double number = text.toNumber();
         return Double.isNaN(number) ? text : Datum.of(number);
       }
-      return isLowerCased && value instanceof Datum.Text
-          ? FormulaFunctions.changeCase(value, false, context)
-          : value;
+      return isLowerCased && value instanceof Datum.Text text ? text.lowerCase(context) : value;
     }
   }
 
   private final List<Input> inputs;
+  private final BitSet deferrable;
+  private final boolean isGrouped;
   private final List<AggregateStep.Stage> stages;
+  private final @Nullable LeadingSort leadingSort;
   private final AggregatePage.Layout layout;
   private final int width;
   private final long heapBytes;
 
   AggregatePlan(
       List<Input> inputs,
+      BitSet deferrable,
+      boolean isGrouped,
       List<AggregateStep.Stage> stages,
+      @Nullable LeadingSort leadingSort,
       AggregatePage.Layout layout,
       int width,
       long heapBytes) {
     this.inputs = inputs;
+    this.deferrable = deferrable;
+    this.isGrouped = isGrouped;
     this.stages = stages;
+    this.leadingSort = leadingSort;
     this.layout = layout;
     this.width = width;
     this.heapBytes = heapBytes;
@@ -83,6 +100,16 @@ public final class AggregatePlan {
   /** What each row of the source must have, in this order. The same load may appear twice. */
   public List<Load> loads() {
     return inputs.stream().map(Input::load).toList();
+  }
+
+  /** Whether the load with an index is only shown, so that it can wait until the steps have run. */
+  public boolean isDeferrable(int load) {
+    return deferrable.get(load);
+  }
+
+  /** Null if there is none, so that the source must give a row for every document. */
+  public @Nullable LeadingSort leadingSort() {
+    return leadingSort;
   }
 
   /**
@@ -94,28 +121,44 @@ public final class AggregatePlan {
    */
   public AggregateRun start(RowSource source, Budget budget, RandomGenerator random) {
     AggregateContext context = new AggregateContext(budget, width);
-    RowSource rows = documents(source, context);
+    RowSource rows = new DocumentRows(source, inputs, context);
     for (AggregateStep.Stage stage : stages) {
       rows = stage.open(rows, context, random);
+    }
+    if (source instanceof DeferringSource deferring && !isGrouped) {
+      rows = completed(rows, deferring, context);
     }
     context.hold(heapBytes);
     return new AggregateRun(rows, layout, context);
   }
 
-  private RowSource documents(RowSource source, AggregateContext context) {
+  /** Fills in the deferred values of the rows that have passed all steps. */
+  private RowSource completed(RowSource rows, DeferringSource source, AggregateContext context) {
+    int referenceSlot = inputs.get(deferrable.nextSetBit(0)).slot;
     return () -> {
-      context.beginRow();
-      Datum[] values = source.next();
-      if (values == null) {
-        return null;
-      }
-      context.total++;
-      Datum[] row = context.newRow();
-      for (int i = 0; i < inputs.size(); i++) {
-        Input input = inputs.get(i);
-        row[input.slot] = input.convert(values[i], context);
+      Datum[] row;
+      while ((row = rows.next()) != null
+          && !complete(row, source.load(row[referenceSlot]), context)) {
+        context.isStale = true;
       }
       return row;
     };
+  }
+
+  /** Returns false if the document is gone, or a value that the steps have read has changed. */
+  private boolean complete(Datum[] row, Datum @Nullable [] values, AggregateContext context) {
+    if (values == null) {
+      return false;
+    }
+    for (int i = 0; i < inputs.size(); i++) {
+      Input input = inputs.get(i);
+      Datum value = input.convert(values[i], context);
+      if (deferrable.get(i)) {
+        row[input.slot] = value;
+      } else if (input.load.kind() == Load.Kind.FIELD && !value.equals(row[input.slot])) {
+        return false;
+      }
+    }
+    return true;
   }
 }

@@ -1,7 +1,6 @@
 package io.hydrion.module.search.aggregate;
 
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 
 /**
@@ -34,7 +33,7 @@ public final class AggregateRun implements AutoCloseable {
       if (row == null) {
         isDone = true;
       } else {
-        long bytes = Datum.heapBytes(Arrays.asList(row));
+        long bytes = Datum.heapBytes(row);
         context.hold(bytes);
         pageBytes += bytes;
         page.add(row);
@@ -55,6 +54,13 @@ public final class AggregateRun implements AutoCloseable {
    */
   public boolean isDone() {
     return isDone;
+  }
+
+  /**
+   * Whether the result lacks a row because a {@link DeferringSource} found its document changed.
+   */
+  public boolean isStale() {
+    return context.isStale;
   }
 
   /** Gives back all memory. It may be called again. */

@@ -5,6 +5,7 @@ import io.hydrion.module.search.aggregate.AggregatePlan.Input;
 import io.hydrion.module.search.aggregate.AggregatePlan.Load;
 import io.hydrion.protocol.CommandError;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -33,6 +34,10 @@ final class AggregateScope {
   /** What the query yields, shown or not. */
   private final Map<String, Integer> yielded = new HashMap<>();
 
+  /** The slots that some step reads. */
+  private final BitSet read = new BitSet();
+
+  private AggregatePlan.@Nullable LeadingSort leadingSort;
   private int width;
   private boolean isGrouped;
 
@@ -42,7 +47,18 @@ final class AggregateScope {
   }
 
   void add(AggregateStep step) {
-    stages.add(step.bind(this));
+    AggregateStep.Stage stage = step.bind(this);
+    if (!stage.equals(AggregateStep.Stage.NONE)) {
+      stages.add(stage);
+    }
+  }
+
+  /** Notes that the step which is being added keeps only the first so many rows by a slot. */
+  void noteSort(int slot, boolean isDescending, boolean hasMoreKeys, long count) {
+    if (stages.isEmpty()) {
+      int load = List.copyOf(inputs.keySet()).indexOf(slot);
+      leadingSort = new AggregatePlan.LeadingSort(load, isDescending, hasMoreKeys, count);
+    }
   }
 
   /** Returns the slot of a new property. */
@@ -91,6 +107,9 @@ final class AggregateScope {
       slot = input(Load.Kind.FIELD, name, attribute, attribute.isLowerCased() && !loadsAll);
       shown.put(name, slot);
     }
+    if (slot != UNKNOWN) {
+      read.set(slot);
+    }
     return slot;
   }
 
@@ -131,9 +150,19 @@ final class AggregateScope {
 
   AggregatePlan finish(long heapBytes) {
     int all = loadsAll && !isGrouped ? input(Load.Kind.ALL, "*", UNTYPED, false) : UNKNOWN;
+    List<Input> list = List.copyOf(inputs.values());
+    BitSet deferrable = new BitSet();
+    for (int i = 0; i < list.size() && !stages.isEmpty(); i++) {
+      Load.Kind kind = list.get(i).load().kind();
+      deferrable.set(
+          i, (kind == Load.Kind.FIELD || kind == Load.Kind.ALL) && !read.get(list.get(i).slot()));
+    }
     return new AggregatePlan(
-        List.copyOf(inputs.values()),
+        list,
+        deferrable,
+        isGrouped,
         stages,
+        leadingSort,
         new AggregatePage.Layout(shown, all),
         width,
         heapBytes);

@@ -11,6 +11,9 @@ interface AggregateStep {
   /** A step of a plan. */
   @FunctionalInterface
   interface Stage {
+    /** Passes all rows on as they are. */
+    Stage NONE = (input, context, random) -> input;
+
     RowSource open(RowSource input, AggregateContext context, RandomGenerator random);
   }
 }

@@ -109,7 +109,7 @@ public final class AggregateSteps {
           for (int i = 0; i < names.size(); i++) {
             scope.load(sources.get(i), names.get(i));
           }
-          return (input, context, random) -> input; // the source does the work
+          return AggregateStep.Stage.NONE; // the source does the work
         });
   }
 

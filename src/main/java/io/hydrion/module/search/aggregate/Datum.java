@@ -7,6 +7,7 @@ import io.hydrion.util.text.DecimalText;
 import io.hydrion.util.text.DoubleText;
 import java.util.Arrays;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** The value of a property in a row. Hash codes are seeded; arrays and lists must not change. */
 public sealed interface Datum {
@@ -36,7 +37,39 @@ public sealed interface Datum {
   }
 
   /** Any bytes. */
-  record Text(byte[] bytes) implements Datum {
+  final class Text implements Datum {
+    private final byte[] bytes;
+    private final boolean isShared;
+    private int hash;
+    private @Nullable Datum lowerCase;
+
+    public Text(byte[] bytes) {
+      this(bytes, false);
+    }
+
+    private Text(byte[] bytes, boolean isShared) {
+      this.bytes = bytes;
+      this.isShared = isShared;
+    }
+
+    /** A text for many rows of one query. It keeps its lower case, so it may double in size. */
+    public static Text shared(byte[] bytes) {
+      return new Text(bytes, true);
+    }
+
+    public byte[] bytes() {
+      return bytes;
+    }
+
+    Datum lowerCase(AggregateContext context) {
+      Datum lower = lowerCase;
+      if (lower == null) {
+        lower = FormulaFunctions.changeCase(this, false, context);
+        lowerCase = isShared ? lower : null;
+      }
+      return lower;
+    }
+
     @Override
     public boolean equals(Object other) {
       return other instanceof Text that && Arrays.equals(bytes, that.bytes);
@@ -44,7 +77,10 @@ public sealed interface Datum {
 
     @Override
     public int hashCode() {
-      return (int) SeededHash.of(bytes);
+      if (hash == 0) {
+        hash = (int) SeededHash.of(bytes);
+      }
+      return hash;
     }
 
     @Override
@@ -145,16 +181,28 @@ public sealed interface Datum {
 
   /** About the heap that it takes, with the reference to it. */
   default long heapBytes() {
-    return switch (this) {
-      case None none -> 8;
-      case Real real -> 32;
-      case Text text -> 48L + text.bytes.length;
-      case Items list -> 48 + heapBytes(list.items);
-      case Matches matches -> 48 + matches.first.heapBytes() + matches.json.length;
-    };
+    if (this instanceof Real) {
+      return 32;
+    } else if (this instanceof Text text) {
+      return 48L + text.bytes.length;
+    } else if (this instanceof Items list) {
+      return 48 + heapBytes(list.items);
+    }
+    return this instanceof Matches matches
+        ? 48 + matches.first.heapBytes() + matches.json.length
+        : 8;
   }
 
-  /** The same for a row or a list. */
+  /** The heap that a row takes. */
+  static long heapBytes(Datum[] row) {
+    long sum = 16;
+    for (Datum value : row) {
+      sum += value.heapBytes();
+    }
+    return sum;
+  }
+
+  /** The heap that a list takes. */
   static long heapBytes(List<Datum> values) {
     long sum = 16;
     for (Datum value : values) {

@@ -5,6 +5,7 @@ import static io.hydrion.module.search.aggregate.StepArguments.bad;
 import static io.hydrion.module.search.aggregate.StepArguments.quote;
 
 import io.hydrion.protocol.CommandError;
+import it.unimi.dsi.fastutil.HashCommon;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -15,7 +16,10 @@ import org.jspecify.annotations.Nullable;
 
 /** GROUPBY with its reducers. Groups come out in the order of their first rows. */
 record GroupStep(List<String> properties, List<Reducer> reducers) implements AggregateStep {
-  private static final long GROUP_BYTES = 96;
+  private static final long GROUP_BYTES = 160;
+
+  /** A cell of a batch takes about as long as touching this many bytes. */
+  private static final long BYTES_PER_CELL = 32;
 
   static GroupStep parse(StepArguments in) {
     List<String> properties = new ArrayList<>();
@@ -76,6 +80,31 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
   /** Where the keys and each reducer's arguments come from, and where keys and results go. */
   private record Slots(int[] keys, String[] separators, int[][] arguments, int[] results) {}
 
+  /** The values that the rows of a group have in common. */
+  private record Key(Datum[] values) {
+    @Override
+    public boolean equals(Object other) {
+      if (!(other instanceof Key that)) {
+        return false;
+      }
+      for (int i = 0; i < values.length; i++) {
+        if (!values[i].equals(that.values[i])) {
+          return false;
+        }
+      }
+      return true;
+    }
+
+    @Override
+    public int hashCode() {
+      int hash = 0;
+      for (Datum value : values) {
+        hash = HashCommon.murmurHash3(hash) + value.hashCode(); // the values' hashes are seeded
+      }
+      return hash;
+    }
+  }
+
   private static final class Group {
     final Reducer.State[] states;
     long bytes;
@@ -85,13 +114,62 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
     }
   }
 
+  private static long[][] cells(RowBatches batches, int[] slots) {
+    return Arrays.stream(slots).mapToObj(batches::cells).toArray(long[][]::new);
+  }
+
+  /** Passes the arguments of one reducer from a batch to its states. */
+  private static final class Feed {
+    private final RowBatches batches;
+    private final int[] arguments;
+    private final AggregateContext context;
+    private final long[][] cells;
+    private final boolean isOneNumber;
+
+    Feed(RowBatches batches, int[] arguments, AggregateContext context) {
+      this.batches = batches;
+      this.arguments = arguments;
+      this.context = context;
+      cells = cells(batches, arguments);
+      isOneNumber = arguments.length == 1 && batches.isNumeric(arguments[0]);
+    }
+
+    /** Returns by how many bytes the state has grown. */
+    long add(int row, Reducer.State state) {
+      long before = context.held();
+      double number = isOneNumber ? Double.longBitsToDouble(cells[0][row]) : Double.NaN;
+      if (!Double.isNaN(number)) {
+        state.addNumber(number);
+      } else if (arguments.length == 0) {
+        state.add(NULL, NULL);
+      } else {
+        return addDecoded(row, state);
+      }
+      return context.held() - before;
+    }
+
+    private long addDecoded(int row, Reducer.State state) {
+      Datum value = batches.decode(arguments[0], cells[0][row]);
+      Datum by = arguments.length > 1 ? batches.decode(arguments[1], cells[1][row]) : NULL;
+      context.work(value.heapBytes() + by.heapBytes());
+      long before = context.held();
+      state.add(value, by);
+      return context.held() - before;
+    }
+  }
+
   private static final class Grouped implements RowSource {
     private final RowSource input;
     private final Slots slots;
     private final List<Reducer> reducers;
     private final AggregateContext context;
     private final RandomGenerator random;
-    private final LinkedHashMap<Datum.Items, Group> groups = new LinkedHashMap<>();
+
+    private final LinkedHashMap<Key, Group> groups = new LinkedHashMap<>();
+
+    /** The key of the current row. It is copied only for a new group. */
+    private final Key probe;
+
     private boolean hasRead;
 
     Grouped(
@@ -105,25 +183,30 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
       this.reducers = reducers;
       this.context = context;
       this.random = random;
+      probe = new Key(new Datum[slots.keys.length]);
     }
 
     @Override
     public Datum @Nullable [] next() {
       if (!hasRead) {
         hasRead = true;
-        for (Datum[] row; (row = input.next()) != null; ) {
-          addToEachGroup(row);
+        if (input.batches() instanceof RowBatches batches) {
+          addAll(batches);
+        } else {
+          for (Datum[] row; (row = input.next()) != null; ) {
+            add(row);
+          }
         }
         context.total = groups.size();
       }
       context.beginRow();
-      Map.Entry<Datum.Items, Group> first = groups.pollFirstEntry();
+      Map.Entry<Key, Group> first = groups.pollFirstEntry();
       if (first == null) {
         return null;
       }
       Datum[] row = context.newRow();
       int at = 0;
-      for (Datum key : first.getKey().items()) {
+      for (Datum key : first.getKey().values) {
         row[slots.results[at++]] = key;
       }
       for (Reducer.State state : first.getValue().states) {
@@ -133,18 +216,60 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
       return row;
     }
 
+    /** A row whose group is not in the cache takes the same way as a row without a batch. */
+    private void addAll(RowBatches batches) {
+      GroupCache<Group> cache = new GroupCache<>(cells(batches, slots.keys), context);
+      Feed[] feeds =
+          Arrays.stream(slots.arguments)
+              .map(arguments -> new Feed(batches, arguments, context))
+              .toArray(Feed[]::new);
+      for (int size; (size = batches.next()) > 0; ) {
+        context.work(BYTES_PER_CELL * size * (slots.keys.length + feeds.length));
+        addBatch(batches, size, cache, feeds);
+      }
+      cache.close();
+    }
+
+    private void addBatch(RowBatches batches, int size, GroupCache<Group> cache, Feed[] feeds) {
+      for (int row = 0; row < size; row++) {
+        boolean hasCells = batches.hasCells(row);
+        if (hasCells && cache.get(row) instanceof Group group) {
+          for (int i = 0; i < feeds.length; i++) {
+            group.bytes += feeds[i].add(row, group.states[i]);
+          }
+        } else if (batches.row(row) instanceof Datum[] values
+            && add(values) instanceof Group group
+            && hasCells) {
+          cache.put(row, group);
+        }
+      }
+    }
+
+    /** Adds a row to its group, and returns that; null if the row may belong to several. */
+    private @Nullable Group add(Datum[] row) {
+      boolean hasList = false;
+      for (int i = 0; i < probe.values.length; i++) {
+        probe.values[i] = keyOf(row, i);
+        hasList |= probe.values[i] instanceof Datum.Items;
+      }
+      if (hasList) {
+        addToEachGroup(row);
+        return null;
+      }
+      return addToProbedGroup(row);
+    }
+
     /** A row with lists belongs to a group for each combination of their items. */
     private void addToEachGroup(Datum[] row) {
-      Datum[] values = new Datum[slots.keys.length];
-      Arrays.setAll(values, i -> keyOf(row, i));
+      Datum[] values = probe.values.clone();
       int[] choices = new int[values.length];
       int changed;
       do {
-        Datum[] key = values.clone();
-        for (int i = 0; i < key.length; i++) {
-          key[i] = key[i] instanceof Datum.Items list ? list.items().get(choices[i]) : key[i];
+        for (int i = 0; i < values.length; i++) {
+          probe.values[i] =
+              values[i] instanceof Datum.Items list ? list.items().get(choices[i]) : values[i];
         }
-        add(new Datum.Items(Arrays.asList(key)), row);
+        addToProbedGroup(row);
         for (changed = values.length - 1; changed >= 0; changed--) {
           if (values[changed] instanceof Datum.Items list
               && ++choices[changed] < list.items().size()) {
@@ -164,16 +289,16 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
       return isEmpty || value instanceof Datum.None ? NULL : value;
     }
 
-    private void add(Datum.Items key, Datum[] row) {
-      long keyBytes = key.heapBytes();
+    private Group addToProbedGroup(Datum[] row) {
+      long keyBytes = Datum.heapBytes(probe.values);
       context.work(keyBytes);
       long before = context.held();
-      Group group = groups.get(key);
+      Group group = groups.get(probe);
       if (group == null) {
         context.hold(GROUP_BYTES + keyBytes + Reducer.STATE_BYTES * reducers.size());
         group = new Group(new Reducer.State[reducers.size()]);
         Arrays.setAll(group.states, i -> reducers.get(i).factory().create(context, random));
-        groups.put(key, group);
+        groups.put(new Key(probe.values.clone()), group);
       }
       for (int i = 0; i < group.states.length; i++) {
         int[] arguments = slots.arguments[i];
@@ -183,6 +308,7 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
         group.states[i].add(value, by);
       }
       group.bytes += context.held() - before;
+      return group;
     }
   }
 }

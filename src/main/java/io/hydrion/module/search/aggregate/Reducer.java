@@ -36,6 +36,11 @@ record Reducer(String name, List<String> properties, Factory factory) {
   interface State {
     void add(Datum value, Datum by);
 
+    /** Adds a number that is not NaN, for a reducer with one argument. */
+    default void addNumber(double number) {
+      add(Datum.of(number), Datum.None.NULL);
+    }
+
     Datum result();
   }
 
@@ -135,7 +140,8 @@ record Reducer(String name, List<String> properties, Factory factory) {
   }
 
   private abstract static class OfNumbers implements State {
-    abstract void addNumber(double number);
+    @Override
+    public abstract void addNumber(double number);
 
     @Override
     public final void add(Datum value, Datum by) {
@@ -163,7 +169,7 @@ record Reducer(String name, List<String> properties, Factory factory) {
     }
 
     @Override
-    void addNumber(double number) {
+    public void addNumber(double number) {
       sum += number;
       min = Math.min(min, number);
       max = Math.max(max, number);
@@ -191,7 +197,7 @@ record Reducer(String name, List<String> properties, Factory factory) {
     }
 
     @Override
-    void addNumber(double number) {
+    public void addNumber(double number) {
       if (count == numbers.length) {
         if (count > Integer.MAX_VALUE / 2) {
           throw new CommandError("Too many values for QUANTILE");

@@ -6,7 +6,6 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.util.text.Printable;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
@@ -97,6 +96,9 @@ final class SortStep implements AggregateStep {
     }
     boolean sorts = readsAll || slots.length > 0 || count == 0;
     long end = offset + Math.min(count, Long.MAX_VALUE - offset);
+    if (slots.length > 0) {
+      scope.noteSort(slots[0], keys.getFirst().isDescending, slots.length > 1, end);
+    }
     return (input, context, random) ->
         new Range(sorts ? new Sorted(input, slots, end, context) : input, offset, end);
   }
@@ -166,7 +168,7 @@ final class SortStep implements AggregateStep {
       PriorityQueue<Entry> worstFirst = new PriorityQueue<>(order.reversed());
       long sequence = 0;
       for (Datum[] row; (row = input.next()) != null; ) {
-        Entry entry = new Entry(row, sequence++, ENTRY_BYTES + Datum.heapBytes(Arrays.asList(row)));
+        Entry entry = new Entry(row, sequence++, ENTRY_BYTES + Datum.heapBytes(row));
         if (worstFirst.size() == capacity) {
           if (capacity == 0 || order(entry, worstFirst.element()) > 0) {
             continue;

@@ -1,7 +1,6 @@
 package io.hydrion.module.search.index;
 
 import io.hydrion.module.search.schema.DocumentAnalysis;
-import io.hydrion.util.Bytes;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -14,9 +13,7 @@ public final class IndexSegment {
   private final ByteColumn postings;
   private final long postingCount;
   private final @Nullable NumberColumn[] numbers;
-
-  /** A sort key begins with a byte that is not part of it; it is empty if there is none. */
-  private final @Nullable ByteColumn[] sortKeys;
+  private final @Nullable DictionaryColumn[] sortKeys;
 
   private final IndexSize size;
   private final long weight;
@@ -41,7 +38,7 @@ public final class IndexSegment {
       ByteColumn terms,
       Postings.Writer lists,
       @Nullable NumberColumn[] numbers,
-      @Nullable ByteColumn[] sortKeys) {
+      @Nullable DictionaryColumn[] sortKeys) {
     this.documents = documents;
     dictionary = new TermDictionary(terms);
     this.numbers = numbers;
@@ -57,7 +54,7 @@ public final class IndexSegment {
     long columnBytes = 8L * numbers.length;
     for (int i = 0; i < numbers.length; i++) {
       columnBytes += numbers[i] instanceof NumberColumn column ? column.bytes() : 0;
-      columnBytes += sortKeys[i] instanceof ByteColumn column ? column.bytes() : 0;
+      columnBytes += sortKeys[i] instanceof DictionaryColumn column ? column.bytes() : 0;
     }
     long ownBytes = 10L * ByteColumn.HEADER_BYTES + (long) Integer.BYTES * deletedAs.length;
     size =
@@ -98,12 +95,13 @@ public final class IndexSegment {
 
   /** A copy of a document's sort key or payload; null if it has none. */
   public byte @Nullable [] sortKey(int column, int document) {
-    return sortKeys(column) instanceof ByteColumn keys && keys.length(document) > 0
-        ? Bytes.copy(keys.page(document), keys.offset(document) + 1, keys.length(document) - 1)
+    return sortKeys(column) instanceof DictionaryColumn keys && keys.code(document) >= 0
+        ? keys.values().copy(keys.code(document))
         : null;
   }
 
-  @Nullable ByteColumn sortKeys(int column) {
+  /** Null if no document has a sort key in that column, or an omitted value. */
+  public @Nullable DictionaryColumn sortKeys(int column) {
     return column < sortKeys.length ? sortKeys[column] : null;
   }
 

@@ -1,5 +1,6 @@
 package io.hydrion.module.search.index;
 
+import io.hydrion.module.search.schema.IndexField;
 import io.hydrion.module.vectorset.VectorIndex;
 import java.util.ArrayList;
 import java.util.List;
@@ -28,6 +29,11 @@ public record IndexSnapshot(List<SegmentView> segments, Map<Integer, VectorIndex
       sum += view.length();
     }
     return sum / (double) Math.max(1, count());
+  }
+
+  /** Whether the column of a NUMERIC field omits some value, such as a JSON array. */
+  public boolean omitsNumbers(IndexField field) {
+    return segments.stream().anyMatch(view -> view.segment().sortKeys(field.column()) != null);
   }
 
   /** Up to so many keys that have expired by a time, or of which an indexed field has. */

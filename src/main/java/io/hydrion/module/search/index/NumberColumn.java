@@ -41,15 +41,32 @@ public final class NumberColumn {
 
   /** The first number of a document; NaN if it has none. */
   public double first(int document) {
-    if (documents == null) {
-      return values[document];
-    }
-    int i = firstIndex(documents, document);
-    return i < documents.length && documents[i] == document ? values[i] : Double.NaN;
+    return first(document, seek(document, 0));
   }
 
-  private static int firstIndex(int[] documents, int document) {
-    return search(documents.length, i -> documents[i] >= document);
+  /** The same, given the result of {@link #seek}. */
+  double first(int document, int index) {
+    return documents == null || (index < documents.length && documents[index] == document)
+        ? values[index]
+        : Double.NaN;
+  }
+
+  /**
+   * The index at which a document's numbers begin, or would begin.
+   *
+   * @param from the result for an earlier document, or 0
+   */
+  int seek(int document, int from) {
+    int[] owners = documents;
+    if (owners == null) {
+      return document;
+    }
+    for (int i = from; i < from + 2; i++) {
+      if (i == owners.length || owners[i] >= document) {
+        return i;
+      }
+    }
+    return search(owners.length, i -> owners[i] >= document);
   }
 
   /** How many of its numbers are less than this one. */

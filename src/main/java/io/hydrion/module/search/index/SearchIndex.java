@@ -55,9 +55,8 @@ public final class SearchIndex {
    */
   public record History(long added, long failures, String lastError, String lastKey) {}
 
-  /** A definition, and how often its synonyms have changed, which goes into the fingerprints. */
-  private record Schema(
-      IndexDefinition definition, int version, Map<Integer, VectorIndex> vectors) {}
+  /** A definition, with the vectors of its fields. */
+  private record Schema(IndexDefinition definition, Map<Integer, VectorIndex> vectors) {}
 
   /** Where a key's document was found; without a segment, it was in the buffer. */
   private record Location(@Nullable IndexSegment segment, int document, long fingerprint) {}
@@ -109,7 +108,7 @@ public final class SearchIndex {
       IndexDefinition definition, LongConsumer memory, ToIntFunction<byte[]> indexesOfKey) {
     this.indexesOfKey = indexesOfKey;
     this.memory = memory;
-    schema = new Schema(definition, 0, vectors(definition, Map.of()));
+    schema = new Schema(definition, vectors(definition, Map.of()));
     synchronized (this) {
       definitionBytes = definition.parsedBytes();
       charge();
@@ -132,11 +131,9 @@ public final class SearchIndex {
     return Map.copyOf(vectors);
   }
 
-  /** Takes a definition with more fields or synonyms, for the documents that are written later. */
+  /** Takes a definition with more fields, for the documents that are written later. */
   public synchronized void extend(IndexDefinition definition) {
-    int version =
-        schema.version + (definition.synonyms().equals(schema.definition.synonyms()) ? 0 : 1);
-    schema = new Schema(definition, version, vectors(definition, schema.vectors));
+    schema = new Schema(definition, vectors(definition, schema.vectors));
     latest = null;
     definitionBytes = isClosed ? 0 : definition.parsedBytes();
     charge();
@@ -159,11 +156,7 @@ public final class SearchIndex {
       if (content != null) {
         document =
             DocumentAnalysis.read(
-                current.definition,
-                current.version,
-                key,
-                content,
-                () -> indexesOfKey.applyAsInt(key));
+                current.definition, key, content, () -> indexesOfKey.applyAsInt(key));
       }
       if (document != null) {
         if (before != null && before.fingerprint == document.fingerprint()) {
@@ -290,7 +283,7 @@ public final class SearchIndex {
     buffer.clear();
     bufferedBytes = 0;
     latest = null;
-    schema = new Schema(schema.definition, schema.version, Map.of());
+    schema = new Schema(schema.definition, Map.of());
     charge();
   }
 
@@ -328,7 +321,7 @@ public final class SearchIndex {
     Schema current = schema;
     List<SegmentView> one = List.of();
     if (contains(key)
-        && DocumentAnalysis.read(current.definition, current.version, key, content, () -> 1)
+        && DocumentAnalysis.read(current.definition, key, content, () -> 1)
             instanceof DocumentAnalysis document) {
       document.analyze();
       one = List.of(SegmentBuilder.seal(List.of(document), current.definition).view());

@@ -13,8 +13,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Makes the first segment of some documents. */
 final class SegmentBuilder {
-  private static final byte[] PRESENT = {1};
-
   private static final class Term {
     final byte[] bytes;
     final long head;
@@ -63,7 +61,7 @@ final class SegmentBuilder {
       writeList(term.occurrences, lists, table, definition);
     }
     @Nullable NumberColumn[] numbers = new NumberColumn[columns];
-    @Nullable ByteColumn[] sortKeys = new ByteColumn[columns];
+    @Nullable DictionaryColumn[] sortKeys = new DictionaryColumn[columns];
     for (int column = 0; column < columns; column++) {
       numbers[column] = numbers(documents, column);
       sortKeys[column] = sortKeys(documents, column);
@@ -107,17 +105,15 @@ final class SegmentBuilder {
     return builder == null ? null : builder.build(documents.size());
   }
 
-  private static @Nullable ByteColumn sortKeys(List<DocumentAnalysis> documents, int column) {
-    if (documents.stream().allMatch(document -> document.sortKey(column) == null)) {
-      return null;
+  private static @Nullable DictionaryColumn sortKeys(List<DocumentAnalysis> documents, int column) {
+    DictionaryColumn.Builder builder = new DictionaryColumn.Builder();
+    for (int number = 0; number < documents.size(); number++) {
+      if (documents.get(number).sortKey(column) instanceof byte[] key) {
+        builder.add(number, key);
+      } else if (documents.get(number).isOmitted(column)) {
+        builder.omit(number);
+      }
     }
-    ByteColumn.Builder builder = new ByteColumn.Builder();
-    for (DocumentAnalysis document : documents) {
-      builder.add(
-          document.sortKey(column) instanceof byte[] key
-              ? Bytes.concat(PRESENT, key)
-              : Bytes.EMPTY);
-    }
-    return builder.build();
+    return builder.build(documents.size());
   }
 }

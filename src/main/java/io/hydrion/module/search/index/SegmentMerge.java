@@ -1,6 +1,5 @@
 package io.hydrion.module.search.index;
 
-import io.hydrion.util.Bytes;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -93,7 +92,7 @@ final class SegmentMerge {
     mergeTerms(terms, lists);
     int columns = sources().stream().mapToInt(IndexSegment::columns).max().orElseThrow();
     @Nullable NumberColumn[] numbers = new NumberColumn[columns];
-    @Nullable ByteColumn[] sortKeys = new ByteColumn[columns];
+    @Nullable DictionaryColumn[] sortKeys = new DictionaryColumn[columns];
     for (int column = 0; column < columns; column++) {
       NumberColumn.Builder builder = new NumberColumn.Builder();
       for (int i = 0; i < sources.size(); i++) {
@@ -102,7 +101,7 @@ final class SegmentMerge {
         }
       }
       numbers[column] = builder.build(table.size());
-      sortKeys[column] = sortKeys(column);
+      sortKeys[column] = sortKeys(column, table.size());
     }
     return new IndexSegment(table, terms.build(), lists, numbers, sortKeys);
   }
@@ -175,20 +174,14 @@ final class SegmentMerge {
     }
   }
 
-  private @Nullable ByteColumn sortKeys(int column) {
-    if (sources.stream().allMatch(view -> view.segment().sortKeys(column) == null)) {
-      return null;
+  private @Nullable DictionaryColumn sortKeys(int column, int documentCount) {
+    DictionaryColumn.Builder builder = new DictionaryColumn.Builder();
+    for (int i = 0; i < sources.size(); i++) {
+      if (source(i).sortKeys(column) instanceof DictionaryColumn from) {
+        builder.addAll(from, newNumbers[i]);
+      }
     }
-    ByteColumn.Builder builder = new ByteColumn.Builder();
-    forEachKept(
-        (from, document, number) -> {
-          if (from.sortKeys(column) instanceof ByteColumn keys) {
-            builder.add(keys, document);
-          } else {
-            builder.add(Bytes.EMPTY);
-          }
-        });
-    return builder.build();
+    return builder.build(documentCount);
   }
 
   /** Repeats in the result the deletions that were made during {@link #run}. */

@@ -1,6 +1,7 @@
 package io.hydrion.module.search.index;
 
 import io.hydrion.module.search.schema.DocumentAnalysis;
+import java.util.BitSet;
 import java.util.List;
 
 /**
@@ -13,6 +14,19 @@ import java.util.List;
 public record SegmentView(IndexSegment segment, int deletions, double length, int expiryRank) {
   public boolean isLive(int document) {
     return deletions == 0 || !segment.isDeleted(document, deletions);
+  }
+
+  /** A new set of the documents that had not been deleted. */
+  public BitSet liveDocuments() {
+    BitSet live = new BitSet(size());
+    live.set(0, size());
+    for (int document = 0, left = deletions; left > 0; document++) {
+      if (!isLive(document)) {
+        live.clear(document);
+        left--;
+      }
+    }
+    return live;
   }
 
   /** How many documents it has, deleted ones too. */

@@ -22,6 +22,9 @@ public sealed interface Clause {
   /** A term of the dictionary; see {@link IndexTerms}. */
   record Term(String term, @Nullable BitSet fields) implements Clause {}
 
+  /** Any of the words in a group of synonyms. For the score, they all count as the same word. */
+  record Synonyms(String group, List<String> words, @Nullable BitSet fields) implements Clause {}
+
   /** Any of the terms that match a pattern. */
   record Expansion(TermPattern pattern, @Nullable BitSet fields) implements Clause {}
 

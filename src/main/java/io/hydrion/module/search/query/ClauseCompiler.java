@@ -11,6 +11,7 @@ import io.hydrion.module.search.index.SegmentView;
 import io.hydrion.module.search.index.TermDictionary;
 import io.hydrion.module.search.schema.IndexDefinition;
 import io.hydrion.module.search.schema.IndexField;
+import io.hydrion.module.search.schema.IndexTerms;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.algorithm.geo.GeoShape;
@@ -74,6 +75,7 @@ final class ClauseCompiler {
       case Clause.Constant constant ->
           constant == Clause.Constant.ALL ? this::all : segment -> null;
       case Clause.Term term -> term(Bytes.of(term.term()), term.fields());
+      case Clause.Synonyms synonyms -> synonyms(synonyms);
       case Clause.Expansion expansion -> expansion(expansion, needsPositions);
       case Clause.And and ->
           and(and, compile(and.clauses(), needsPositions || and.needsPositions()));
@@ -186,6 +188,46 @@ final class ClauseCompiler {
       live += view.isLive(document) ? 1 : 0;
     }
     return live;
+  }
+
+  private Source synonyms(Clause.Synonyms clause) {
+    budget.reserve(256L * clause.words().size());
+    long having = 0;
+    for (SegmentView view : views) {
+      ClauseMatcher any = anyWord(view.segment(), clause.words(), null);
+      while (any != null && any.seek(any.document + 1) != ClauseMatcher.END) {
+        having += view.isLive(any.document) ? 1 : 0;
+      }
+    }
+    double idf = options.scorer.idf((double) having, count);
+    return segment -> {
+      IndexSegment in = views.get(segment).segment();
+      ClauseMatcher any = anyWord(in, clause.words(), clause.fields());
+      return any == null
+          ? null
+          : any.rescored(
+              (document, frequency) ->
+                  frequency > 0
+                      ? idf
+                          * options.scorer.weigh(frequency, in.documents(), document, averageLength)
+                      : 0);
+    };
+  }
+
+  /** Finds the documents with any of some words. Its score is the sum of their frequencies. */
+  private @Nullable ClauseMatcher anyWord(
+      IndexSegment in, List<String> words, @Nullable BitSet fields) {
+    List<ClauseMatcher> parts = new ArrayList<>();
+    for (String word : words) {
+      budget.spend(20L + word.length());
+      int term = word.isEmpty() ? -1 : in.dictionary().find(Bytes.of(IndexTerms.word(word)));
+      if (term >= 0) {
+        parts.add(
+            new TermMatcher(
+                in.postings(term), fields, definition, (document, frequency) -> frequency, budget));
+      }
+    }
+    return UnionMatcher.of(parts, false);
   }
 
   /** Beyond the limit of expansions, all documents are still found, but with the same score. */

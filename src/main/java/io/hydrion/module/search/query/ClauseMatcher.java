@@ -84,6 +84,11 @@ abstract class ClauseMatcher {
 
   /** The same documents, with the score multiplied. */
   final ClauseMatcher times(double weight) {
+    return rescored((match, score) -> weight * score);
+  }
+
+  /** The same documents, with a score that is computed from this matcher's. */
+  final ClauseMatcher rescored(TermMatcher.Weigher weigher) {
     ClauseMatcher inner = this;
     return new ClauseMatcher(cost) {
       @Override
@@ -93,7 +98,7 @@ abstract class ClauseMatcher {
 
       @Override
       double score() {
-        return weight * inner.score();
+        return weigher.weigh(inner.document, inner.score());
       }
 
       @Override

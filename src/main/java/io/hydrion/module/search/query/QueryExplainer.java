@@ -42,6 +42,7 @@ public final class QueryExplainer {
           line(constant == Clause.Constant.ALL ? "<WILDCARD>" : "<empty>");
       case Clause.Term term ->
           line(names(term.fields()) + IndexTerms.describe(term.term(), definition));
+      case Clause.Synonyms any -> line(names(any.fields()) + "~" + any.group() + "(expanded)");
       case Clause.Expansion any -> line(names(any.fields()) + any.pattern().describe(definition));
       case Clause.And and -> write(and);
       case Clause.Or or -> group("UNION", or.clauses(), "");

@@ -349,7 +349,7 @@ public final class QueryParser {
       }
       for (String group : definition.synonyms().getOrDefault(word, List.of())) {
         count();
-        forms.add(new Clause.Term(IndexTerms.synonym(group), fields));
+        forms.add(new Clause.Synonyms(group, definition.wordsOf(group), fields));
       }
     }
     return join(forms, Clause.Or::new);

@@ -2,10 +2,12 @@ package io.hydrion.module.search.query;
 
 import io.hydrion.memory.Budget;
 import io.hydrion.module.search.schema.IndexDefinition;
+import io.hydrion.module.search.schema.IndexField;
 import io.hydrion.module.search.schema.IndexTerms;
 import io.hydrion.module.search.text.StemLanguage;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -34,27 +36,75 @@ public record SearchQuery(Clause filter, @Nullable VectorQuery nearest, List<Vec
     return yields.stream().map(VectorQuery::name).toList();
   }
 
+  /** The highest number of a field that the query searches; -1 if it searches none. */
+  public int lastField(IndexDefinition definition) {
+    int lastText = -1;
+    for (IndexField field : definition.fields()) {
+      if (field.type() == IndexField.Type.TEXT && !field.has(IndexField.Flag.NOINDEX)) {
+        lastText = field.number();
+      }
+    }
+    return Math.max(lastFieldOf(filter, lastText), nearest == null ? -1 : nearest.field.number());
+  }
+
+  private static int lastFieldOf(Clause clause, int lastText) {
+    return switch (clause) {
+      case Clause.Constant constant -> -1;
+      case Clause.Labels labels -> -1;
+      case Clause.Term term -> lastFieldOf(term.term(), term.fields(), lastText);
+      case Clause.Synonyms any -> lastFieldOf(IndexTerms.WORDS, any.fields(), lastText);
+      case Clause.Expansion any ->
+          lastFieldOf(Bytes.string(any.pattern().start()), any.fields(), lastText);
+      case Clause.And and -> lastFieldOf(and.clauses(), lastText);
+      case Clause.Or or -> lastFieldOf(or.clauses(), lastText);
+      case Clause.Not not -> lastFieldOf(not.clause(), lastText);
+      case Clause.Maybe maybe -> lastFieldOf(maybe.clause(), lastText);
+      case Clause.Boost boost -> lastFieldOf(boost.clause(), lastText);
+      case Clause.Range range -> range.field().number();
+      case Clause.Circle circle -> circle.field().number();
+      case Clause.Within within -> within.query().field.number();
+    };
+  }
+
+  private static int lastFieldOf(List<Clause> clauses, int lastText) {
+    int last = -1;
+    for (Clause clause : clauses) {
+      last = Math.max(last, lastFieldOf(clause, lastText));
+    }
+    return last;
+  }
+
+  private static int lastFieldOf(String term, @Nullable BitSet fields, int lastText) {
+    if (!IndexTerms.isText(term)) {
+      return IndexTerms.fieldOf(term);
+    }
+    return fields == null ? lastText : fields.length() - 1;
+  }
+
   /** Tells whether the query looks for a word, which is in lower case. */
   public Predicate<String> words(IndexDefinition definition, QueryOptions options, Budget budget) {
     Set<String> terms = new HashSet<>();
+    Set<String> groups = new HashSet<>();
     List<TermPattern> patterns = new ArrayList<>();
-    collect(filter, terms, patterns);
+    collect(filter, terms, groups, patterns);
     StemLanguage language = options.language(definition);
     return word -> {
       budget.spend(20);
       byte[] term = Bytes.of(IndexTerms.word(word));
       return terms.contains(IndexTerms.word(word))
           || terms.contains(IndexTerms.stem(language.stem(word)))
-          || definition.synonyms().getOrDefault(word, List.of()).stream()
-              .anyMatch(group -> terms.contains(IndexTerms.synonym(group)))
+          || definition.synonyms().getOrDefault(word, List.of()).stream().anyMatch(groups::contains)
           || patterns.stream().anyMatch(pattern -> pattern.matches(term, 0, term.length, budget));
     };
   }
 
-  private static void collect(Clause clause, Set<String> terms, List<TermPattern> patterns) {
+  private static void collect(
+      Clause clause, Set<String> terms, Set<String> groups, List<TermPattern> patterns) {
     List<Clause> parts = List.of();
     if (clause instanceof Clause.Term term) {
       terms.add(term.term());
+    } else if (clause instanceof Clause.Synonyms synonyms) {
+      groups.add(synonyms.group());
     } else if (clause instanceof Clause.Expansion expansion) {
       patterns.add(expansion.pattern());
     } else if (clause instanceof Clause.And and) {
@@ -66,6 +116,6 @@ public record SearchQuery(Clause filter, @Nullable VectorQuery nearest, List<Vec
     } else if (clause instanceof Clause.Boost boost) {
       parts = List.of(boost.clause());
     }
-    parts.forEach(part -> collect(part, terms, patterns));
+    parts.forEach(part -> collect(part, terms, groups, patterns));
   }
 }

@@ -75,6 +75,30 @@ public final class Searcher {
     return new Matches(compiler.and(both, List.of(compiler.compile(labels, false), filter)), scope);
   }
 
+  List<SegmentView> segments() {
+    return snapshot.segments();
+  }
+
+  /** The documents of each segment that pass the query's filter. */
+  List<BitSet> matchSets(Scope scope) {
+    boolean isAll = query.filter() == Clause.Constant.ALL && scope.equals(Scope.ALL);
+    List<BitSet> sets = new ArrayList<>();
+    for (SegmentView view : snapshot.segments()) {
+      budget.reserve(view.size() / Byte.SIZE);
+      budget.spend(isAll && view.deletions() > 0 ? view.size() / 16 : 0);
+      sets.add(isAll ? view.liveDocuments() : new BitSet(view.size()));
+    }
+    for (Matches matches = new Matches(filter, scope); !isAll && matches.next(); ) {
+      sets.get(matches.segment).set(matches.document());
+    }
+    return sets;
+  }
+
+  /** A cursor over a set of documents for each segment. */
+  Matches matchesIn(List<BitSet> sets) {
+    return new Matches(segment -> ClauseMatcher.of(sets.get(segment), 0), Scope.ALL);
+  }
+
   /** The distance that a vector query with a name has found for a label. */
   public Datum distance(String name, long label) {
     return distances.get(name) instanceof Long2LongOpenHashMap found && found.containsKey(label)
@@ -211,12 +235,8 @@ public final class Searcher {
     /** Moves to the next match; false if there is none. */
     public boolean next() {
       while (true) {
-        while (matcher != null && matcher.seek(matcher.document + 1) != ClauseMatcher.END) {
-          budget.spend(1);
-          if (requireNonNull(view).isLive(matcher.document)
-              && scope.includes(segment().documents(), matcher.document)) {
-            return true;
-          }
+        if (nextInSegment()) {
+          return true;
         }
         matcher = null;
         budget.release(matcherBytes);
@@ -231,8 +251,37 @@ public final class Searcher {
       }
     }
 
+    /**
+     * Fills an array with the next matches, all of one segment, and returns how many; 0 at the end.
+     */
+    public int next(int[] documents) {
+      int count = 0;
+      for (boolean found = next(); found; found = count < documents.length && nextInSegment()) {
+        documents[count++] = document();
+      }
+      return count;
+    }
+
+    private boolean nextInSegment() {
+      while (matcher != null
+          && matcher.document != ClauseMatcher.END
+          && matcher.seek(matcher.document + 1) != ClauseMatcher.END) {
+        budget.spend(1);
+        if (requireNonNull(view).isLive(matcher.document)
+            && scope.includes(segment().documents(), matcher.document)) {
+          return true;
+        }
+      }
+      return false;
+    }
+
     public IndexSegment segment() {
       return requireNonNull(view).segment();
+    }
+
+    /** The position of its segment in the snapshot. */
+    public int segmentIndex() {
+      return segment;
     }
 
     /** The number of the match in its segment. */

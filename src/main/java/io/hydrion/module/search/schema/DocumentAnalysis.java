@@ -20,6 +20,7 @@ import io.hydrion.util.algorithm.geo.GeoHash;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
@@ -68,6 +69,9 @@ public final class DocumentAnalysis {
   /** What an occurrence of a term takes here besides its text, in bytes. */
   private static final int TERM_BYTES = 64;
 
+  /** A longer value of a TAG is kept in its column only if the field is SORTABLE. */
+  private static final int COLUMN_LENGTH_MAX = 256;
+
   private final IndexDefinition definition;
   private final IntSupplier indexCount;
   private final byte[] key;
@@ -92,6 +96,7 @@ public final class DocumentAnalysis {
 
   private final double[] @Nullable [] numbers;
   private final byte[] @Nullable [] sortKeys;
+  private final BitSet omitted = new BitSet(0);
   private List<List<byte[]>> vectors = new ArrayList<>();
   private int position;
   private float length;
@@ -114,20 +119,15 @@ public final class DocumentAnalysis {
   /**
    * Reads a document.
    *
-   * @param version goes into the fingerprint, which thus differs once the synonyms have changed
    * @param indexCount how many indexes cover the key; it is asked only for a large document
    * @return null if it does not pass the index's FILTER
    * @throws CommandError when it is too large
    */
   public static @Nullable DocumentAnalysis read(
-      IndexDefinition definition,
-      int version,
-      byte[] key,
-      DocumentContent content,
-      IntSupplier indexCount) {
+      IndexDefinition definition, byte[] key, DocumentContent content, IntSupplier indexCount) {
+
     DocumentAnalysis document = new DocumentAnalysis(definition, key, indexCount);
     document.take(key.length);
-    document.mix(version);
     if (definition.options().filter() instanceof Formula filter
         && !document.passes(filter, content)) {
       return null;
@@ -204,6 +204,26 @@ public final class DocumentAnalysis {
               ? text
               : content.load(field.path(), false, this::take);
       sortKeys[field.column()] = shown instanceof Datum.None ? null : shown.toBytes();
+    } else if (!field.has(Flag.SORTABLE) && !found.isEmpty()) {
+      readUnsortable(field, found.getFirst(), content);
+    }
+  }
+
+  /** Keeps a value in its column if that gives exactly what a query would load from the key. */
+  private void readUnsortable(IndexField field, Datum first, DocumentContent content) {
+    boolean isJson = definition.options().isJson();
+    if (field.type() == Type.NUMERIC) {
+      omitted.set(field.column(), isJson && !(first instanceof Datum.Real));
+    } else if (field.type() == Type.TAG) {
+      // In JSON, an array is shown as its text, and a boolean as a number.
+      boolean mayFit = first.heapBytes() <= 16L * COLUMN_LENGTH_MAX;
+      Datum shown = isJson && mayFit ? content.load(field.path(), false, this::take) : first;
+      if (shown instanceof Datum.Text text && text.bytes().length <= COLUMN_LENGTH_MAX) {
+        sortKeys[field.column()] = text.bytes();
+        mix(text);
+      } else {
+        omitted.set(field.column());
+      }
     }
   }
 
@@ -342,10 +362,6 @@ public final class DocumentAnalysis {
       if (!stem.equals(word)) {
         addTerm(IndexTerms.stem(stem), field.number());
       }
-      for (String group : definition.synonyms().getOrDefault(word, List.of())) {
-        take(1 + group.length());
-        addTerm(IndexTerms.synonym(group), field.number());
-      }
     }
   }
 
@@ -459,6 +475,11 @@ public final class DocumentAnalysis {
 
   public byte @Nullable [] sortKey(int column) {
     return column < sortKeys.length ? sortKeys[column] : null;
+  }
+
+  /** Whether it has a value that its column cannot show, which must be read from the key. */
+  public boolean isOmitted(int column) {
+    return omitted.get(column);
   }
 
   /** Hands over the vectors of each field. */

@@ -4,6 +4,7 @@ import io.hydrion.module.json.JsonException;
 import io.hydrion.module.json.path.JsonPath;
 import io.hydrion.module.search.aggregate.Formula;
 import io.hydrion.protocol.CommandError;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -20,6 +21,7 @@ public final class IndexDefinition {
   private final List<IndexField> fields;
   private final Map<String, IndexField> byName = new HashMap<>();
   private final Map<String, List<String>> synonyms;
+  private final Map<String, List<String>> wordsByGroup = new HashMap<>();
   private final Map<String, JsonPath> paths = new HashMap<>();
   private final float[] weights;
 
@@ -28,6 +30,12 @@ public final class IndexDefinition {
     this.options = options;
     this.fields = fields;
     this.synonyms = synonyms;
+    synonyms.forEach(
+        (word, groups) -> {
+          for (String group : groups) {
+            wordsByGroup.computeIfAbsent(group, name -> new ArrayList<>(2)).add(word);
+          }
+        });
     weights = new float[fields.size()];
     if (options.isJson()
         && fields.stream().mapToLong(field -> field.path().length()).sum() > PATHS_LENGTH_MAX) {
@@ -82,6 +90,11 @@ public final class IndexDefinition {
   /** The groups that each word is in. */
   public Map<String, List<String>> synonyms() {
     return synonyms;
+  }
+
+  /** The words in a group of synonyms. */
+  public List<String> wordsOf(String group) {
+    return wordsByGroup.getOrDefault(group, List.of());
   }
 
   /** The weight of the field with a number. */

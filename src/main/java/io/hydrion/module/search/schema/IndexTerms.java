@@ -8,7 +8,6 @@ public final class IndexTerms {
   /** What precedes a stem. */
   public static final String STEMS = "+";
 
-  private static final String SYNONYMS = "~";
   private static final String TAGS = "t";
   private static final String MISSING = "m";
 
@@ -21,11 +20,6 @@ public final class IndexTerms {
   /** The term of the words that have a stem, and are longer than it. */
   public static String stem(String stem) {
     return STEMS.concat(stem);
-  }
-
-  /** The term of all words in a group of synonyms. */
-  public static String synonym(String group) {
-    return SYNONYMS.concat(group);
   }
 
   /** What precedes the tags of a field. */
@@ -47,12 +41,17 @@ public final class IndexTerms {
     return !term.startsWith(TAGS) && !term.startsWith(MISSING);
   }
 
+  /** The number of the field of a term that is not {@linkplain #isText text}. */
+  public static int fieldOf(String term) {
+    return term.charAt(1) << 8 | term.charAt(2);
+  }
+
   /** A term as FT.EXPLAIN shows it. */
   public static String describe(String term, IndexDefinition definition) {
     if (isText(term)) {
       return term.startsWith(WORDS) ? term.substring(1) : term + "(expanded)";
     }
-    String name = definition.fields().get(term.charAt(1) << 8 | term.charAt(2)).name();
+    String name = definition.fields().get(fieldOf(term)).name();
     return term.startsWith(TAGS)
         ? "TAG:@%s {%s}".formatted(name, term.substring(3))
         : "ISMISSING{%s}".formatted(name);

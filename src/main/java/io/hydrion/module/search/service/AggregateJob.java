@@ -1,8 +1,8 @@
 package io.hydrion.module.search.service;
 
 import io.hydrion.execution.query.Cursors;
+import io.hydrion.module.search.aggregate.AggregatePage;
 import io.hydrion.module.search.aggregate.AggregatePlan;
-import io.hydrion.module.search.aggregate.AggregatePlan.Load;
 import io.hydrion.module.search.aggregate.AggregateRun;
 import io.hydrion.module.search.aggregate.AggregateSteps;
 import io.hydrion.module.search.aggregate.Datum;
@@ -15,7 +15,6 @@ import io.hydrion.module.search.query.SearchQuery;
 import io.hydrion.module.search.schema.IndexDefinition;
 import io.hydrion.module.search.schema.IndexField;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -27,11 +26,14 @@ final class AggregateJob implements QueryJob {
 
   private static final long CURSOR_COUNT = 1000;
 
+  /** What a row of a part takes in the lists that hold it, in bytes. */
+  private static final int ROW_BYTES = 32;
+
   private final QueryCall call;
   private final Cursors cursors;
   private final QueryOptions options;
   private final AggregatePlan plan;
-  private final List<Load> loads;
+
   private final Retrieval retrieval;
   private boolean hasCursor;
   private long cursorCount = CURSOR_COUNT;
@@ -63,10 +65,13 @@ final class AggregateJob implements QueryJob {
     List<String> yields = new ArrayList<>(addsScores ? List.of(AggregateSteps.SCORE) : List.of());
     yields.addAll(query.yieldNames());
     plan = steps.plan(name -> attribute(call.definition, name), yields);
-    loads = plan.loads();
+
+    if (!hasCursor) {
+      call.allowPartialResult();
+    }
     retrieval =
         new Retrieval(
-            call, query, options, ResultOrder.of(query, ResultOrder.ANY), loads, addsScores);
+            call, query, options, ResultOrder.of(query, ResultOrder.ANY), plan.loads(), addsScores);
   }
 
   /** Reads a step, which must follow, and returns the words after it. */
@@ -119,37 +124,66 @@ final class AggregateJob implements QueryJob {
 
   @Override
   public List<Datum[]> part() {
-    return retrieval.part(0, ALL).addTo(new ArrayList<>());
+    if (!retrieval.canStream()) {
+      return retrieval.part(0, ALL).addTo(new ArrayList<>());
+    }
+    RowSource matches = retrieval.stream(plan.leadingSort());
+    List<Datum[]> rows = new ArrayList<>();
+    for (Datum[] values; (values = matches.next()) != null; ) {
+      Datum[] row = retrieval.pageRow(values);
+      call.budget.reserve(ROW_BYTES + Datum.heapBytes(row));
+      rows.add(row);
+    }
+    return new ResultPage(rows.size() + matches.skipped(), 0, List.of(), call.isPartial(), rows)
+        .addTo(new ArrayList<>());
   }
 
   @Override
   public Reply whole() {
-    return retrieval.canStream() ? run(retrieval.stream(hasCursor)) : finish(List.of(part()));
+    if (!retrieval.canStream()) {
+      return finish(List.of(part()));
+    }
+    if (!hasCursor && retrieval.canDefer(plan)) {
+      long held = call.budget.bytes();
+      AggregateRun run = plan.start(retrieval.streamDeferred(plan), call.budget, call.random());
+      Reply reply = readAll(run);
+      if (!run.isStale() || call.isPartial()) {
+        return reply;
+      }
+      // The second run reads each key before the steps, so that a change cannot shorten its result.
+      call.budget.release(call.budget.bytes() - held);
+    }
+    return run(retrieval.stream(plan.leadingSort()));
   }
 
   @Override
   public Reply finish(List<List<Datum[]>> parts) {
-    Iterator<Datum[]> rows = retrieval.merge(parts, 0, 0, ALL).rows().iterator();
-    return run(() -> rows.hasNext() ? rows.next() : null);
+    ResultPage all = retrieval.merge(parts, 0, 0, ALL);
+    Iterator<Datum[]> rows = all.rows().iterator();
+    return run(
+        new RowSource() {
+          @Override
+          public Datum @Nullable [] next() {
+            return rows.hasNext() ? retrieval.values(rows.next()) : null;
+          }
+
+          @Override
+          public long skipped() {
+            return all.total() - all.rows().size();
+          }
+        });
   }
 
-  private Reply run(RowSource matches) {
-    RowSource values = () -> matches.next() instanceof Datum[] row ? values(row) : null;
+  private Reply run(RowSource values) {
     AggregateRun run = plan.start(values, call.budget, call.random());
     if (hasCursor) {
       return new SearchCursor(cursors, call, run, idleMillisMax).read(cursorCount);
     }
-    return run.read(Long.MAX_VALUE)::writeTo;
+    return readAll(run);
   }
 
-  private Datum[] values(Datum[] row) {
-    Datum[] values = Arrays.copyOfRange(row, ResultPage.VALUES, row.length);
-    for (int i = 0; i < values.length; i++) {
-      if (loads.get(i).kind() == Load.Kind.YIELD
-          && loads.get(i).name().equals(AggregateSteps.SCORE)) {
-        values[i] = row[ResultPage.SCORE];
-      }
-    }
-    return values;
+  private Reply readAll(AggregateRun run) {
+    AggregatePage page = run.read(Long.MAX_VALUE);
+    return out -> page.writeTo(out, call.warnings());
   }
 }

@@ -151,7 +151,7 @@ final class IndexQueries {
       compute.get().writeTo(out);
     } catch (BudgetException e) {
       throw e.reason() == BudgetException.Reason.TIMEOUT
-          ? new CommandError("Timeout limit was reached")
+          ? new CommandError(QueryCall.TIMED_OUT)
           : e;
     }
   }

@@ -8,6 +8,7 @@ import io.hydrion.util.Slots;
 import java.nio.ByteBuffer;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicIntegerArray;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,6 +25,10 @@ final class IndexScan {
 
   private final Keyspace keyspace;
   private final LiveIndex live;
+  private final int readyFields;
+
+  /** The shards that background threads are working on, one bit each. */
+  private final AtomicLong claimed = new AtomicLong();
 
   /** For each shard, how many of its slots are done, and the cursor in the next one. */
   private final AtomicIntegerArray slots;
@@ -31,11 +36,17 @@ final class IndexScan {
   private final long[] cursors;
   private final AtomicInteger slotsDone = new AtomicInteger();
 
-  IndexScan(Keyspace keyspace, LiveIndex live) {
+  IndexScan(Keyspace keyspace, LiveIndex live, int readyFields) {
+    this.readyFields = readyFields;
     this.keyspace = keyspace;
     this.live = live;
     slots = new AtomicIntegerArray(keyspace.shardCount());
     cursors = new long[keyspace.shardCount()];
+  }
+
+  /** How many of the schema's first fields were complete before this pass; 0 for a new index. */
+  int readyFields() {
+    return readyFields;
   }
 
   /** From 0 to 1. */
@@ -45,12 +56,35 @@ final class IndexScan {
 
   /** A shard that needs a step; null if the pass is complete. */
   @Nullable Shard nextShard() {
+    long shards = unfinishedShards();
+    return shards == 0 ? null : keyspace.shard(Long.numberOfTrailingZeros(shards));
+  }
+
+  /** The shards that need a step, one bit each. */
+  long unfinishedShards() {
+    long shards = 0;
     for (int i = 0; i < slots.length(); i++) {
-      if (slots.get(i) < keyspace.shard(i).slots()) {
-        return keyspace.shard(i);
+      shards |= slots.get(i) < keyspace.shard(i).slots() ? 1L << i : 0;
+    }
+    return shards;
+  }
+
+  /**
+   * Claims a shard that needs a step, until {@link #release}; null if none is free. Two threads
+   * that took turns at one shard would keep its clients from the lock.
+   */
+  @Nullable Shard claim() {
+    for (long rest = unfinishedShards(); rest != 0; rest &= rest - 1) {
+      long bit = Long.lowestOneBit(rest);
+      if ((claimed.getAndUpdate(shards -> shards | bit) & bit) == 0) {
+        return keyspace.shard(Long.numberOfTrailingZeros(bit));
       }
     }
     return null;
+  }
+
+  void release(Shard shard) {
+    claimed.getAndUpdate(shards -> shards & ~(1L << shard.index()));
   }
 
   /** Does a step in a shard whose lock the caller holds, and returns how much work it was. */

@@ -7,12 +7,14 @@ import io.hydrion.module.ModuleContext;
 import io.hydrion.module.search.index.SearchIndex;
 import io.hydrion.store.Shard;
 import io.hydrion.util.Uninterruptibles;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The thread that builds indexes, merges their segments and links their vectors. It starts with the
- * first index. Thread-safe.
+ * first index. During a long build, further threads read keys too. Thread-safe.
  */
 final class IndexUpkeep {
   /** For so long it works on one index before it turns to the next. */
@@ -29,6 +31,13 @@ final class IndexUpkeep {
 
   /** About how long a thread that waits for a shard's lock needs to wake up and take it. */
   private static final long HANDOVER_NANOS = 100_000;
+
+  /** Segments are sealed and merged one at a time, which limits what more threads can gain. */
+  private static final int DEFAULT_THREADS =
+      Math.clamp(Runtime.getRuntime().availableProcessors() / 2, 1, 4);
+
+  /** The further threads of builds. Only the main thread of the upkeep uses this list. */
+  private final List<Thread> builders = new ArrayList<>();
 
   private final ModuleContext context;
   private final ServerContext server;
@@ -96,6 +105,7 @@ final class IndexUpkeep {
         LockSupport.parkNanos(isSettled ? SECOND_NANOS : BUSY_PAUSE_NANOS);
       }
     }
+    builders.forEach(builder -> Uninterruptibles.run(builder::join));
   }
 
   /** Gives an index a turn; false if it had nothing to do. */
@@ -144,7 +154,7 @@ final class IndexUpkeep {
 
   private boolean build(LiveIndex live, IndexScan scan, long beganNanos) {
     LiveIndex.Upkeep state = live.upkeep;
-    while (scan.nextShard() instanceof Shard shard && System.nanoTime() - beganNanos < TURN_NANOS) {
+    while (scan.progress() < 1 && System.nanoTime() - beganNanos < TURN_NANOS) {
       if (!mayGrow(server)) {
         state.starvedNanos = state.starvedNanos == 0 ? beganNanos : state.starvedNanos;
         if (beganNanos - state.starvedNanos > STARVED_NANOS_MAX) {
@@ -153,14 +163,59 @@ final class IndexUpkeep {
         return false;
       }
       state.starvedNanos = 0;
-      Runnable step = () -> scan.step(shard, server.clock().millis());
-      if (!server.keyspace().tryUnderLocks(1L << shard.index(), TURN_NANOS, step)) {
-        break; // a script may hold it for long
-      } else if (shard.isContended()) { // the lock is not fair
-        LockSupport.parkNanos(HANDOVER_NANOS);
-      }
+      step(scan);
     }
+    startBuilders(live, scan);
     return true;
+  }
+
+  /** Does a step of a scan, or waits a little if no shard is free. */
+  private void step(IndexScan scan) {
+    Shard shard = scan.claim();
+    if (shard == null) {
+      LockSupport.parkNanos(BUSY_PAUSE_NANOS);
+      return;
+    }
+    try {
+      Runnable step = () -> scan.step(shard, server.clock().millis());
+      // The wait is limited because a script may hold the lock for long.
+      if (server.keyspace().tryUnderLocks(1L << shard.index(), TURN_NANOS, step)
+          && shard.isContended()) {
+        LockSupport.parkNanos(HANDOVER_NANOS); // the lock is not fair
+      }
+    } finally {
+      scan.release(shard);
+    }
+  }
+
+  private void startBuilders(LiveIndex live, IndexScan scan) {
+    int configured = server.settings().get(SearchModule.SEARCH_BUILD_THREADS);
+    int threads =
+        Math.min(
+            configured == 0 ? DEFAULT_THREADS : configured, Long.bitCount(scan.unfinishedShards()));
+    builders.removeIf(builder -> !builder.isAlive());
+    while (1 + builders.size() < threads) {
+      builders.add(
+          Thread.ofPlatform()
+              .daemon()
+              .name("hydrion-search-build")
+              .start(() -> assist(live, scan)));
+    }
+  }
+
+  /** Works on a scan until it is complete, is no longer wanted, or lacks memory. */
+  private void assist(LiveIndex live, IndexScan scan) {
+    try {
+      while (!isClosed
+          && !context.isLoading()
+          && !live.index().isClosed()
+          && scan.equals(live.scan())
+          && mayGrow(server)) {
+        step(scan);
+      }
+    } catch (RuntimeException | OutOfMemoryError e) {
+      indexes.fail(live, e);
+    }
   }
 
   /**

@@ -206,7 +206,7 @@ final class Indexes implements KeyListener {
           new LiveIndex(
               server, entry, definition, key -> countCovering(entry.database(), key), this::fail);
       if (!isNew || !definition.options().flags().contains(IndexOptions.Flag.SKIPINITIALSCAN)) {
-        live.rescan();
+        live.rescan(0);
       }
       return new Registration(
           entry, withoutNested(definition.options().prefixes()), live, "", NEVER);
@@ -238,7 +238,7 @@ final class Indexes implements KeyListener {
     } else if (has.size() > had.size()) {
       try {
         before.live.extend(
-            IndexDefinition.of(has), !has.stream().skip(had.size()).allMatch(Indexes::skipsScan));
+            IndexDefinition.of(has), has.stream().skip(had.size()).anyMatch(Indexes::needsScan));
       } catch (CommandError e) {
         return open(entry, false);
       }
@@ -246,9 +246,8 @@ final class Indexes implements KeyListener {
     return new Registration(entry, before.prefixes, before.live, "", NEVER);
   }
 
-  private static boolean skipsScan(List<String> words) {
-    int option = words.getFirst().equals("FT.ALTER") ? 2 : 3;
-    return words.size() > option && words.get(option).equalsIgnoreCase("SKIPINITIALSCAN");
+  private static boolean needsScan(List<String> words) {
+    return words.getFirst().equals("FT.ALTER") && !words.get(2).equalsIgnoreCase("SKIPINITIALSCAN");
   }
 
   /** Shows the registrations to commands, and then closes the indexes that they have replaced. */

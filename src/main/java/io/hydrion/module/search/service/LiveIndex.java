@@ -34,6 +34,7 @@ final class LiveIndex {
   private final AtomicLong compoundWrites = new AtomicLong();
   private final AtomicLong compoundShards = new AtomicLong();
   private volatile IndexDefinition definition;
+  private volatile int scannedFields;
 
   /** Null once all keys are in the index. */
   private volatile @Nullable IndexScan scan;
@@ -76,6 +77,7 @@ final class LiveIndex {
       ToIntFunction<byte[]> indexesOfKey,
       BiConsumer<LiveIndex, Throwable> onFailure) {
     this.definition = definition;
+    scannedFields = definition.fields().size();
     this.onFailure = cause -> onFailure.accept(this, cause);
     keyspace = server.keyspace();
     database = entry.database();
@@ -104,17 +106,26 @@ final class LiveIndex {
     return uses;
   }
 
-  /** Begins to read all keys again. */
-  void rescan() {
-    scan = new IndexScan(keyspace, this);
+  /**
+   * How many of the schema's first fields have been read from every document, once the scan is
+   * complete. Any further ones were added with SKIPINITIALSCAN.
+   */
+  int scannedFields() {
+    return scannedFields;
+  }
+
+  /** Begins to read all keys. Queries that use only the first so many fields need not wait. */
+  void rescan(int readyFields) {
+    scan = new IndexScan(keyspace, this, readyFields);
     upkeep.isWritten = true;
   }
 
-  /** Takes more fields or synonyms. A query that sees them also sees that it has to wait. */
+  /** Takes more fields or synonyms. A query that sees a new field also sees its scan. */
   void extend(IndexDefinition next, boolean rescans) {
     index.extend(next);
     if (rescans) {
-      rescan();
+      rescan(scan() instanceof IndexScan current ? current.readyFields() : scannedFields);
+      scannedFields = next.fields().size();
     }
     definition = next;
   }

@@ -19,6 +19,7 @@ import io.hydrion.module.search.index.DocumentTable;
 import io.hydrion.module.search.index.IndexSnapshot;
 import io.hydrion.module.search.query.QueryOptions;
 import io.hydrion.module.search.schema.IndexDefinition;
+import io.hydrion.module.search.schema.IndexField;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.store.Shard;
@@ -35,6 +36,12 @@ import org.jspecify.annotations.Nullable;
  * one thread at a time; a cursor takes it from one command to the next.
  */
 final class QueryCall {
+  static final String TIMED_OUT = "Timeout limit was reached";
+
+  /** The least time that a command gets after its timeout to complete a partial result. */
+  private static final long GRACE_MILLIS_MIN = 1000;
+
+  private static final int MATCHES_PER_CLOCK_READ = 64;
   private static final long EVENT_LOOP_LOCK_NANOS = 50_000;
   private static final long WAIT_NANOS = 2_000_000;
   private static final int EXPIRED_PER_ROUND = 256;
@@ -45,12 +52,24 @@ final class QueryCall {
   final Budget budget;
 
   private final ServerContext server;
+  private final int scannedFields;
   private final FanOut.@Nullable Part part;
   private CommandHandler again;
   private RunningQuery query;
   private @Nullable Request nested;
   private @Nullable IndexSnapshot snapshot;
   private long now;
+
+  /** The highest number of a field that the command uses, and at least 0. */
+  private int lastField;
+
+  private int commands;
+  private boolean allowsPartialResult;
+  private boolean isPartial;
+  private int matchesRead;
+
+  /** After this much time the command reads no more matches, and replies with what it has. */
+  private long partialAfterNanos = Long.MAX_VALUE;
 
   /** The command's own TIMEOUT, in ms; -1 if it has none. */
   private long timeoutMillis = -1;
@@ -75,6 +94,7 @@ final class QueryCall {
     this.part = part;
     this.again = again;
     definition = live.definition();
+    scannedFields = live.scannedFields();
     budget = query.budget();
   }
 
@@ -84,6 +104,7 @@ final class QueryCall {
    * @param request is used only if the query is nested
    */
   void begin(RunningQuery next, Request request, long nowMillis, CommandHandler restart) {
+    commands++;
     again = restart;
     query = next;
     nested = next.place() == Place.NESTED ? request : null;
@@ -95,7 +116,11 @@ final class QueryCall {
   private void applyTimeout() {
     long millis = timeoutMillis >= 0 ? timeoutMillis : settings().get(SearchModule.SEARCH_TIMEOUT);
     boolean isOff = millis == 0 || place() == Place.EVENT_LOOP;
-    budget.setTimeoutNanos(isOff ? Long.MAX_VALUE : MILLISECONDS.toNanos(millis));
+    long nanos = isOff ? Long.MAX_VALUE : MILLISECONDS.toNanos(millis);
+    long graceNanos =
+        allowsPartialResult ? Math.max(nanos, MILLISECONDS.toNanos(GRACE_MILLIS_MIN)) : 0;
+    partialAfterNanos = allowsPartialResult ? nanos : Long.MAX_VALUE;
+    budget.setTimeoutNanos(nanos + Math.min(graceNanos, Long.MAX_VALUE - nanos));
   }
 
   RunningQuery query() {
@@ -161,12 +186,51 @@ final class QueryCall {
     return part != null && part.isMoving(documents.slot(document));
   }
 
+  /** Whether {@link #isShared} holds for any slot. */
+  boolean hasSharedSlots() {
+    return part != null && part.hasMovingSlots();
+  }
+
   /** Whether a coordinator will merge the result with those of other nodes. */
   boolean isPart() {
     return part != null;
   }
 
   // ---- time
+
+  /** Lets a timeout cut the result short instead of failing, if the configuration asks for that. */
+  void allowPartialResult() {
+    if (settings().get(SearchModule.SEARCH_ON_TIMEOUT).equals("return")) {
+      allowsPartialResult = true;
+      applyTimeout();
+    }
+  }
+
+  /** Counts matches, and tells whether more may be read. If not, the result is partial. */
+  boolean hasTimeAfter(int matches) {
+    if (partialAfterNanos != Long.MAX_VALUE && (matchesRead += matches) >= MATCHES_PER_CLOCK_READ) {
+      matchesRead = 0;
+      isPartial |= budget.elapsedNanos() > partialAfterNanos;
+    }
+    return !isPartial;
+  }
+
+  /** Notes that a shard has run out of time, or fails if this node wants a complete result. */
+  void acceptPartialResult() {
+    if (!allowsPartialResult) {
+      throw new CommandError(TIMED_OUT);
+    }
+    isPartial = true;
+  }
+
+  boolean isPartial() {
+    return isPartial;
+  }
+
+  /** The warnings for a reply in RESP3. */
+  List<String> warnings() {
+    return isPartial ? List.of(TIMED_OUT) : List.of();
+  }
 
   /** Waits for the index or for other nodes. The default timeout does not count that time. */
   void prepare(Runnable step) {
@@ -188,9 +252,27 @@ final class QueryCall {
 
   // ---- the index and its keys
 
-  /** Waits until the index has all keys. Within a transaction, it does the rest of the work. */
-  void awaitBuild() {
-    while (live.scan() instanceof IndexScan scan) {
+  /** Notes that the command uses the field with a number. Call it before {@link #snapshot}. */
+  void use(int field) {
+    lastField = Math.max(lastField, field);
+  }
+
+  /** Whether a field has been read from every document of the snapshot. */
+  boolean isScanned(IndexField field) {
+    return field.number() < scannedFields;
+  }
+
+  /** Whether a cursor is being continued, so that the snapshot is older than the command. */
+  boolean isResumed() {
+    return commands > 1;
+  }
+
+  /**
+   * Waits until the index has the fields that the command uses, for all keys. Within a transaction,
+   * it does the rest of the work.
+   */
+  private void awaitBuild() {
+    while (live.scan() instanceof IndexScan scan && lastField >= scan.readyFields()) {
       requireOpen();
       if (place() == Place.EVENT_LOOP) {
         throw wouldWait();

@@ -30,19 +30,28 @@ import java.util.TreeMap;
 /** The commands that read an index, and FT.CONFIG. */
 final class QueryCommands {
   /** The names that FT.CONFIG has for directives. */
-  private static final Map<String, Directive<Integer>> OPTIONS =
+  private static final Map<String, Directive<?>> OPTIONS =
       new TreeMap<>(
           Map.of(
-              "TIMEOUT", SearchModule.SEARCH_TIMEOUT,
-              "DEFAULT_DIALECT", SearchModule.SEARCH_DEFAULT_DIALECT,
-              "MINPREFIX", SearchModule.SEARCH_MIN_PREFIX,
-              "MAXEXPANSIONS", SearchModule.SEARCH_MAX_PREFIX_EXPANSIONS,
-              "MAXPREFIXEXPANSIONS", SearchModule.SEARCH_MAX_PREFIX_EXPANSIONS,
-              "MAXSEARCHRESULTS", SearchModule.SEARCH_MAX_SEARCH_RESULTS,
-              "CURSOR_MAX_IDLE", SearchModule.SEARCH_CURSOR_MAX_IDLE,
-              "INDEX_CURSOR_LIMIT", SearchModule.SEARCH_INDEX_CURSOR_LIMIT));
+              "TIMEOUT",
+              SearchModule.SEARCH_TIMEOUT,
+              "ON_TIMEOUT",
+              SearchModule.SEARCH_ON_TIMEOUT,
+              "DEFAULT_DIALECT",
+              SearchModule.SEARCH_DEFAULT_DIALECT,
+              "MINPREFIX",
+              SearchModule.SEARCH_MIN_PREFIX,
+              "MAXEXPANSIONS",
+              SearchModule.SEARCH_MAX_PREFIX_EXPANSIONS,
+              "MAXPREFIXEXPANSIONS",
+              SearchModule.SEARCH_MAX_PREFIX_EXPANSIONS,
+              "MAXSEARCHRESULTS",
+              SearchModule.SEARCH_MAX_SEARCH_RESULTS,
+              "CURSOR_MAX_IDLE",
+              SearchModule.SEARCH_CURSOR_MAX_IDLE,
+              "INDEX_CURSOR_LIMIT",
+              SearchModule.SEARCH_INDEX_CURSOR_LIMIT));
 
-  private static final String ON_TIMEOUT = "ON_TIMEOUT";
   private static final String WITH_OPTIONS = "index query [option [option ...]]";
   private static final String PER_MATCH =
       "O(N), N = the postings of the query's terms and its matches";
@@ -218,7 +227,7 @@ final class QueryCommands {
   private static void config(Request request, RespWriter out) {
     String name = Bytes.upper(request.text(2));
     if (request.is(1, "get") && request.argc() == 3) {
-      Map<String, String> values = new TreeMap<>(Map.of(ON_TIMEOUT, "fail"));
+      Map<String, String> values = new TreeMap<>();
       OPTIONS.forEach(
           (option, directive) -> values.put(option, request.settings().text(directive)));
       values.keySet().removeIf(option -> !Glob.matches(name, option));
@@ -231,11 +240,6 @@ final class QueryCommands {
           out);
     } else if (!request.is(1, "set") || request.argc() != 4) {
       throw new CommandError(Errors.SYNTAX);
-    } else if (name.equals(ON_TIMEOUT)) {
-      out.okOr(
-          request.is(3, "fail")
-              ? null
-              : "ERR A timeout is always an error, never a partial result");
     } else if (OPTIONS.get(name) instanceof Directive<?> directive) {
       out.okOr(request.settings().set(directive.name(), request.text(3)));
     } else {

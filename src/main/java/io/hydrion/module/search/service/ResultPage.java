@@ -13,9 +13,11 @@ import java.util.stream.Collectors;
  * @param total how many there are in all
  * @param bestScore the highest score of all
  * @param sharedKeys those of all matches that another node may have counted too
+ * @param isPartial whether a timeout has left matches out
  * @param rows each has what the constants here name, and then the values that were asked for
  */
-record ResultPage(long total, double bestScore, List<Datum> sharedKeys, List<Datum[]> rows) {
+record ResultPage(
+    long total, double bestScore, List<Datum> sharedKeys, boolean isPartial, List<Datum[]> rows) {
   static final int KEY = 0;
   static final int SCORE = 1;
 
@@ -32,7 +34,8 @@ record ResultPage(long total, double bestScore, List<Datum> sharedKeys, List<Dat
           Datum.of((double) total),
           Datum.of(bestScore),
           new Datum.Items(sharedKeys),
-          Datum.of(rows.size())
+          Datum.of(rows.size()),
+          Datum.of(isPartial)
         });
     part.addAll(rows);
     return part;
@@ -48,6 +51,7 @@ record ResultPage(long total, double bestScore, List<Datum> sharedKeys, List<Dat
             (long) head[0].toNumber(),
             head[1].toNumber(),
             ((Datum.Items) head[2]).items(),
+            head[4].isTrue(),
             part.subList(1, end));
   }
 
@@ -72,6 +76,7 @@ record ResultPage(long total, double bestScore, List<Datum> sharedKeys, List<Dat
       total += page.total - repeated.size();
       bestScore = Math.max(bestScore, page.bestScore);
     }
-    return new ResultPage(total, bestScore, List.of(), rows);
+    return new ResultPage(
+        total, bestScore, List.of(), pages.stream().anyMatch(ResultPage::isPartial), rows);
   }
 }

@@ -8,9 +8,14 @@ import static io.hydrion.module.search.service.ResultPage.VALUES;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.memory.Budget;
+import io.hydrion.module.search.aggregate.AggregatePlan;
 import io.hydrion.module.search.aggregate.AggregatePlan.Load;
+import io.hydrion.module.search.aggregate.AggregateSteps;
 import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.DeferringSource;
+import io.hydrion.module.search.aggregate.RowBatches;
 import io.hydrion.module.search.aggregate.RowSource;
+import io.hydrion.module.search.index.AttributeReader;
 import io.hydrion.module.search.index.DocumentTable;
 import io.hydrion.module.search.index.IndexSegment;
 import io.hydrion.module.search.index.IndexSnapshot;
@@ -19,6 +24,7 @@ import io.hydrion.module.search.query.QueryOptions;
 import io.hydrion.module.search.query.Scorer;
 import io.hydrion.module.search.query.SearchQuery;
 import io.hydrion.module.search.query.Searcher;
+import io.hydrion.module.search.query.Shortlist;
 import io.hydrion.module.search.query.VectorQuery;
 import io.hydrion.module.search.schema.DocumentAnalysis;
 import io.hydrion.module.search.schema.DocumentContent;
@@ -33,7 +39,9 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.PriorityQueue;
 import java.util.Set;
+import java.util.function.IntPredicate;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** Finds the matches of a query, puts them in order, and loads what is wanted of each. */
@@ -50,12 +58,19 @@ final class Retrieval {
   /** The units of work for finding and locking a key. */
   private static final int KEY_UNITS = 50;
 
-  private final QueryCall call;
+  /** A {@link Shortlist} pays once more than one in so many documents has matched. */
+  private static final int SHORTLIST_SHARE = 1024;
+
+  final QueryCall call;
   private final Budget budget;
   private final SearchQuery query;
   private final QueryOptions options;
   private final ResultOrder order;
-  private final List<Load> loads;
+  final List<Load> loads;
+
+  /** The index of the score among the loads, or -1. */
+  final int scoreLoad;
+
   private final boolean needsScores;
   private final LongOpenHashSet dropped = new LongOpenHashSet(0);
   private @Nullable Predicate<String> queryWords;
@@ -83,10 +98,34 @@ final class Retrieval {
     this.loads = loads;
     this.needsScores = needsScores || order.kind() == ResultOrder.Kind.SCORE;
     budget = call.budget;
+    scoreLoad = needsScores ? loads.indexOf(new Load(Load.Kind.YIELD, AggregateSteps.SCORE)) : -1;
+    call.use(query.lastField(call.definition));
+    use(order.property());
+    loads.forEach(load -> use(load.name()));
+  }
+
+  private void use(String name) {
+    if (call.definition.field(name) instanceof IndexField field) {
+      call.use(field.number());
+    }
   }
 
   private Searcher searcher(IndexSnapshot snapshot) {
     return new Searcher(snapshot, call.definition, query, options, budget);
+  }
+
+  private Searcher.Scope scope() {
+    return call.isPart() || !dropped.isEmpty() ? this::includes : Searcher.Scope.ALL;
+  }
+
+  /** The attribute with a name, if a {@link Shortlist} by it can replace all matches; else null. */
+  private @Nullable IndexField shortlistField(String name) {
+    boolean needsAll = needsScores || query.nearest() != null || call.hasSharedSlots();
+    return !needsAll
+            && call.definition.field(name) instanceof IndexField field
+            && field.type() == IndexField.Type.NUMERIC
+        ? field
+        : null;
   }
 
   private boolean includes(DocumentTable documents, int document) {
@@ -116,6 +155,9 @@ final class Retrieval {
   ResultPage merge(List<List<Datum[]>> parts, int index, long offset, long count) {
     ResultPage all =
         ResultPage.concat(parts.stream().map(part -> ResultPage.of(part, index)).toList());
+    if (all.isPartial()) {
+      call.acceptPartialResult();
+    }
     List<Datum[]> rows = all.rows();
     long total = all.total();
     if (query.nearest() instanceof VectorQuery nearest && total > nearest.k()) {
@@ -133,7 +175,7 @@ final class Retrieval {
     if (options.scorer() == Scorer.BM25STD_NORM && all.bestScore() > 0) {
       rows.forEach(row -> row[SCORE] = Datum.of(row[SCORE].toNumber() / all.bestScore()));
     }
-    return new ResultPage(total, all.bestScore(), List.of(), rows);
+    return new ResultPage(total, all.bestScore(), List.of(), all.isPartial(), rows);
   }
 
   private ResultPage page(long offset, long count) {
@@ -154,8 +196,10 @@ final class Retrieval {
       }
       int lost = dropped.size() - droppedBefore;
       if (lost == 0
+          || call.isPartial()
           || (query.nearest() == null && (rows.size() == count || hits.size() == ranking.total))) {
-        return new ResultPage(ranking.total - lost, ranking.bestScore, ranking.sharedKeys, rows);
+        return new ResultPage(
+            ranking.total - lost, ranking.bestScore, ranking.sharedKeys, call.isPartial(), rows);
       }
       budget.release(budget.bytes() - held);
     }
@@ -172,8 +216,31 @@ final class Retrieval {
         new PriorityQueue<>((a, b) -> compare(b.score, b.sortKey, b.sequence, a));
 
     Ranking(Searcher searcher, long count) {
-      for (Searcher.Matches matches = searcher.matches(Retrieval.this::includes);
-          matches.next(); ) {
+      IndexField field =
+          count > 0 && order.kind() == ResultOrder.Kind.PROPERTY
+              ? shortlistField(order.property())
+              : null;
+      long many =
+          field == null ? Long.MAX_VALUE : 4 * count + call.snapshot().count() / SHORTLIST_SHARE;
+      long held = budget.bytes();
+      add(searcher, searcher.matches(scope()), count, many);
+      if (field != null && total == many) {
+        best.clear();
+        total = 0;
+        budget.release(budget.bytes() - held);
+        Shortlist list =
+            new Shortlist(searcher, scope(), field, order.isDescending(), count, budget);
+        add(searcher, list.best(), count, Long.MAX_VALUE);
+        if (total < count) {
+          add(searcher, list.rest(), count, Long.MAX_VALUE);
+        } else {
+          total += list.restCount();
+        }
+      }
+    }
+
+    private void add(Searcher searcher, Searcher.Matches matches, long count, long totalMax) {
+      while (total < totalMax && matches.next() && call.hasTimeAfter(1)) {
         IndexSegment segment = matches.segment();
         int document = matches.document();
         double score = needsScores && count > 0 ? matches.score() : 0;
@@ -236,46 +303,132 @@ final class Retrieval {
     IndexField field = call.definition.field(order.property());
     if (field == null) {
       return searcher.distance(order.property(), segment.documents().label(document));
-    } else if (field.type() != IndexField.Type.NUMERIC && !field.has(IndexField.Flag.SORTABLE)) {
-      return null;
+    } else if (field.type() == IndexField.Type.NUMERIC) {
+      double number = segment.number(field.column(), document);
+      return Double.isNaN(number) ? Datum.None.MISSING : Datum.of(number);
     }
-    Datum value = column(field, segment, document);
-    return field.isFolded() && value instanceof Datum.Text
-        ? Datum.of(TextTokenizer.fold(value.toString()))
+    Datum value = hasColumn(field) ? AttributeReader.valueOf(segment, field, document) : null;
+    return field.isFolded() && value instanceof Datum.Text text
+        ? Datum.of(TextTokenizer.fold(text.toString()))
         : value;
   }
 
   // ---- all matches
 
-  /** Whether {@link #stream} will do, because no match depends on later ones. */
+  /** Whether {@link #stream} will do, because no match depends on others. */
   boolean canStream() {
-    return query.nearest() == null && !(needsScores && options.scorer() == Scorer.BM25STD_NORM);
+    return query.nearest() == null
+        && !call.hasSharedSlots()
+        && !(needsScores && options.scorer() == Scorer.BM25STD_NORM);
   }
 
   /**
-   * All matches, in no order. Each is loaded when it is asked for, and no longer counted
-   * afterwards.
+   * The {@link #values} of all matches, in no order. Each is loaded when it is asked for, and no
+   * longer counted afterwards.
    *
-   * @param isSlow whether it is read over several commands, so that each key has to be checked
+   * @param sort what will be done with the rows first; those that it would drop may be skipped
    */
-  RowSource stream(boolean isSlow) {
+  RowSource stream(AggregatePlan.@Nullable LeadingSort sort) {
+    return stream(searcher(call.snapshot()), sort, load -> false);
+  }
+
+  private RowSource stream(
+      Searcher searcher, AggregatePlan.@Nullable LeadingSort sort, IntPredicate isDeferred) {
+    IndexSnapshot snapshot = call.snapshot();
+    if (sort != null
+        && sort.count() < snapshot.count() / 2
+        && columnField(loads.get(sort.load())) instanceof IndexField field
+        && shortlistField(field.name()) != null
+        && !snapshot.omitsNumbers(field)) {
+      Shortlist list =
+          new Shortlist(
+              searcher,
+              scope(),
+              field,
+              sort.isDescending(),
+              sort.count() + ShortlistRows.SPARE,
+              budget);
+      return new ShortlistRows(
+          list, sort, matches -> new MatchRows(this, searcher, matches, isDeferred));
+    }
+    return new MatchRows(this, searcher, searcher.matches(scope()), isDeferred);
+  }
+
+  /** Whether a plan needs the keys, but only for values that none of its steps reads. */
+  boolean canDefer(AggregatePlan plan) {
+    int[] fromKeys = IntStream.range(0, loads.size()).filter(i -> needsKey(loads.get(i))).toArray();
+    return fromKeys.length > 0
+        && Arrays.stream(fromKeys).allMatch(plan::isDeferrable)
+        && query.yieldNames().isEmpty();
+  }
+
+  private boolean needsKey(Load load) {
+    return load.kind() != Load.Kind.KEY
+        && load.kind() != Load.Kind.YIELD
+        && columnField(load) == null;
+  }
+
+  /** Streams the matches for a plan that {@link #canDefer} accepts. */
+  DeferringSource streamDeferred(AggregatePlan plan) {
     Searcher searcher = searcher(call.snapshot());
-    Searcher.Matches matches = searcher.matches(this::includes);
-    return () -> {
-      Datum[] row = null;
-      while (row == null && matches.next()) {
-        long held = budget.bytes();
-        double score = needsScores ? matches.score() : 0;
-        row =
-            row(
-                searcher,
-                new Hit(matches.segment(), matches.document(), 0, score, Datum.None.MISSING),
-                loads,
-                isSlow);
-        budget.release(budget.bytes() - held);
+    RowSource rows = stream(searcher, plan.leadingSort(), plan::isDeferrable);
+    return new DeferringSource() {
+      @Override
+      public Datum @Nullable [] next() {
+        return rows.next();
       }
-      return row;
+
+      @Override
+      public long skipped() {
+        return rows.skipped();
+      }
+
+      @Override
+      public @Nullable RowBatches batches() {
+        return rows.batches();
+      }
+
+      @Override
+      public Datum @Nullable [] load(Datum reference) {
+        long place = (long) reference.toNumber();
+        IndexSegment segment =
+            call.snapshot().segments().get((int) (place >> Integer.SIZE)).segment();
+        return valuesOf(searcher, segment, (int) place);
+      }
     };
+  }
+
+  /** The values of a match, without its score; null if its document no longer matches. */
+  Datum @Nullable [] valuesOf(Searcher searcher, IndexSegment segment, int document) {
+    long held = budget.bytes();
+    Datum[] row =
+        row(
+            searcher,
+            new Hit(segment, document, 0, 0, Datum.None.MISSING),
+            loads,
+            call.isResumed());
+    budget.release(budget.bytes() - held);
+    return row == null ? null : values(row);
+  }
+
+  /** What an aggregation has asked for, out of a row of a page. */
+  Datum[] values(Datum[] row) {
+    Datum[] values = Arrays.copyOfRange(row, VALUES, row.length);
+    if (scoreLoad >= 0) {
+      values[scoreLoad] = row[SCORE];
+    }
+    return values;
+  }
+
+  /** The inverse of {@link #values}. The row has no key. */
+  Datum[] pageRow(Datum[] values) {
+    Datum[] row = new Datum[VALUES + values.length];
+    Arrays.fill(row, Datum.None.MISSING);
+    System.arraycopy(values, 0, row, VALUES, values.length);
+    if (scoreLoad >= 0) {
+      row[SCORE] = values[scoreLoad];
+    }
+    return row;
   }
 
   // ---- rows
@@ -324,46 +477,49 @@ final class Retrieval {
             : Datum.None.MISSING;
     row[SORT_KEY] = indexedSortKey(searcher, segment, document);
     for (int i = 0; i < wanted.size(); i++) {
-      Load load = wanted.get(i);
-      Datum value =
-          switch (load.kind()) {
-            case KEY -> row[KEY];
-            case YIELD -> searcher.distance(load.name(), documents.label(document));
-            case FIELD ->
-                call.definition.field(load.name()) instanceof IndexField field && isInColumn(field)
-                    ? column(field, segment, document)
-                    : null;
-            case ALL, TERMS -> null;
-          };
+      Datum value = indexedValue(searcher, segment, document, wanted.get(i));
       row[VALUES + i] = value;
       budget.reserve(value == null ? 0 : value.heapBytes());
     }
     return row;
   }
 
-  /** Whether a column has what a reply shows of an attribute. */
-  private boolean isInColumn(IndexField field) {
-    boolean isSortable = field.has(IndexField.Flag.SORTABLE) && !showsAllMatches();
-    if (field.type() != IndexField.Type.NUMERIC) {
-      return isSortable;
+  /** Null if only the key has it. */
+  @Nullable Datum indexedValue(Searcher searcher, IndexSegment segment, int document, Load load) {
+    return switch (load.kind()) {
+      case KEY -> new Datum.Text(segment.documents().keys().copy(document));
+      case YIELD -> searcher.distance(load.name(), segment.documents().label(document));
+      case FIELD ->
+          columnField(load) instanceof IndexField field
+              ? AttributeReader.valueOf(segment, field, document)
+              : null;
+      case ALL, TERMS -> null;
+    };
+  }
+
+  /** The attribute whose column has what a reply shows of a load; null if there is none. */
+  @Nullable IndexField columnField(Load load) {
+    IndexField field = load.kind() == Load.Kind.FIELD ? call.definition.field(load.name()) : null;
+    if (field == null || !hasColumn(field) || showsAllMatches()) {
+      return null;
     }
     // Aggregations, whose matches have no order, compute with numbers; searches show their texts.
-    return order.kind() == ResultOrder.Kind.ANY
-        && (isSortable || !call.definition.options().isJson());
+    return field.type() != IndexField.Type.NUMERIC || order.kind() == ResultOrder.Kind.ANY
+        ? field
+        : null;
+  }
+
+  private boolean hasColumn(IndexField field) {
+    return field.has(IndexField.Flag.SORTABLE)
+        || switch (field.type()) {
+          case TAG -> call.isScanned(field);
+          case NUMERIC -> call.isScanned(field) || !call.definition.options().isJson();
+          case TEXT, GEO, VECTOR -> false;
+        };
   }
 
   private boolean showsAllMatches() {
     return options.dialect() >= 3 && call.definition.options().isJson();
-  }
-
-  private static Datum column(IndexField field, IndexSegment segment, int document) {
-    if (field.type() == IndexField.Type.NUMERIC) {
-      double number = segment.number(field.column(), document);
-      return Double.isNaN(number) ? Datum.None.MISSING : Datum.of(number);
-    }
-    return segment.sortKey(field.column(), document) instanceof byte[] key
-        ? new Datum.Text(key)
-        : Datum.None.MISSING;
   }
 
   /** Fills a row in, under its key's lock; false if the document no longer matches. */

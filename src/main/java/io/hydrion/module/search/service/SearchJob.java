@@ -76,6 +76,7 @@ final class SearchJob implements QueryJob {
     }
     ResultOrder order = sortBy == null ? ResultOrder.of(query, ResultOrder.BEST_FIRST) : sortBy;
     retrieval = new Retrieval(call, query, options, order, loads(), hasScores);
+    call.allowPartialResult();
   }
 
   SearchQuery query() {
@@ -260,7 +261,7 @@ final class SearchJob implements QueryJob {
     out.simple("total_results");
     out.integer(page.total());
     out.simple("warning");
-    out.array(0);
+    IndexInfoJob.write(call.warnings(), out);
   }
 
   private void write(Datum[] row, RespWriter out, Consumer<String> label) {

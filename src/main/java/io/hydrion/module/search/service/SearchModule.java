@@ -1,5 +1,6 @@
 package io.hydrion.module.search.service;
 
+import static io.hydrion.config.DirectiveTypes.choice;
 import static io.hydrion.config.DirectiveTypes.integer;
 
 import io.hydrion.config.Directive;
@@ -22,6 +23,10 @@ import java.util.Map;
 public final class SearchModule implements ServerModule {
   public static final Directive<Integer> SEARCH_TIMEOUT =
       integer("search-timeout", 0, Integer.MAX_VALUE, 5000);
+  public static final Directive<String> SEARCH_ON_TIMEOUT =
+      choice("search-on-timeout", "fail", "fail", "return");
+  public static final Directive<Integer> SEARCH_BUILD_THREADS =
+      integer("search-build-threads", 0, 16, 0);
   public static final Directive<Integer> SEARCH_DEFAULT_DIALECT =
       integer("search-default-dialect", 1, 4, 1);
   public static final Directive<Integer> SEARCH_MIN_PREFIX =

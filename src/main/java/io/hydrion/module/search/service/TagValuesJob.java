@@ -23,6 +23,7 @@ record TagValuesJob(QueryCall call, IndexField field) implements QueryJob {
     if (field == null || field.type() != IndexField.Type.TAG) {
       throw new CommandError(field == null ? "No such field" : "Not a tag field");
     }
+    call.use(field.number());
     return new TagValuesJob(call, field);
   }
 

@@ -14,6 +14,7 @@ import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -92,7 +93,7 @@ class SearchCommandsTest extends SearchServers {
 
   @Test
   @Integration
-  void timeout_isAnError() {
+  void timeout_isAnError_unlessAPartialResultIsWanted() {
     AtomicLong nanos = new AtomicLong();
     Clock hurried =
         new Clock() {
@@ -121,7 +122,20 @@ class SearchCommandsTest extends SearchServers {
           FT.CONFIG SET TIMEOUT 5 -> OK
           FT.AGGREGATE texts all LOAD 1 text -> -Timeout limit was reached
           FT.SEARCH texts all SORTBY text LIMIT 0 1 NOCONTENT TIMEOUT 0 -> [3000, t:...
+          FT.CONFIG SET ON_TIMEOUT RETURN -> OK
+          FT.AGGREGATE texts all LOAD 1 text WITHCURSOR COUNT 3000 -> -Timeout limit was reached
+          HELLO 3 -> ...
           """);
+      for (String query :
+          List.of("FT.SEARCH texts all SORTBY text", "FT.AGGREGATE texts all SORTBY 1 @text")) {
+        Map<?, ?> partial = (Map<?, ?>) requireNonNull(run(server.client(), query));
+        assertThat(partial.get("warning")).isEqualTo(List.of("Timeout limit was reached"));
+        assertThat((Long) partial.get("total_results")).isBetween(10L, 2999L);
+        assertThat((List<?>) partial.get("results")).hasSize(10);
+        assertThat(run(server.client(), query + " TIMEOUT 0"))
+            .asString()
+            .contains("total_results=3000", "warning=[]");
+      }
     }
   }
 

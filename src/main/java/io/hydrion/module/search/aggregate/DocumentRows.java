@@ -1,0 +1,78 @@
+package io.hydrion.module.search.aggregate;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** The first stage of a run. It counts the rows of the source, and puts their values into slots. */
+final class DocumentRows implements RowSource {
+  private final RowSource source;
+  private final AggregatePlan.Input[] inputs;
+  private final AggregateContext context;
+
+  DocumentRows(RowSource source, List<AggregatePlan.Input> inputs, AggregateContext context) {
+    this.source = source;
+    this.inputs = inputs.toArray(AggregatePlan.Input[]::new);
+    this.context = context;
+  }
+
+  @Override
+  public Datum @Nullable [] next() {
+    context.beginRow();
+    Datum[] values = source.next();
+    context.total += values == null ? source.skipped() : 1;
+    return values == null ? null : toSlots(values);
+  }
+
+  private Datum[] toSlots(Datum[] values) {
+    Datum[] row = context.newRow();
+    for (int i = 0; i < inputs.length; i++) {
+      row[inputs[i].slot()] = inputs[i].convert(values[i], context);
+    }
+    return row;
+  }
+
+  /**
+   * The first step can only read slots that the source fills, so these have the numbers of their
+   * loads. Batches are not counted, because GROUPBY counts its groups instead.
+   */
+  @Override
+  public @Nullable RowBatches batches() {
+    RowBatches batches = source.batches();
+    if (batches == null) {
+      return null;
+    }
+    return new RowBatches() {
+      @Override
+      public int next() {
+        context.beginRow();
+        return batches.next();
+      }
+
+      @Override
+      public long[] cells(int column) {
+        return batches.cells(column);
+      }
+
+      @Override
+      public boolean isNumeric(int column) {
+        return batches.isNumeric(column);
+      }
+
+      @Override
+      public boolean hasCells(int row) {
+        return batches.hasCells(row);
+      }
+
+      @Override
+      public Datum decode(int column, long cell) {
+        return inputs[column].convert(batches.decode(column, cell), context);
+      }
+
+      @Override
+      public Datum @Nullable [] row(int row) {
+        context.beginRow();
+        return batches.row(row) instanceof Datum[] values ? toSlots(values) : null;
+      }
+    };
+  }
+}

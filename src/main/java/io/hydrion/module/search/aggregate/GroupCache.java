@@ -1,0 +1,94 @@
+package io.hydrion.module.search.aggregate;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the group of a row by the cells of its keys in {@link RowBatches}. It is only a cache, so
+ * both its size and the length of a search are bounded, whatever the values are.
+ */
+final class GroupCache<G> {
+  private static final int SLOTS_MIN = 16;
+  private static final int PROBES_MAX = 8;
+  private static final long BYTES_MAX = 4 << 20;
+  private static final long GOLDEN_RATIO = 0x9e3779b97f4a7c15L;
+
+  private final long[][] columns;
+  private final AggregateContext context;
+
+  /** The cells of each slot's group, one slot after the other. */
+  private long[] keys = {};
+
+  private @Nullable Object[] groups = {};
+  private int size;
+
+  GroupCache(long[][] columns, AggregateContext context) {
+    this.columns = columns;
+    this.context = context;
+    reset(SLOTS_MIN);
+  }
+
+  @SuppressWarnings("unchecked") // only put() fills the array
+  @Nullable G get(int row) {
+    int slot = slotOf(row);
+    return slot < 0 ? null : (G) groups[slot];
+  }
+
+  /** Adds the group of a row that {@link #get} has not found, if there is room. */
+  void put(int row, G group) {
+    if (2 * size >= groups.length && bytesOf(4 * groups.length) <= BYTES_MAX) {
+      reset(4 * groups.length);
+    }
+    int slot = slotOf(row);
+    if (slot >= 0) {
+      for (int i = 0; i < columns.length; i++) {
+        keys[slot * columns.length + i] = columns[i][row];
+      }
+      groups[slot] = group;
+      size++;
+    }
+  }
+
+  /** Gives all memory back. */
+  void close() {
+    reset(0);
+  }
+
+  /** The slot with the cells of a row, or else a free one; -1 if neither is near. */
+  private int slotOf(int row) {
+    long hash = 0;
+    for (long[] column : columns) {
+      hash = (Long.rotateLeft(hash, Integer.SIZE) + column[row]) * GOLDEN_RATIO;
+    }
+    int mask = groups.length - 1;
+    int first = (int) (hash >>> Long.numberOfLeadingZeros(mask));
+    int slot = first;
+    while (groups[slot] != null && !matches(slot, row)) {
+      slot = (slot + 1) & mask;
+      if (slot == ((first + PROBES_MAX) & mask)) {
+        return -1;
+      }
+    }
+    return slot;
+  }
+
+  private boolean matches(int slot, int row) {
+    for (int i = 0; i < columns.length; i++) {
+      if (keys[slot * columns.length + i] != columns[i][row]) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  private void reset(int slots) {
+    context.drop(bytesOf(groups.length));
+    context.hold(bytesOf(slots));
+    keys = new long[slots * columns.length];
+    groups = new Object[slots];
+    size = 0;
+  }
+
+  private long bytesOf(int slots) {
+    return (1L + columns.length) * Long.BYTES * slots;
+  }
+}

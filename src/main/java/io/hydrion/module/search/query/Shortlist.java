@@ -1,0 +1,145 @@
+package io.hydrion.module.search.query;
+
+import io.hydrion.memory.Budget;
+import io.hydrion.module.search.index.IndexSegment;
+import io.hydrion.module.search.index.NumberColumn;
+import io.hydrion.module.search.index.SegmentView;
+import io.hydrion.module.search.schema.IndexField;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.List;
+
+/**
+ * Splits the matches of a query into those that sort first by a NUMERIC field, and the rest. Each
+ * of the rest sorts strictly after all of the best. A column knows the order of its numbers, so
+ * most of them are never read.
+ */
+public final class Shortlist {
+  /** If at most one in so many documents matches, reading all their numbers is cheaper. */
+  private static final int SPARSE = 64;
+
+  private final Searcher searcher;
+  private final List<SegmentView> views;
+  private final int column;
+  private final Budget budget;
+
+  /** Numbers are multiplied by this, so that the least one sorts first. */
+  private final int sign;
+
+  /** The documents of each segment. */
+  private final List<BitSet> best = new ArrayList<>();
+
+  private final List<BitSet> rest;
+  private final double cutoff;
+
+  /**
+   * Selects so many matches, at least one, and all that tie with the last of them. Matches without
+   * a number belong to the rest. The query must not have a KNN clause.
+   */
+  public Shortlist(
+      Searcher searcher,
+      Searcher.Scope scope,
+      IndexField field,
+      boolean isDescending,
+      long count,
+      Budget budget) {
+    this.searcher = searcher;
+    this.budget = budget;
+    views = searcher.segments();
+    column = field.column();
+    sign = isDescending ? -1 : 1;
+    rest = searcher.matchSets(scope);
+    for (int i = 0; i < views.size(); i++) {
+      best.add(candidates(views.get(i), rest.get(i), count));
+    }
+    cutoff = findCutoff(count);
+    for (int i = 0; i < views.size(); i++) {
+      BitSet set = best.get(i);
+      for (int document = -1; (document = set.nextSetBit(document + 1)) >= 0; ) {
+        set.set(document, sortKey(i, document) <= cutoff);
+      }
+      rest.get(i).andNot(set);
+    }
+  }
+
+  /** Some matches of a segment, which include its first so many and their ties. */
+  private BitSet candidates(SegmentView view, BitSet matches, long count) {
+    NumberColumn numbers = view.segment().numbers(column);
+    if (numbers == null) {
+      return new BitSet(0);
+    }
+    budget.reserve(matches.length() / Byte.SIZE);
+    BitSet found = new BitSet(matches.length());
+    if (matches.cardinality() <= Math.max(count, view.size() / SPARSE)) {
+      found.or(matches);
+      return found;
+    }
+    long taken = 0;
+    double last = 0;
+    for (int i = 0; i < numbers.size(); i++) {
+      budget.spend(1);
+      int rank = sign > 0 ? i : numbers.size() - 1 - i;
+      int document = numbers.documentAt(rank);
+      double value = numbers.valueAt(rank);
+      if (taken >= count && value != last) {
+        break;
+      }
+      // A document with several numbers is sorted by its first one.
+      if (matches.get(document) && !found.get(document) && numbers.first(document) == value) {
+        found.set(document);
+        last = value;
+        taken++;
+      }
+    }
+    return found;
+  }
+
+  private double findCutoff(long count) {
+    int size = best.stream().mapToInt(BitSet::cardinality).sum();
+    if (size < count) {
+      return Double.POSITIVE_INFINITY;
+    }
+    budget.reserve((long) Double.BYTES * size);
+    double[] keys = new double[size];
+    int at = 0;
+    for (int i = 0; i < views.size(); i++) {
+      for (int document = -1; (document = best.get(i).nextSetBit(document + 1)) >= 0; ) {
+        keys[at++] = sortKey(i, document);
+      }
+    }
+    Arrays.sort(keys); // NaN comes last
+    budget.release((long) Double.BYTES * size);
+    double last = keys[(int) count - 1];
+    return Double.isNaN(last) ? Double.POSITIVE_INFINITY : last;
+  }
+
+  private double sortKey(int segment, int document) {
+    budget.spend(3);
+    return sign * views.get(segment).segment().number(column, document);
+  }
+
+  /** The matches that sort first, in the order in which they were written, and without scores. */
+  public Searcher.Matches best() {
+    return searcher.matchesIn(best);
+  }
+
+  /** The other matches, in the order in which they were written, and without scores. */
+  public Searcher.Matches rest() {
+    return searcher.matchesIn(rest);
+  }
+
+  public long restCount() {
+    return rest.stream().mapToLong(BitSet::cardinality).sum();
+  }
+
+  /** Whether a match with this number would be among the best. */
+  public boolean admits(double number) {
+    return sign * number <= cutoff;
+  }
+
+  /** Whether a document has the last number that {@link #admits} accepts. */
+  public boolean isLast(IndexSegment segment, int document) {
+    return sign * segment.number(column, document) == cutoff;
+  }
+}

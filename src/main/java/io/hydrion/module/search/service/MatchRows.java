@@ -1,0 +1,188 @@
+package io.hydrion.module.search.service;
+
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.RowBatches;
+import io.hydrion.module.search.aggregate.RowSource;
+import io.hydrion.module.search.index.AttributeReader;
+import io.hydrion.module.search.query.Searcher;
+import io.hydrion.module.search.schema.IndexField;
+import java.util.Arrays;
+import java.util.function.IntPredicate;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The values that an aggregation loads of some matches. A key is read only if the columns do not
+ * have its whole row.
+ */
+final class MatchRows implements RowSource {
+  /** The texts of a row may have this many bytes without being reserved. */
+  private static final int UNRESERVED_BYTES_MAX = 16 * 1024;
+
+  /** The most that the readers keep of decoded texts together, in bytes. */
+  private static final int SHARED_BYTES_MAX = 2 << 20;
+
+  private final Retrieval retrieval;
+  private final QueryCall call;
+  private final Searcher searcher;
+  private final Searcher.Matches matches;
+
+  /** The indexes of the loads that are read at once. */
+  private final int[] immediate;
+
+  /** The indexes of the loads for which a row gets a reference to its document. */
+  private final int[] deferred;
+
+  /** A reader for each load that is read at once from a column. */
+  private final @Nullable AttributeReader[] readers;
+
+  private int openSegment = -1;
+
+  MatchRows(
+      Retrieval retrieval, Searcher searcher, Searcher.Matches matches, IntPredicate isDeferred) {
+    this.retrieval = retrieval;
+    this.searcher = searcher;
+    this.matches = matches;
+    call = retrieval.call;
+    readers = new AttributeReader[retrieval.loads.size()];
+    immediate = IntStream.range(0, readers.length).filter(isDeferred.negate()).toArray();
+    deferred = IntStream.range(0, readers.length).filter(isDeferred).toArray();
+    for (int i : immediate) {
+      if (retrieval.columnField(retrieval.loads.get(i)) instanceof IndexField field) {
+        readers[i] = new AttributeReader(field, call.budget, SHARED_BYTES_MAX / immediate.length);
+      }
+    }
+  }
+
+  @Override
+  public Datum @Nullable [] next() {
+    while (advance()) {
+      if (read(matches.document()) instanceof Datum[] row) {
+        return row;
+      }
+    }
+    return null;
+  }
+
+  /** Moves to the next match; false at the end. */
+  boolean advance() {
+    return matches.next() && call.hasTimeAfter(1);
+  }
+
+  /** The row of the current match, or of one in the current batch; null if it no longer matches. */
+  Datum @Nullable [] read(int document) {
+    Datum[] values = call.isResumed() ? null : fromColumns(document);
+    if (values == null) {
+      values = retrieval.valuesOf(searcher, matches.segment(), document);
+    }
+    if (values == null) {
+      return null;
+    }
+    if (retrieval.scoreLoad >= 0) {
+      values[retrieval.scoreLoad] = Datum.of(matches.score());
+    }
+    for (int i : deferred) {
+      values[i] = Datum.of((double) ((long) matches.segmentIndex() << Integer.SIZE | document));
+    }
+    return values;
+  }
+
+  private Datum @Nullable [] fromColumns(int document) {
+    openReaders();
+    Datum[] values = new Datum[readers.length];
+    int bytes = 0;
+    for (int i : immediate) {
+      Datum value =
+          readers[i] instanceof AttributeReader reader
+              ? reader.read(document)
+              : retrieval.indexedValue(
+                  searcher, matches.segment(), document, retrieval.loads.get(i));
+      bytes += value instanceof Datum.Text text ? text.bytes().length : 0;
+      if (value == null || bytes > UNRESERVED_BYTES_MAX) {
+        return null;
+      }
+      values[i] = value;
+    }
+    call.budget.spend(readers.length + bytes / 64L);
+    return values;
+  }
+
+  private void openReaders() {
+    if (openSegment != matches.segmentIndex()) {
+      openSegment = matches.segmentIndex();
+      for (AttributeReader reader : readers) {
+        if (reader != null) {
+          reader.open(matches.segment());
+        }
+      }
+    }
+  }
+
+  @Override
+  public @Nullable RowBatches batches() {
+    return Arrays.stream(immediate).allMatch(i -> readers[i] != null) ? new Batches() : null;
+  }
+
+  private final class Batches implements RowBatches {
+    private final int[] documents = new int[SIZE_MAX];
+    private final boolean[] lacksCell = new boolean[SIZE_MAX];
+    private final long[][] cells;
+    private int size;
+
+    Batches() {
+      call.budget.reserve((1L + readers.length) * Long.BYTES * SIZE_MAX);
+      cells = new long[readers.length][SIZE_MAX];
+    }
+
+    @Override
+    public int next() {
+      size = call.hasTimeAfter(size) ? matches.next(documents) : 0;
+      if (size > 0) {
+        openReaders();
+        call.budget.spend((long) size * immediate.length);
+        Arrays.fill(lacksCell, false);
+        for (int i : immediate) {
+          reader(i).readCells(documents, size, cells[i], lacksCell);
+        }
+      }
+      return size;
+    }
+
+    private AttributeReader reader(int column) {
+      return requireNonNull(readers[column]);
+    }
+
+    @Override
+    public long[] cells(int column) {
+      return cells[column];
+    }
+
+    @Override
+    public boolean isNumeric(int column) {
+      return reader(column).isNumeric();
+    }
+
+    @Override
+    public boolean hasCells(int row) {
+      return !lacksCell[row];
+    }
+
+    @Override
+    public Datum decode(int column, long cell) {
+      return reader(column).decode(cell);
+    }
+
+    @Override
+    public Datum @Nullable [] row(int row) {
+      if (lacksCell[row]) {
+        return read(documents[row]);
+      }
+      Datum[] values = new Datum[readers.length];
+      Arrays.setAll(
+          values, i -> readers[i] == null ? Datum.None.MISSING : decode(i, cells[i][row]));
+      return values;
+    }
+  }
+}

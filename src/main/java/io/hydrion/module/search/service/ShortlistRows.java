@@ -1,0 +1,63 @@
+package io.hydrion.module.search.service;
+
+import io.hydrion.module.search.aggregate.AggregatePlan;
+import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.RowSource;
+import io.hydrion.module.search.query.Searcher;
+import io.hydrion.module.search.query.Shortlist;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The rows for an aggregation that begins with a sort by a number. It gives those of a {@link
+ * Shortlist}'s best matches. The rest follow only if that was not enough, because too few have a
+ * number, or because keys have changed since the snapshot.
+ */
+final class ShortlistRows implements RowSource {
+  /** The list should have this many more matches than the sort keeps, in case keys change. */
+  static final int SPARE = 8;
+
+  private final Shortlist list;
+  private final AggregatePlan.LeadingSort sort;
+  private final Searcher.Matches matches;
+  private final MatchRows best;
+  private final RowSource rest;
+
+  /** How many of the rows so far sort before all of the rest. */
+  private long admitted;
+
+  private long skipped;
+
+  ShortlistRows(
+      Shortlist list, AggregatePlan.LeadingSort sort, Function<Searcher.Matches, MatchRows> rows) {
+    this.list = list;
+    this.sort = sort;
+    matches = list.best();
+    best = rows.apply(matches);
+    rest = rows.apply(list.rest());
+  }
+
+  @Override
+  public Datum @Nullable [] next() {
+    while (best.advance()) {
+      if (hasEnough()
+          && !sort.hasMoreKeys()
+          && list.isLast(matches.segment(), matches.document())) {
+        skipped++; // the earlier rows win a tie
+      } else if (best.read(matches.document()) instanceof Datum[] row) {
+        admitted += list.admits(row[sort.load()].toNumber()) ? 1 : 0;
+        return row;
+      }
+    }
+    return hasEnough() ? null : rest.next();
+  }
+
+  private boolean hasEnough() {
+    return admitted >= sort.count();
+  }
+
+  @Override
+  public long skipped() {
+    return skipped + (hasEnough() ? list.restCount() : 0);
+  }
+}
