@@ -20,6 +20,10 @@ NEAREST = 10
 RECALL = 0.95
 WARM_ROUNDS = 4  # on one core, the JIT compiler needs about so many rounds of the text index
 WIDTHS = (10, 12, 14, 17, 20, 25, 30, 40, 60, 100, 200)
+REPORTS = ("FT.AGGREGATE i * GROUPBY 1 @brand REDUCE COUNT 0", "FT.AGGREGATE i * GROUPBY 1 @kind REDUCE AVG 1 @ts",
+           "FT.AGGREGATE i * LOAD 1 @title SORTBY 2 @ts DESC MAX 10", "FT.SEARCH i * SORTBY ts DESC")
+HARDER_REPORTS = ("FT.AGGREGATE i * GROUPBY 2 @kind @brand REDUCE COUNT 0 AS n SORTBY 2 @n DESC",
+                  "FT.AGGREGATE i * LOAD 1 @title FILTER @ts%2==0 SORTBY 2 @brand DESC")
 
 
 def images(a, name, count):
@@ -139,6 +143,24 @@ def text_index(a, servers):
             + table(["µs of CPU", "Hydrion", "target", ""], rows))
 
 
+def reports(a, servers):
+    hydrion, pick = servers[-1], random.Random(1)
+    hydrion.call(*"FT.CREATE i SCHEMA title TEXT brand TAG kind TAG SORTABLE ts NUMERIC SORTABLE".split())
+    pipeline(hydrion, [("HSET", f"p:{i}", "title", " ".join(f"w{pick.randrange(5000)}" for _ in range(4)), "brand", f"Brand{pick.randrange(1000)}",
+                        "kind", f"Kind{pick.randrange(20)}", "ts", 1_700_000_000 + i) for i in range(a.hashes)])
+    settle(hydrion)
+    cpu_ms = {query: [] for query in REPORTS + HARDER_REPORTS}
+    for _ in range(WARM_ROUNDS + a.rounds):
+        for query, times in cpu_ms.items():
+            times.append(1e3 / pipeline(hydrion, [query.split()] * 5)[1])
+    rows = [judged(f"`{query}`", median(cpu_ms[query][WARM_ROUNDS:]), 60, "%.1f") for query in REPORTS]
+    rows += [[f"`{query}`", f"{median(cpu_ms[query][WARM_ROUNDS:]):.1f}", "", ""] for query in HARDER_REPORTS]
+    size = figure(hydrion, "total_index_memory_sz_mb")
+    hydrion.call("FLUSHALL")
+    return (f"## Reports\n{a.hashes:,} hashes, whose index takes {size:.1f} MiB. `brand` is a plain TAG with 1,000 values; `kind`, with 20,"
+            " and `ts` are SORTABLE.\n\n" + table(["ms of CPU", "Hydrion", "target", ""], rows))
+
+
 def unpinned(directory=None, *args):
     return Server("hydrion", commands()["hydrion"], directory=directory, args=("--bind", "127.0.0.1", *args))
 
@@ -186,13 +208,14 @@ def restart(a, _):
     return f"## A restart\nAn HNSW index of {len(vectors):,} images, on all cores.\n\n" + table(["seconds", "Hydrion", "target", ""], rows)
 
 
-SCENARIOS = {"vector-sets": vector_sets, "text": text_index, "build": build, "restart": restart}
+SCENARIOS = {"vector-sets": vector_sets, "text": text_index, "reports": reports, "build": build, "restart": restart}
 
 
 def main():
     p = argparse.ArgumentParser(description=__doc__.split("\n")[0])
     p.add_argument("scenarios", nargs="*", help=f"some of {', '.join(SCENARIOS)} (default: all)")
     p.add_argument("--size", type=int, default=60_000, help="how many vectors (default: all 60,000); a restart has a sixth more")
+    p.add_argument("--hashes", type=int, default=300_000, help="how many documents the reports cover")
     p.add_argument("--queries", type=int, default=500)
     p.add_argument("--rounds", type=int, default=6)
     p.add_argument("--data", default="/usr/share/datasets/fashion-mnist", help="the folder of Fashion-MNIST")
