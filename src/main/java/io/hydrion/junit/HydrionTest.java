@@ -35,7 +35,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
  *
  * <p>In a test of Spring, the servers belong to the application context, and last as long as Spring
  * caches it. The properties {@code spring.data.redis.*} lead to them, and {@code LocalDeployment}
- * and {@code Hydrion} are beans.
+ * and {@code Hydrion} are beans. The context fails to start if another property names a different
+ * Redis.
  *
  * <p>When tests run in parallel, those that share servers run one at a time.
  */

@@ -76,6 +76,13 @@ final class SpringSupport implements ContextCustomizerFactory {
           .getPropertySources()
           .addFirst(
               new MapPropertySource(BEAN, properties(deployment, environment, spec.hasUsers())));
+      List<String> addresses = new ArrayList<>(deployment.addresses());
+      if (!deployment.isCluster() && (spec.replicas() > 0 || usesSentinel(environment))) {
+        addresses.addAll(deployment.sentinelAddresses());
+      }
+      // This runs after @PropertySource files have been read, and before clients are created.
+      context.addBeanFactoryPostProcessor(
+          beans -> new RedisAddressCheck(environment, addresses).run());
     }
 
     private LocalDeployment start(DefaultListableBeanFactory beans, boolean needsSentinel) {
@@ -97,6 +104,7 @@ final class SpringSupport implements ContextCustomizerFactory {
     properties.put(REDIS + "host", url.getHost());
     properties.put(REDIS + "port", url.getPort());
     String password = deployment.password();
+    properties.put(RedisAddressCheck.URL_PROPERTY, withPassword(url, password));
     boolean hasUsername = environment.containsProperty(REDIS + "username");
     if (!hasUsers || !hasUsername) { // else the test has declared the application's user
       if (password != null) {

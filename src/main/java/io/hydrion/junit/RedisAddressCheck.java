@@ -1,0 +1,131 @@
+package io.hydrion.junit;
+
+import io.hydrion.util.Bytes;
+import java.util.List;
+import java.util.Objects;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.springframework.context.ApplicationContextException;
+import org.springframework.core.env.CompositePropertySource;
+import org.springframework.core.env.ConfigurableEnvironment;
+import org.springframework.core.env.EnumerablePropertySource;
+import org.springframework.core.env.PropertySource;
+import org.springframework.core.env.SystemEnvironmentPropertySource;
+
+/**
+ * Stops a Spring context whose properties name a Redis other than the test's servers. Starters with
+ * their own connection settings, such as Redisson's and JetCache's, would write to it.
+ */
+final class RedisAddressCheck {
+  /** The property that holds the URL of the test's servers. */
+  static final String URL_PROPERTY = "hydrion.test.url";
+
+  private static final String UNCHECKED = "hydrion.test.unchecked";
+  private static final String REDISSON_CONFIG = "spring.redis.redisson.config";
+  private static final String REDISSON_FILE = "spring.redis.redisson.file";
+
+  private static final Pattern ADDRESS_NAME =
+      Pattern.compile(
+          "(?i).*redisson\\.(file|config)|.*(redis|valkey|jetcache\\.remote).*[.-]"
+              + "(hosts?|host-?name|nodes|sentinels|address(es)?)|jetcache\\.remote\\..*\\.cluster");
+
+  /** Its group has the addresses, without the login. */
+  private static final Pattern REDIS_URL =
+      Pattern.compile("(?:redis|valkey)s?(?:-\\w+)?://(?:[^@/\\s]*@)?([\\w.:,-]*)");
+
+  private final ConfigurableEnvironment environment;
+  private final List<String> ownAddresses;
+
+  RedisAddressCheck(ConfigurableEnvironment environment, List<String> ownAddresses) {
+    this.environment = environment;
+    this.ownAddresses = ownAddresses;
+  }
+
+  /** Throws if a property leads elsewhere. The message omits values, which may hold passwords. */
+  void run() {
+    List<String> unchecked = split(value(UNCHECKED)).toList();
+    List<String> foreign =
+        environment.getPropertySources().stream()
+            .flatMap(RedisAddressCheck::names)
+            .filter(name -> unchecked.stream().noneMatch(name::startsWith))
+            .filter(name -> !addresses(name).allMatch(this::isOwn))
+            .distinct()
+            .sorted()
+            .toList();
+    if (foreign.isEmpty()) {
+      return;
+    }
+    String remedy =
+        foreign.contains(REDISSON_FILE) || foreign.contains(REDISSON_CONFIG)
+            ? "set " + REDISSON_CONFIG + "=singleServerConfig: {address: '${" + URL_PROPERTY + "}'}"
+            : "use ${"
+                + URL_PROPERTY
+                + "}, or ${spring.data.redis.host} and ${spring.data.redis.port}";
+    throw new ApplicationContextException(
+        """
+        @HydrionTest has stopped this test, because it could reach a real Redis through %s.
+        In the test's properties, %s
+        If a property is harmless, list its name in %s. See docs/guides/spring.md.\
+        """
+            .formatted(String.join(", ", foreign), remedy, UNCHECKED));
+  }
+
+  private static Stream<String> names(PropertySource<?> source) {
+    return switch (source) {
+      case CompositePropertySource parts ->
+          parts.getPropertySources().stream().flatMap(RedisAddressCheck::names);
+      // Other variables, such as REDIS_URL, are checked through the properties that refer to them.
+      case SystemEnvironmentPropertySource variables ->
+          Stream.of(variables.getPropertyNames())
+              .map(name -> Bytes.lower(name).replace('_', '.'))
+              .filter(name -> name.startsWith("spring.") || name.startsWith("jetcache."));
+      case EnumerablePropertySource<?> listed -> Stream.of(listed.getPropertyNames());
+      default -> Stream.empty();
+    };
+  }
+
+  /** The Redis servers that a property names. A file's name stands for the servers in that file. */
+  private Stream<String> addresses(String name) {
+    String withoutIndex = name.replaceFirst("\\[\\d+]$", "");
+    boolean isOverridden =
+        name.equals(REDISSON_FILE)
+            ? !value(REDISSON_CONFIG).isEmpty()
+            : !withoutIndex.equals(name) && environment.containsProperty(withoutIndex);
+    String value = isOverridden ? "" : value(name);
+    if (!ADDRESS_NAME.matcher(withoutIndex).matches() && !REDIS_URL.matcher(value).lookingAt()) {
+      return Stream.empty();
+    }
+    if (REDIS_URL.matcher(value).find()) {
+      return Stream.of(value.split(",(?=[\\w-]+://)", -1))
+          .flatMap(part -> REDIS_URL.matcher(part).results())
+          .flatMap(url -> Stream.of(url.group(1).split(",", 0)));
+    }
+    String port = value(withoutIndex.replaceFirst("(?i)(host-?name|\\w+)$", "port"));
+    return split(value).map(host -> host.contains(":") ? host : host + ":" + port);
+  }
+
+  private boolean isOwn(String address) {
+    return ownAddresses.contains(address.replace("localhost:", "127.0.0.1:"));
+  }
+
+  /** The effective value of a property; empty if it has none. */
+  private String value(String name) {
+    try {
+      return Objects.toString(environment.getProperty(name, Object.class), "").strip();
+    } catch (IllegalArgumentException unresolvedPlaceholder) {
+      // Spring Boot binds such a value all the same, and a client would use the address in it.
+      return environment.getPropertySources().stream()
+          .map(source -> source.getProperty(name))
+          .filter(Objects::nonNull)
+          .findFirst()
+          .map(Object::toString)
+          .orElse("");
+    } catch (IllegalStateException notAvailableYet) {
+      return ""; // A dynamic property may need a container that has not started.
+    }
+  }
+
+  private static Stream<String> split(String list) {
+    return Stream.of(list.split(",", -1)).map(String::strip).filter(item -> !item.isEmpty());
+  }
+}
