@@ -1,5 +1,6 @@
 package io.hydrion.benchmarks;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
@@ -75,7 +76,7 @@ public final class GpuBenchmark {
 
   private Plan plan(String sql) {
     return Sql.plan(
-        sql, List.of(new Scan("t", facts), new Scan("d", dimension)), List.of(), 0, () -> {});
+        sql, List.of(new Scan("t", facts), new Scan("d", dimension)), List.of(), 0, new Budget());
   }
 
   public static void main(String[] args) {

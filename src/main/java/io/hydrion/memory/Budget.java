@@ -308,6 +308,19 @@ public final class Budget {
     timeoutNanos = nanos;
   }
 
+  /** Runs a step whose time does not count towards the timeout. It can still be cancelled. */
+  public void runUntimed(Runnable step) {
+    long elapsed = elapsedNanos();
+    long timeout = timeoutNanos;
+    timeoutNanos = Long.MAX_VALUE;
+    try {
+      step.run();
+    } finally {
+      setElapsedNanos(elapsed);
+      timeoutNanos = timeout;
+    }
+  }
+
   public long elapsedNanos() {
     return clock.nanos() - beganNanos;
   }

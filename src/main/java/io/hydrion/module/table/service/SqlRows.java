@@ -219,7 +219,7 @@ final class SqlRows {
   }
 
   private Plan plan(Fragment select, List<Plan.Scan> scans) {
-    Plan plan = Sql.plan(select.text(), scans, select.parameters(), query.now(), query::check);
+    Plan plan = Sql.plan(select.text(), scans, select.parameters(), query.now(), query.budget());
     hasReadFirst |= !tables.isEmpty() && reads(plan, tables.getFirst());
     return plan;
   }

@@ -45,7 +45,7 @@ final class TableStages {
   /** A statement of SQL, whose rows come in place of the first table's. */
   private record Statement(String text, List<String> parameters) {
     Plan plan(List<Plan.Scan> tables, Query query) {
-      return Sql.plan(text, tables, parameters, query.now(), query::check);
+      return Sql.plan(text, tables, parameters, query.now(), query.budget());
     }
   }
 

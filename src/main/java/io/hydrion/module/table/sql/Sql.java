@@ -2,8 +2,11 @@ package io.hydrion.module.table.sql;
 
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.Table;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.sql.text.Description;
@@ -45,6 +48,12 @@ public final class Sql {
           .executor(Runnable::run)
           .build();
 
+  /** Planning this statement loads most of the classes that any other needs. */
+  private static final String SAMPLE = "SELECT a, SUM(b) FROM t WHERE b > 0 GROUP BY a ORDER BY a";
+
+  /** Whether {@link #SAMPLE} has been planned in this process. */
+  static volatile boolean isLoaded;
+
   private Sql() {}
 
   /**
@@ -53,21 +62,33 @@ public final class Sql {
    * @param tables the tables that it may refer to, each by the name of its scan
    * @param parameters the values of its placeholders, as strings
    * @param now the TIMESTAMP that NOW() has in this execution
-   * @param check called periodically; may throw to abort planning
+   * @param budget is checked periodically. Loading the planner can take many seconds on a busy
+   *     machine, and does not count towards its timeout.
    * @throws TableException when the statement is invalid, too complex or not a query, or when
    *     Calcite is missing
    */
   public static Plan plan(
-      String text, List<Scan> tables, List<String> parameters, long now, Runnable check) {
+      String text, List<Scan> tables, List<String> parameters, long now, Budget budget) {
     SourceText.checkLength(text);
     Description description = Description.of(text);
     return description == null
-        ? planQuery(text, tables, parameters, now, check)
-        : description.plan(tables, query -> planQuery(query, tables, parameters, now, check));
+        ? planQuery(text, tables, parameters, now, budget)
+        : description.plan(tables, query -> planQuery(query, tables, parameters, now, budget));
+  }
+
+  private static void load(Runnable check) {
+    Schema schema = Schema.builder().column("a", Type.TEXT).column("b", Type.I64).build();
+    Map<String, Scan> tables = Map.of("t", new Scan("t", Table.empty(schema)));
+    Plan unused = prepare(SAMPLE, tables, check).plan(tables, List.of(), 0);
+    isLoaded = true;
   }
 
   private static Plan planQuery(
-      String text, List<Scan> tables, List<String> parameters, long now, Runnable check) {
+      String text, List<Scan> tables, List<String> parameters, long now, Budget budget) {
+    Runnable check = budget::check;
+    if (!isLoaded) {
+      budget.runUntimed(() -> load(check));
+    }
     Map<String, Scan> scans = byName(tables);
     Parameterized lookUp = parameters.isEmpty() ? Parameterized.of(text, tables) : null;
     Statement shared = lookUp == null ? null : tryPlan(key(lookUp.text(), tables), scans, check);
@@ -118,14 +139,17 @@ public final class Sql {
     if (STATEMENTS.getIfPresent(key) instanceof Statement known) {
       return known;
     }
+    Statement planned = prepare(key.text, tables, check);
+    STATEMENTS.put(key, planned);
+    return planned;
+  }
+
+  private static Statement prepare(String text, Map<String, Scan> tables, Runnable check) {
     DeferredJars.load();
-    Statement planned;
     try {
-      planned = Planner.plan(SourceText.withoutComments(key.text), tables, check);
+      return Planner.plan(SourceText.withoutComments(text), tables, check);
     } catch (NoClassDefFoundError e) {
       throw TableException.invalid("%s", OptionalDependency.SQL.neededBy("SQL"));
     }
-    STATEMENTS.put(key, planned);
-    return planned;
   }
 }

@@ -3,6 +3,7 @@ package io.hydrion.module.table.cpu;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
@@ -36,7 +37,8 @@ class AnalyticsTest {
   }
 
   private static List<String> rows(String sql, Query query, String... parameters) {
-    Plan plan = Sql.plan(sql, List.of(new Plan.Scan("t", TABLE)), List.of(parameters), 0, () -> {});
+    Plan plan =
+        Sql.plan(sql, List.of(new Plan.Scan("t", TABLE)), List.of(parameters), 0, new Budget());
     return Duck.rows(CpuEngine.execute(plan, query));
   }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Interpreter;
 import io.hydrion.module.table.RandomPlans;
@@ -463,7 +464,7 @@ class GpuEngineTest {
     rows.add(null, null, null);
     List<Scan> table = List.of(new Scan("t", Table.empty(schema).with(rows)));
     String sql = "SELECT " + key + ", COUNT(*) FROM t GROUP BY 1";
-    assertSame(Sql.plan(sql, table, List.of(), 0, () -> {}));
+    assertSame(Sql.plan(sql, table, List.of(), 0, new Budget()));
   }
 
   @Test

@@ -1,5 +1,6 @@
 package io.hydrion.module.table.sql;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.cpu.CpuEngine;
@@ -132,7 +133,7 @@ public final class Duck implements AutoCloseable {
   public Result execute(String sql) {
     List<Scan> scans = new ArrayList<>();
     tables.forEach((name, table) -> scans.add(new Scan(name, table)));
-    return CpuEngine.execute(Sql.plan(sql, scans, List.of(), 0, () -> {}), Query.unlimited());
+    return CpuEngine.execute(Sql.plan(sql, scans, List.of(), 0, new Budget()), Query.unlimited());
   }
 
   public static List<String> rows(Result result) {

@@ -2,6 +2,7 @@ package io.hydrion.module.table.sql;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.RandomTables;
 import io.hydrion.module.table.Schema;
@@ -183,7 +184,7 @@ class LookUpTest {
   }
 
   private Plan cached(String sql) {
-    return Sql.plan(sql, List.of(table), List.of(), 0, () -> {});
+    return Sql.plan(sql, List.of(table), List.of(), 0, new Budget());
   }
 
   private static String outcome(Supplier<Plan> plan) {

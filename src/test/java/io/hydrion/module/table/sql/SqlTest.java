@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.BudgetException;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
@@ -12,6 +14,7 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.testing.Integration;
+import io.hydrion.testing.ManualClock;
 import io.hydrion.util.Bytes;
 import java.io.File;
 import java.io.IOException;
@@ -365,6 +368,13 @@ class SqlTest {
   @Test
   void planning_canBeStopped() {
     TableException late = TableException.invalid("late");
+    Budget budget = new Budget();
+    budget.setSupervisor(
+        () -> {
+          if (Sql.isLoaded) {
+            throw late;
+          }
+        });
     Scan people = new Scan("people", duck.tables.get("people"));
     assertThatThrownBy(
             () ->
@@ -373,9 +383,7 @@ class SqlTest {
                     List.of(people),
                     List.of(),
                     0,
-                    () -> {
-                      throw late;
-                    }))
+                    budget))
         .isSameAs(late);
   }
 
@@ -395,10 +403,11 @@ class SqlTest {
     ClassLoader platform = ClassLoader.getPlatformClassLoader();
     try (URLClassLoader loader = new URLClassLoader(places.toArray(URL[]::new), platform)) {
       Class<?> sql = loader.loadClass(Sql.class.getName());
+      Object budget = loader.loadClass(Budget.class.getName()).getConstructor().newInstance();
       var plan =
-          sql.getMethod("plan", String.class, List.class, List.class, long.class, Runnable.class);
-      Runnable check = () -> {};
-      test.accept(statement -> plan.invoke(null, statement, List.of(), List.of(), 0L, check));
+          sql.getMethod(
+              "plan", String.class, List.class, List.class, long.class, budget.getClass());
+      test.accept(statement -> plan.invoke(null, statement, List.of(), List.of(), 0L, budget));
     }
   }
 
@@ -504,5 +513,35 @@ class SqlTest {
   @Test
   void longConcatenation_isOneCall() throws SQLException {
     statement_givesTheAnswerOfDuckDb("SELECT name" + " || name".repeat(40) + " FROM people");
+  }
+
+  @Test
+  void loadingThePlanner_doesNotCountTowardsTheTimeout() {
+    ManualClock clock = new ManualClock();
+    Budget budget = new Budget(Long.MAX_VALUE, clock);
+    budget.startClock();
+    budget.setTimeoutNanos(10_000_000);
+    budget.setSupervisor(() -> clock.advanceMillis(Sql.isLoaded ? 0 : 60_000));
+    clock.advanceMillis(9);
+    long began = clock.millis();
+    Sql.isLoaded = false;
+
+    assertThat(Sql.plan("SELECT 1", List.of(), List.of(), 0, budget).fields()).hasSize(1);
+
+    assertThat(clock.millis()).isGreaterThan(began);
+    budget.check();
+    clock.advanceMillis(2);
+    assertThatThrownBy(budget::check).hasMessageContaining("10 ms");
+  }
+
+  @Test
+  void queryThatLoadsThePlanner_canBeCancelled() {
+    Budget budget = new Budget();
+    budget.cancel();
+    Sql.isLoaded = false;
+
+    assertThatThrownBy(() -> Sql.plan("SELECT 1", List.of(), List.of(), 0, budget))
+        .isInstanceOf(BudgetException.class);
+    assertThat(Sql.isLoaded).isFalse();
   }
 }
