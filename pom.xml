@@ -26,6 +26,7 @@
     <!-- The library runs on Java 21 and later; src/main/java25 and the tests have what 25 brings. -->
     <maven.compiler.release>21</maven.compiler.release>
     <maven.compiler.testRelease>25</maven.compiler.testRelease>
+    <maven.compiler.failOnWarning>true</maven.compiler.failOnWarning>
 
     <!-- Versions that are named more than once, here or in version.properties -->
     <arrow.version>19.0.0</arrow.version>
@@ -528,15 +529,16 @@
       </resource>
     </resources>
     <plugins>
-      <!-- Finds a JDK 25, whichever Java runs Maven. -->
+      <!-- Finds a JDK 25 or newer, whichever Java runs Maven. -->
       <plugin>
         <artifactId>maven-toolchains-plugin</artifactId>
         <version>3.3.0</version>
         <executions>
           <execution>
+            <phase>initialize</phase>
             <goals><goal>select-jdk-toolchain</goal></goals>
             <configuration>
-              <version>[25,26)</version>
+              <version>[25,)</version>
             </configuration>
           </execution>
         </executions>
@@ -569,7 +571,6 @@
         <configuration>
           <fork>true</fork>
           <parameters>true</parameters>
-          <failOnWarning>true</failOnWarning>
           <compilerArgs>
             <arg>-Xlint:all,-classfile,-options,-path,-processing,-serial,-this-escape,-try</arg>
             <!-- Else the JVM makes a class for each kind of concatenation when it is first needed. -->
@@ -697,6 +698,47 @@
   </build>
 
   <profiles>
+    <!-- Says how to install a JDK, where the toolchains plug-in would only ask for a toolchains.xml.
+         -P-older-java skips this check. -->
+    <profile>
+      <id>older-java</id>
+      <activation>
+        <jdk>(,25)</jdk>
+        <os><family>unix</family></os>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId>
+            <artifactId>exec-maven-plugin</artifactId>
+            <version>3.6.2</version>
+            <executions>
+              <execution>
+                <id>require-jdk-25-or-newer</id>
+                <phase>validate</phase>
+                <goals><goal>exec</goal></goals>
+                <configuration>
+                  <executable>${project.basedir}/hydrion</executable>
+                  <commandlineArgs>java-home --for-maven</commandlineArgs>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+
+    <!-- The warnings that a later compiler adds must not stop a build. -->
+    <profile>
+      <id>newer-java</id>
+      <activation>
+        <jdk>[26,)</jdk>
+      </activation>
+      <properties>
+        <maven.compiler.failOnWarning>false</maven.compiler.failOnWarning>
+      </properties>
+    </profile>
+
     <!-- mvn test -Dtest=NAME: a test that is named runs, whatever its tier. -->
     <profile>
       <id>named-tests</id>

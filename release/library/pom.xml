@@ -451,7 +451,7 @@
       </dependencies>
       <build>
         <plugins>
-          <!-- Finds a JDK 25, whichever Java runs Maven. -->
+          <!-- Finds a JDK 25 or newer, whichever Java runs Maven. -->
           <plugin>
             <artifactId>maven-toolchains-plugin</artifactId>
             <version>3.3.0</version>
@@ -459,7 +459,7 @@
               <execution>
                 <goals><goal>select-jdk-toolchain</goal></goals>
                 <configuration>
-                  <version>[25,26)</version>
+                  <version>[25,)</version>
                 </configuration>
               </execution>
             </executions>

@@ -14,7 +14,7 @@
     <maven.compiler.release>21</maven.compiler.release>
     <!-- .ci/run gives others. -->
     <hydrion.version>0.1.0</hydrion.version>
-    <jdk.versions>[25,26)</jdk.versions>
+    <jdk.versions>[25,)</jdk.versions>
     <junit.version>6.1.3</junit.version>
     <left.out>**/Quarkus*</left.out>
     <test.options/>

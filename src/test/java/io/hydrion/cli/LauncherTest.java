@@ -1,0 +1,106 @@
+package io.hydrion.cli;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.Program;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** The launcher on systems that lack Java or Maven. Its PATH has only what a test puts there. */
+@Integration
+class LauncherTest {
+  @TempDir Path home;
+
+  @BeforeEach
+  void copyTheLauncher() throws Exception {
+    String script =
+        """
+        mkdir "$HOME/bin" "$HOME/release" && cp hydrion pom.xml "$HOME" &&
+        cp release/checkout.sh "$HOME/release" &&
+        for name in bash grep readlink; do ln -s "$(command -v $name)" "$HOME/bin"; done
+        """;
+    assertThat(shell(script, 0)).isEmpty();
+  }
+
+  private String shell(String script, int status) throws Exception {
+    ProcessBuilder builder = Program.shell(script).redirectErrorStream(true);
+    builder.environment().put("HOME", home.toString());
+    Process process = builder.start();
+    String printed = new String(process.getInputStream().readAllBytes(), UTF_8);
+    assertThat(process.waitFor()).as(printed).isEqualTo(status);
+    return printed;
+  }
+
+  private String launch(String arguments, int status) throws Exception {
+    return shell("PATH=~/bin HYDRION_JAVA_HOME=~/jdk ~/hydrion " + arguments, status);
+  }
+
+  private void program(String path, String output) throws IOException {
+    Path file = home.resolve(path);
+    Files.createDirectories(file.getParent());
+    Files.writeString(file, "#!/bin/sh\necho '" + output + "'\n");
+    assertThat(file.toFile().setExecutable(true)).isTrue();
+  }
+
+  private void jdk(String version) throws IOException {
+    program("jdk/bin/java", "");
+    program("jdk/bin/javac", "");
+    Files.writeString(home.resolve("jdk/release"), "JAVA_VERSION=\"" + version + "\"\n");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "apt-get, Version: 3.9.9, apt-get install openjdk-25-jdk-headless maven",
+    "apt-get, Version: 3.6.3, sdk install java && sdk install maven",
+    "apt-get, '', sdk install java && sdk install maven",
+    "dnf, '', dnf install java-25-openjdk-devel maven",
+    "brew, '', brew install openjdk maven",
+    "unknown, '', sdk install java && sdk install maven"
+  })
+  void bothMissing_areNamedTogether_withOneCommand(String installer, String offered, String command)
+      throws Exception {
+    program("bin/" + installer, "");
+    program("bin/apt-cache", offered);
+
+    assertThat(launch("server", 1))
+        .contains("JDK 25 or newer not found", "Maven 3.8 or newer not found")
+        .endsWith(command + "\n");
+  }
+
+  @Test
+  void oldJdk_isReportedToMavenToo() throws Exception {
+    jdk("21.0.4");
+    program("bin/mvn", "Apache Maven 3.9.9");
+    program("bin/brew", "");
+
+    assertThat(launch("java-home --for-maven", 1)).endsWith("brew install openjdk\n");
+  }
+
+  @Test
+  void newerJdk_isAccepted_butNotAnOldMaven() throws Exception {
+    jdk("27");
+    program("bin/mvn", "Apache Maven 3.6.3");
+
+    assertThat(launch("java-home", 0)).isEqualTo(home.resolve("jdk") + "\n");
+    assertThat(launch("server", 1)).doesNotContain("JDK").endsWith("sdk install maven\n");
+  }
+
+  @Test
+  void archiveWithoutASuitableJava_saysWhatToDo() throws Exception {
+    Files.delete(home.resolve("pom.xml"));
+
+    assertThat(shell("HYDRION_JAVA_HOME= ~/hydrion server", 1))
+        .contains("not found in " + home.toRealPath().resolve("runtime"))
+        .hasLineCount(1);
+    jdk("17.0.2");
+    assertThat(launch("server", 1)).contains("Java 25 or newer not found", "HYDRION_JAVA_HOME");
+  }
+}
