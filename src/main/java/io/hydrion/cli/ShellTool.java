@@ -3,8 +3,10 @@ package io.hydrion.cli;
 import io.hydrion.cli.client.ConnectionOptions;
 import io.hydrion.cli.client.ShellSession;
 import io.hydrion.cli.client.Tool;
+import io.hydrion.cli.shell.BulkPipe;
 import io.hydrion.cli.shell.Prompt;
 import io.hydrion.cli.shell.ReplyPrinter;
+import io.hydrion.cli.shell.ReplyPrinter.Style;
 import io.hydrion.cli.shell.Shell;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.OsErrors;
@@ -14,6 +16,7 @@ import java.io.PrintStream;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -44,6 +47,26 @@ public final class ShellTool extends Tool {
       description = "print values as they are; default unless the output is a terminal")
   private @Nullable Boolean isRaw;
 
+  @Option(names = "--csv", description = "print each reply as a line of comma-separated values")
+  private boolean isCsv;
+
+  @Option(
+      names = "--pipe",
+      description = "send standard input, as RESP or lines, without waiting for each reply")
+  private boolean isPipe;
+
+  @Option(
+      names = "--pipe-timeout",
+      paramLabel = "SECONDS",
+      description = "the longest wait for a reply after the input; 0: no limit; default: 30")
+  private int pipeTimeoutSeconds = 30;
+
+  @Option(names = "-c", description = "no effect: redirects are always followed")
+  private boolean unusedFollowsRedirects;
+
+  @Option(names = "-e", description = "no effect: an error always gives the exit status 1")
+  private boolean unusedReportsErrors;
+
   @Option(names = "--history", paramLabel = "FILE", description = "default: ~/.hydrion_history")
   private Path history = Path.of(System.getProperty("user.home"), ".hydrion_history");
 
@@ -64,6 +87,12 @@ public final class ShellTool extends Tool {
     if (command.stream().anyMatch(word -> word.contains("\ufffd"))) { // the JVM has replaced bytes
       return "an argument is not UTF-8: pass it with -x, or quoted as \"\\xff\" on standard input";
     }
+    if (isPipe && !command.isEmpty()) {
+      return "--pipe takes its commands from standard input";
+    }
+    if (pipeTimeoutSeconds < 0) {
+      return "--pipe-timeout must not be negative";
+    }
     return readsArgument && command.isEmpty() ? "-x needs a command" : server.validate();
   }
 
@@ -72,8 +101,11 @@ public final class ShellTool extends Tool {
   protected int run() {
     boolean isInteractive = System.console() != null;
     boolean isWatched = isInteractive || Boolean.getBoolean("hydrion.terminal"); // by the launcher
-    ReplyPrinter printer = new ReplyPrinter(out, err, isRaw == null ? !isWatched : isRaw);
+    ReplyPrinter printer = new ReplyPrinter(out, err, style(isWatched));
     try (ShellSession session = server.open(database)) {
+      if (isPipe) {
+        return new BulkPipe(session.connect(), printer, pipeTimeoutSeconds).run(in) ? 0 : 1;
+      }
       Shell shell = new Shell(session, printer);
       if (command.isEmpty() && isInteractive) {
         Prompt.run(shell, history);
@@ -90,5 +122,12 @@ public final class ShellTool extends Tool {
       err.println(OsErrors.textWithFile(e));
       return 1;
     }
+  }
+
+  private Style style(boolean isWatched) {
+    if (isCsv) {
+      return Style.CSV;
+    }
+    return Objects.requireNonNullElse(isRaw, !isWatched) ? Style.RAW : Style.READABLE;
   }
 }

@@ -159,7 +159,7 @@ final class Examples {
   private static String printed(List<String> command, Object reply) {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     PrintStream out = new PrintStream(bytes, true, UTF_8);
-    new ReplyPrinter(out, out, false).print(command, reply);
+    new ReplyPrinter(out, out, ReplyPrinter.Style.READABLE).print(command, reply);
     return bytes.toString(UTF_8);
   }
 }

@@ -3,6 +3,7 @@ package io.hydrion.cli.client;
 import io.hydrion.util.io.Network;
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -26,10 +27,15 @@ public final class ConnectionOptions {
 
   @Option(
       names = {"-a", "--pass", "--password"},
-      description = "default: $HYDRION_REQUIREPASS")
-  public @Nullable String password = System.getenv("HYDRION_REQUIREPASS");
+      description = "default: $HYDRION_REQUIREPASS, or else $REDISCLI_AUTH")
+  public @Nullable String password = defaultPassword(System.getenv());
 
   @Mixin public TlsOptions tls = new TlsOptions();
+
+  static @Nullable String defaultPassword(Map<String, String> environment) {
+    String own = environment.get("HYDRION_REQUIREPASS");
+    return own != null ? own : environment.get("REDISCLI_AUTH");
+  }
 
   /** What is wrong with the options; null: nothing. */
   public @Nullable String validate() {

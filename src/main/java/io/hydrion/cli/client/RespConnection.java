@@ -155,6 +155,11 @@ public final class RespConnection implements AutoCloseable {
     }
   }
 
+  /** Sends bytes unchanged and at once. Another thread may {@link #receive} meanwhile. */
+  public void sendRaw(byte[] bytes, int length) throws IOException {
+    link.write(bytes, 0, length);
+  }
+
   public void flush() throws IOException {
     wire.flush();
   }

@@ -1,5 +1,6 @@
 package io.hydrion.cli.client;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Network;
@@ -109,6 +110,13 @@ public final class ShellSession implements AutoCloseable {
   }
 
   private Object exchange(List<String> words) throws IOException {
+    connect();
+    return send(words);
+  }
+
+  /** Returns the connection. If there is none, it connects, logs in and selects the database. */
+  @CanIgnoreReturnValue
+  public RespConnection connect() throws IOException {
     if (connection != null && !connection.isOpen()) {
       boolean hadTransaction = isInMulti || isWatching;
       close();
@@ -125,7 +133,7 @@ public final class ShellSession implements AutoCloseable {
         require(List.of("SELECT", database));
       }
     }
-    return send(words);
+    return open();
   }
 
   private void require(List<String> words) throws IOException {

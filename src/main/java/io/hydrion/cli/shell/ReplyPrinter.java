@@ -30,16 +30,24 @@ public final class ReplyPrinter {
   private static final Pattern NUMERIC = Pattern.compile("[IF](32|64).*|DECIMAL.*");
   private static final Pattern UNPRINTABLE = Pattern.compile("[\\p{C}\\p{Zl}\\p{Zp}\\x{fffd}]");
 
+  /** How replies are written. */
+  public enum Style {
+    READABLE,
+    RAW,
+    /** One line for each reply, with quoted strings and flattened arrays. */
+    CSV
+  }
+
   private final PrintStream destination;
   private final PrintStream out;
   private final PrintStream err;
-  private final boolean isRaw;
+  private final Style style;
 
-  public ReplyPrinter(PrintStream out, PrintStream err, boolean isRaw) {
+  public ReplyPrinter(PrintStream out, PrintStream err, Style style) {
     destination = out;
     this.out = new PrintStream(new BufferedOutputStream(out), false, UTF_8);
     this.err = err;
-    this.isRaw = isRaw;
+    this.style = style;
   }
 
   /** False once the reader of the output has gone. */
@@ -58,9 +66,12 @@ public final class ReplyPrinter {
 
   /** Prints the reply to a command. */
   public void print(List<String> command, Object reply) {
-    if (reply instanceof ReplyError error) {
+    if (style == Style.CSV) {
+      csv(reply);
+      out.println();
+    } else if (reply instanceof ReplyError error) {
       error(error.message());
-    } else if (isRaw) {
+    } else if (style == Style.RAW) {
       raw(reply);
     } else if (reply instanceof byte[] text
         && REPORT.matcher(word(command, 0) + " " + word(command, 1)).matches()) {
@@ -69,6 +80,25 @@ public final class ReplyPrinter {
       nested(reply, 0);
     }
     out.flush();
+  }
+
+  private void csv(Object reply) {
+    switch (reply) {
+      case List<?> items -> {
+        for (int i = 0; i < items.size(); i++) {
+          out.print(i == 0 ? "" : ",");
+          csv(items.get(i));
+        }
+      }
+      case byte[] bytes -> out.print(QuotedWords.quote(Bytes.string(bytes)));
+      case String line -> csv(Bytes.utf8(line));
+      case Long number -> out.print(number);
+      case ReplyError error -> {
+        out.print("ERROR,");
+        csv(error.message());
+      }
+      default -> out.print("NULL");
+    }
   }
 
   private void raw(Object reply) {

@@ -55,7 +55,7 @@ class PromptTest {
     terminal = new LineDisciplineTerminal("test", "ansi", screen, UTF_8);
     terminal.setSize(Size.of(200, 50));
     PrintStream out = new PrintStream(replies, true, UTF_8);
-    Shell shell = new Shell(session, new ReplyPrinter(out, out, false));
+    Shell shell = new Shell(session, new ReplyPrinter(out, out, ReplyPrinter.Style.READABLE));
     screen.reset();
     thread =
         Thread.ofPlatform()

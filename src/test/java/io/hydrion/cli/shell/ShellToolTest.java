@@ -323,4 +323,53 @@ class ShellToolTest {
     assertThat(run(port, out, "PING", "--tls", certificate, key)).isOne();
     assertThat(run(port, out, "PING", "--tls", trust)).isOne();
   }
+
+  @Test
+  void csv_quotesStrings_andFlattensArrays() {
+    String lines = "MULTI\nSET k \"a,\\\"\\xff\"\nMGET k none\nINCR n\nINCR k\nEXEC";
+
+    assertThat(run(lines, "-c", "-e", "--csv")).isZero();
+
+    assertThat(out())
+        .endsWith(
+"""
+"QUEUED"
+"OK","a,\\"\\xff",NULL,1,ERROR,"ERR value is not an integer or out of range"
+""");
+  }
+
+  @Test
+  void csv_hasALineForAnErrorToo() {
+    assertThat(run("EXEC\nPING", "--csv")).isOne();
+    assertThat(out()).isEqualTo("ERROR,\"ERR EXEC without MULTI\"\n\"PONG\"\n");
+  }
+
+  @Test
+  void pipe_sendsLinesAndResp_withTheLoginAndTheDatabase() {
+    server.client().call("CONFIG", "SET", "requirepass", "word");
+    String input = "INCR n\n*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n".repeat(5000) + "INCR n";
+
+    assertThat(run(input, "-a", "word", "-n", "3", "--pipe")).isZero();
+
+    assertThat(out()).isEqualTo("errors: 0, replies: 10001\n");
+    run("GET n", "-a", "word", "-n", "3");
+    assertThat(out()).isEqualTo("10001\n");
+  }
+
+  @Test
+  void pipe_reportsErrors_andALostConnection() {
+    assertThat(run("SET k v\nINCR k\nGET k\n", "--pipe")).isOne();
+    assertThat(out()).isEqualTo("errors: 1, replies: 3\n");
+    assertThat(err()).contains("not an integer");
+
+    assertThat(run("QUIT\nPING\n", "--pipe")).isOne();
+    assertThat(run("", "--pipe", "PING")).isOne();
+  }
+
+  @Test
+  @Integration
+  void pipe_withAnIncompleteCommand_timesOut() {
+    assertThat(run("*2\r\n$3\r\nGET\r\n$1000\r\n", "--pipe", "--pipe-timeout", "1")).isOne();
+    assertThat(err()).contains("no reply for 1 s");
+  }
 }
