@@ -111,4 +111,24 @@ class ConsoleSearchTest extends ConsoleFixture {
     browser.click("east");
     browser.sees("Nearest to east", "1.000", "0.500");
   }
+
+  @Test
+  void plainText_findsWordsAndTags_whateverItsPunctuation() {
+    String punctuation = "*{$a} | -(\"'%\\";
+    run("FT.CREATE people SCHEMA e-mail TAG note TEXT");
+    run("HSET by:tag e-mail ada.king@example.com");
+    call("HSET", "by:words", "note", "write to ada.king@example.com today");
+    call("HSET", "by:signs", "e-mail", punctuation, "note", "bob@example.com");
+    open("search");
+
+    browser.type("Query", "ada.king@example.com" + Keys.ENTER);
+    browser.click("Search as plain text");
+    browser.sees("2 hits", "by:tag", "by:words");
+    browser.type("Query", punctuation + Keys.ENTER);
+    browser.sees("1 hit", "by:signs");
+    browser.type("Query", "*" + Keys.ENTER);
+    browser.sees("No hits");
+    browser.append("Mode", "Query");
+    browser.sees("3 hits");
+  }
 }

@@ -38,6 +38,11 @@ class ConsoleTest extends ConsoleFixture {
     open("");
     browser.sees("Healthy", "Hit rate", "Latency", "Memory by part", "No replicas");
     browser.has("canvas", 5);
+    eventually(
+        () ->
+            assertThat(browser.text())
+                .containsPattern("Memory in use\n\\d")
+                .containsPattern("Process memory\n[\\d.,]+ [MG]B"));
 
     call("SET", "large", "x".repeat(2_000_000));
     call("CONFIG", "SET", "maxmemory", "1mb");
@@ -235,7 +240,7 @@ class ConsoleTest extends ConsoleFixture {
     call("EVAL", "for i = 1, 1000 do redis.call('TS.ADD', 'heat', i * 60000, i % 2 * 64) end", "0");
     open("keys");
     showKey("heat");
-    browser.sees("room=kitchen", "1,000", "avg every 1,000,000,000 ms", "avg of 120,000 ms");
+    browser.sees("room=kitchen", "1,000", "avg every 11d 13h 46m 40s to", "avg of 2m");
     browser.has(".chart canvas", 1);
     browser.click("Last hour");
     browser.sees("Every sample");
@@ -303,7 +308,7 @@ class ConsoleTest extends ConsoleFixture {
     assertThat(call("ARGET", "array", "9007199254740993")).isEqualTo("near");
 
     showKey("table");
-    browser.sees("9223372036854775807");
+    browser.sees("9223372036854775807", "1 row · 1 column");
 
     browser.click("New key");
     browser.append("Type", "hash");
@@ -354,6 +359,44 @@ class ConsoleTest extends ConsoleFixture {
     browser.click("Delete");
     browser.sees("That did not work");
     assertThat(call("GET", "page")).isEqualTo("of database 0");
+  }
+
+  @Test
+  void storeWithADisk_saysWhatEachHitRateCounts() {
+    call("STORE.CREATE", "pages", "MAXMEMORY", "2mb", "ENGINE", "hybrid");
+    call("SELECT", "pages");
+    for (int i = 0; i < 5000; i++) {
+      call("SET", "small:" + i, "x");
+      call("GET", "small:" + i);
+    }
+
+    open("stores?store=pages");
+
+    browser.sees("memory and disk 100%", "of the reads are served from memory", "found on disk");
+  }
+
+  @Test
+  void stream_showsItsGroups_theirLag_andPendingRecords() {
+    IntStream.rangeClosed(1, 30).forEach(i -> call("XADD", "jobs", i + "-0", "f", "v"));
+    open("keys?key=jobs");
+    browser.sees("No consumer groups", "30 records");
+
+    call("XGROUP", "CREATE", "jobs", "mailers", "0");
+    call("XREADGROUP", "GROUP", "mailers", MARKUP, "COUNT", "21", "STREAMS", "jobs", ">");
+    call("XCLAIM", "jobs", "mailers", "bob", "0", "21-0", "IDLE", "7200000");
+    browser.click("Read again");
+    browser.sees("mailers\t2\t21\t9\t21-0");
+    browser.click("mailers");
+    browser.sees(MARKUP + "\t20", "20-0\t" + MARKUP);
+    browser.click("Next");
+    browser.sees("21-0\tbob\t2\t2h ");
+
+    call("XDEL", "jobs", "25-0");
+    browser.click("Read again");
+    browser.sees("mailers\t2\t21\tunknown");
+    call("ACL", "SETUSER", "default", "-xinfo");
+    browser.click("Read again");
+    browser.sees("+xinfo|groups", "29 records");
   }
 
   @Test
@@ -486,7 +529,7 @@ class ConsoleTest extends ConsoleFixture {
     open("cluster");
     browser.sees("not in a cluster", "No replicas");
     browser.press("8");
-    browser.sees("client|list", "<b>shop</b>");
+    browser.sees("client|list", "<b>shop</b>", "hydrion-console");
     browser.click("Slow commands");
     browser.sees("ECHO " + MARKUP);
     browser.click("Running queries");

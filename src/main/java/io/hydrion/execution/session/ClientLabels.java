@@ -8,12 +8,26 @@ public final class ClientLabels {
 
   private volatile String libraryVersion = "";
 
+  /** The name that was set without a command. */
+  private volatile String initialName = "";
+
   public String name() {
     return name;
   }
 
   public void setName(String value) {
     name = value;
+  }
+
+  /** Sets the name on behalf of the connection, so that it does not count as a command's change. */
+  public void setInitialName(String value) {
+    initialName = value;
+    name = value;
+  }
+
+  /** Whether no command has changed a label. */
+  boolean isPristine() {
+    return name.equals(initialName) && libraryName.isEmpty() && libraryVersion.isEmpty();
   }
 
   public String libraryName() {

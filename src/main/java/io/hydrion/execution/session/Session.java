@@ -451,7 +451,7 @@ public final class Session implements LogTags.Source {
         && peer == Peer.CLIENT
         && watched.watchedKeys() == 0
         && !subscriptions.isSubscribed()
-        && labels.bytes() == 0;
+        && labels.isPristine();
   }
 
   /** The client's commands since MULTI; null outside a transaction. */

@@ -78,6 +78,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   private @Nullable ConnectionMemory memory;
   private @Nullable String refusal;
   private List<String> certifiedNames = List.of();
+  private String name = "";
   private boolean isRefused;
   private int requests;
   private volatile boolean hasRequests;
@@ -388,6 +389,18 @@ public final class HttpClientConnection extends ChannelDuplexHandler
 
   // ---- its sessions
 
+  /** Sets the client's name in CLIENT LIST. Requests that are running keep the name they had. */
+  public void setName(String value) {
+    if (!name.equals(value)) {
+      name = value;
+      idle.forEach(this::applyName);
+    }
+  }
+
+  private void applyName(LocalConnection session) {
+    session.session().labels().setInitialName(name);
+  }
+
   /** The client's IP address. */
   @Nullable InetAddress ip() {
     return ip;
@@ -430,6 +443,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
       return; // closed with the connection
     }
     if (isReusable && session.session().isPristine() && requireNonNull(channel).isActive()) {
+      applyName(session);
       idle.push(session);
     } else {
       session.close();
@@ -467,6 +481,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
             from.isLoopback(),
             user);
     session.session().isHttp = true;
+    applyName(session);
     session.limitReplies(backend.settings().get(HTTP_MAX_BODY_SIZE));
     return session;
   }

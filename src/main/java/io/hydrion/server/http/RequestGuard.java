@@ -22,6 +22,7 @@ import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
 import java.util.HexFormat;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.regex.Pattern;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -37,6 +38,8 @@ public final class RequestGuard {
   private static final String CONNECTION = HttpClientConnection.class.getName();
   private static final String REQUEST_ID = "x-request-id";
   private static final String TRACEPARENT = "traceparent";
+  private static final String CLIENT_NAME = "x-client-name";
+  private static final Pattern VALID_NAME = Pattern.compile("[!-~]{1,64}");
 
   private final ServerContext server;
   private final Logins logins;
@@ -87,6 +90,8 @@ public final class RequestGuard {
     HttpClientConnection connection = HttpClientConnection.of(context.request());
     context.put(CONNECTION, connection); // a closed channel no longer knows it
     identify(context);
+    String name = context.request().getHeader(CLIENT_NAME);
+    connection.setName(name != null && VALID_NAME.matcher(name).matches() ? name : "");
     if (LOG.isDebugEnabled()) {
       context.addEndHandler(any -> log(context));
     }

@@ -3,6 +3,7 @@ package io.hydrion.server.http.routes;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.server.http.HttpAuthenticator;
+import io.hydrion.server.http.HttpClientConnection;
 import io.hydrion.server.http.Routes;
 import io.hydrion.util.DeferredJars;
 import io.netty.buffer.Unpooled;
@@ -102,6 +103,8 @@ public final class ConsoleRoutes implements Routes {
   }
 
   private static HttpServerResponse respond(RoutingContext context, String type) {
+    // The page sends this name in a header, which it cannot do when the browser loads its files.
+    HttpClientConnection.of(context.request()).setName("hydrion-console");
     return context
         .response()
         .putHeader("content-type", type + "; charset=utf-8")

@@ -3,9 +3,14 @@ package io.hydrion.server.http.routes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.server.http.HttpServerFixture;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.net.Socket;
 import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Scanner;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
@@ -79,5 +84,33 @@ class ConsoleRoutesTest {
         .isEqualTo("200 [{\"result\":\"OK\"},{\"result\":1}]");
     assertThat(http.post("/pipeline?_token=secret&store=gone", set)).startsWith("404 ");
     assertThat(http.get("/dbsize?_token=secret")).isEqualTo("200 {\"result\":0}");
+  }
+
+  @Test
+  void connection_isNamedByTheConsolesFiles_orByAHeader() {
+    http.get("/console/app.js");
+    assertThat(Bytes.string((byte[]) http.server.client().call("CLIENT", "LIST")))
+        .contains(" name=hydrion-console ");
+
+    String path = "/?_token=secret";
+    String name = "[\"CLIENT\",\"GETNAME\"]";
+    assertThat(http.post(path, name, "x-client-name", "shop")).contains("\"shop\"");
+    assertThat(http.post(path, name)).contains("null");
+    assertThat(http.post(path, name, "x-client-name", "a user=root")).contains("null");
+  }
+
+  @Test
+  void namedConnection_keepsItsSession() throws IOException {
+    String request =
+        "GET /client/id?_token=secret HTTP/1.1\r\nHost: localhost\r\nX-Client-Name: shop\r\n";
+    try (Socket socket = http.connect();
+        Scanner responses =
+            new Scanner(socket.getInputStream(), StandardCharsets.UTF_8).useDelimiter("}")) {
+      socket.getOutputStream().write(Bytes.of(request + "\r\n"));
+      String first = responses.next();
+      socket.getOutputStream().write(Bytes.of(request + "\r\n"));
+
+      assertThat(responses.next()).contains("result").isEqualTo(first);
+    }
   }
 }

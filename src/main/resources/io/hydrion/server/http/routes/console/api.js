@@ -24,7 +24,7 @@ export async function request(path, {headers, ...options} = {}) {
   const response = await fetch(path, {
     ...options,
     cache: 'no-store',
-    headers: {...headers, ...(sent && {authorization: sent})},
+    headers: {...headers, 'x-client-name': 'hydrion-console', ...(sent && {authorization: sent})},
   }).catch(offline);
   if (response.ok) {
     return response;

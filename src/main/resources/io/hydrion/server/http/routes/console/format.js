@@ -34,6 +34,14 @@ export function rounder(column) {
   };
 }
 
+const TIME_UNITS = [['d', 86400e3, Infinity], ['h', 3600e3, 24], ['m', 60e3, 60], ['s', 1e3, 60], ['ms', 1, 1000]];
+
+/** A duration without rounding, as suits a setting: "1h", or "1m 30s". */
+export const exactDuration = unlessMissing(millis => TIME_UNITS.flatMap(([unit, length, limit]) => {
+  const amount = Math.floor(Number(millis) / length) % limit;
+  return amount ? count(amount) + unit : [];
+}).join(' ') || '0s');
+
 export const duration = unlessMissing(millis => {
   const seconds = Math.round(Number(millis) / 1000);
   const [days, hours, minutes] = [seconds / 86400, (seconds / 3600) % 24, (seconds / 60) % 60].map(Math.floor);

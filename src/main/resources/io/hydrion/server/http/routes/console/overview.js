@@ -31,7 +31,7 @@ function thinned(history) {
   }));
 }
 
-function Figures({history, minutes}) {
+function Figures({history, minutes, processBytes}) {
   if (history.time.length < 2) {
     return html`<${Card}><${Empty} title="The server has just started">Its first figures come in a few seconds.<//><//>`;
   }
@@ -52,7 +52,8 @@ function Figures({history, minutes}) {
       <${Stat} label="Operations" value="${rateNow('commands')}/s" note="${count(now.clients)} connected" />
       <${Stat} label="Hit rate" value=${percent(now.hits / (now.hits + now.misses))} note="${rateNow('misses')} misses/s" />
       <${Stat} label="Latency, p99" value=${nanos(now.p99_ns)} note="median ${nanos(now.p50_ns)}" />
-      <${Stat} label="Memory" value=${size(used)} note=${now.memory_limit > 0 && `${percent(now.memory_charged / now.memory_limit)} of ${size(now.memory_limit)}`} />
+      <${Stat} label="Memory in use" value=${size(used)} note=${now.memory_limit > 0 && `${percent(now.memory_charged / now.memory_limit)} of ${size(now.memory_limit)}`} />
+      <${Stat} label="Process memory" value=${size(processBytes)} note="including the JVM" />
       <${Stat} label="Keys" value=${compact(now.keys)} note="${rateNow('evicted')} evicted/s" />
     </div>
     <div class="grid">
@@ -70,13 +71,13 @@ function Figures({history, minutes}) {
 export function Overview({route: {node, minutes}}) {
   const range = Object.hasOwn(RANGES, minutes) ? minutes : '60';
   const history = useLoad(options => loadHistory(node, options), [node], POLL_MILLIS);
-  const {data: info} = useLoad(async ({signal}) => infoFields(await call(onNode(node, ['INFO', 'server', 'replication']), {signal})), [node], 5000);
+  const {data: info} = useLoad(async ({signal}) => infoFields(await call(onNode(node, ['INFO', 'server', 'replication', 'memory']), {signal})), [node], 5000);
   const about = info
     ? `Hydrion ${info.hydrion_version} · ${{master: 'primary', slave: 'replica'}[info.role] ?? info.role} on port ${info.tcp_port} · up ${duration(1000 * info.uptime_in_seconds)}`
     : 'Is it healthy?';
   return html`
     <${Page} title="Overview" about=${about} tools=${html`<${NodePicker} node=${node} /><${Tabs} name="minutes" value=${range} options=${RANGES} />`}>
       <${Warnings} node=${node} />
-      <${Loaded} from=${history} needs="+info.history">${data => html`<${Figures} history=${data} minutes=${range} />`}<//>
+      <${Loaded} from=${history} needs="+info.history">${data => html`<${Figures} history=${data} minutes=${range} processBytes=${info?.used_memory_rss} />`}<//>
     <//>`;
 }

@@ -64,14 +64,25 @@ function Fields({fields}) {
 /** The JSON array of the values at a path, without its brackets, and a single plain string without its quotes. */
 const unwrapped = array => array.slice(1, -1).replace(/^"([^"\\]*)"$/, '$1');
 
-function Hits({store, index, query, sort}) {
+const literal = bytes => bytes.replace(/[^\w\x80-\xff]/g, '\\$&');
+
+/** The query for documents that have all words of a text, or the whole text as one word or tag. */
+function plainQuery(bytes, fields) {
+  const words = bytes.match(/[\w\x80-\xff]+/g) ?? [];
+  const tags = fields.filter(({type, flags}) => type === 'TAG' && !flags.includes('NOINDEX')).map(({name}) => `@${literal(name)}:{${literal(bytes)}}`);
+  return [...new Set([words.join(' '), literal(bytes), ...tags])].filter(Boolean).map(clause => `(${clause})`).join(' | ');
+}
+
+function Hits({store, index, query, sort, isPlain}) {
   const [from, pager] = usePager();
   const fields = index.fields.slice(0, COLUMNS_MAX);
   const isJson = index.rule.key_type === 'JSON';
   const hits = useLoad(async ({signal}) => {
+    const typed = utf8(query.trim());
     const order = sort ? ['SORTBY', unescaped(sort.slice(1)), sort[0] === '-' ? 'DESC' : 'ASC'] : [];
     const [total, ...rest] = await call([
-      'FT.SEARCH', index.name, utf8(query.trim() || '*'), 'WITHSCORES', 'RETURN', fields.length, ...fields.map(({name}) => name),
+      'FT.SEARCH', index.name, !typed ? '*' : isPlain ? plainQuery(typed, index.fields) : typed, 'WITHSCORES',
+      'RETURN', fields.length, ...fields.map(({name}) => name),
       ...order, 'LIMIT', from, PAGE_ROWS, 'DIALECT', 3,
     ], {store, signal});
     return {total, rows: Array.from({length: rest.length / 3}, (_, at) => ({key: rest[3 * at], score: +rest[3 * at + 1], values: new Map(pairs(rest[3 * at + 2]))}))};
@@ -91,10 +102,13 @@ function Hits({store, index, query, sort}) {
       ...fields.map(column),
     ]} />
     ${total > 0 && pager(from + PAGE_ROWS < total ? from + PAGE_ROWS : null, counted(total, 'hit'))}`}
-  <//>`;
+  <//>
+  ${!isPlain && /Syntax error|Unknown field|No such parameter/.test(hits.error?.message) && html`
+    <div class="toolbar">Characters such as @ and - have a meaning in a query.<a href=${linkWith({mode: 'plain'})}>Search as plain text</a></div>`}`;
 }
 
-function Query({store, index, route: {query = '', sort = ''}}) {
+function Query({store, index, route: {query = '', sort = '', mode}}) {
+  const isPlain = mode === 'plain';
   const [runs, setRuns] = useState(0);
   const orders = index.fields.filter(({type}) => type !== 'VECTOR' && type !== 'GEO')
     .flatMap(({name}) => [[`+${escaped(name)}`, `${preview(name, 40)} ↑`], [`-${escaped(name)}`, `${preview(name, 40)} ↓`]]);
@@ -109,11 +123,13 @@ function Query({store, index, route: {query = '', sort = ''}}) {
   return html`
     <form class="toolbar query" onSubmit=${submit}>
       <input ref=${field} type="search" class="wide mono" data-main aria-label="Query" autocomplete="off" spellcheck=${false}
-        placeholder="Words, or filters as the tab Fields shows them" />
+        placeholder=${isPlain ? 'Words, or a whole tag such as an e-mail address' : 'Words, or filters as the tab Fields shows them'} />
+      <${Select} label="Mode" value=${isPlain ? 'plain' : ''} options=${[['', 'Query syntax'], ['plain', 'Plain text']]}
+        onChange=${mode => go({mode: mode || null, query: field.current.value || null})} />
       <${Select} label="Order" value=${sort} options=${[['', 'Best first'], ...orders]} onChange=${sort => go({sort: sort || null})} />
       <button class="primary">Run</button>
     </form>
-    <${Hits} key=${JSON.stringify([query, sort, runs])} store=${store} index=${index} query=${query} sort=${sort} />`;
+    <${Hits} key=${JSON.stringify([query, sort, isPlain, runs])} store=${store} index=${index} query=${query} sort=${sort} isPlain=${isPlain} />`;
 }
 
 function Index({store, index, route}) {

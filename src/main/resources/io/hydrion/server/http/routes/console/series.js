@@ -2,7 +2,7 @@
 import {call, toMap} from './api.js';
 import {preview} from './bytes.js';
 import {Chart} from './chart.js';
-import {count, dateTime, duration} from './format.js';
+import {count, dateTime, exactDuration} from './format.js';
 import {useLoad, useState} from './hooks.js';
 import {Empty, Facts, html, Loaded, Select} from './ui.js';
 
@@ -32,11 +32,11 @@ function facts({totalSamples, firstTimestamp, lastTimestamp, retentionTime, dupl
   return {
     Samples: count(totalSamples),
     ...(totalSamples > 0 && {First: dateTime(Number(firstTimestamp)), Last: dateTime(Number(lastTimestamp))}),
-    Retention: retentionTime > 0 ? duration(retentionTime) : 'unlimited',
+    Retention: retentionTime > 0 ? exactDuration(retentionTime) : 'unlimited',
     Duplicates: duplicatePolicy,
     ...(labels.length > 0 && {Labels: preview(labels.map(pair => pair.join('=')).join(' '), 500)}),
     ...(sourceKey != null && {'Compaction of': preview(sourceKey)}),
-    ...(rules.length > 0 && {Rules: preview(rules.map(([key, millis, how]) => `${how.toLowerCase()} every ${count(millis)} ms to ${key}`).join('; '), 500)}),
+    ...(rules.length > 0 && {Rules: preview(rules.map(([key, millis, how]) => `${how.toLowerCase()} every ${exactDuration(millis)} to ${key}`).join('; '), 500)}),
   };
 }
 
@@ -50,7 +50,7 @@ export function SeriesValue({store, name, version}) {
       <div class="toolbar">
         ${Object.keys(SPANS).map(label => html`
           <button class=${label === span ? 'primary' : ''} aria-pressed=${label === span} onClick=${() => setSpan(label)}>${label}</button>`)}
-        <span class="wide" role="status">${bucket ? `${series[0].name} of ${count(bucket)} ms` : 'Every sample'}</span>
+        <span class="wide" role="status">${bucket ? `${series[0].name} of ${exactDuration(bucket)}` : 'Every sample'}</span>
         ${bucket > 0 && html`<${Select} label="Aggregator" value=${aggregator} options=${AGGREGATORS.map(each => [each, each])} onChange=${setAggregator} />`}
       </div>
       <${Chart} key=${x.length === 1} x=${x} series=${series} format=${number} isFitted isDiscrete=${x.length === 1} height=${260} />`}`}

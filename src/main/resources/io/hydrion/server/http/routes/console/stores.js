@@ -15,6 +15,7 @@ const POLICIES = [
   'noeviction', 'fifo', 'ttl', 'session',
 ];
 
+const hasDisk = store => store.engine !== 'memory';
 const parameterOf = store => (store.number ? store.name : '');
 const keyLink = (store, name) => html`<a href=${link({view: 'keys', store, key: escaped(name)})}>${preview(name, 80)}</a>`;
 
@@ -40,10 +41,14 @@ function Curve({store}) {
   const limit = Number(store.maxmemory || store.serverLimit);
   const ratioAt = scale => percent(points.find(point => point[0] === scale)?.[1]);
   return html`
-    <p>About <b>${ratioAt(1)}</b> of the reads hit with the present limit, <b>${ratioAt(2)}</b> would with twice the memory, and <b>${ratioAt(0.5)}</b> with half.</p>
+    <p>
+      About <b>${ratioAt(1)}</b> of the reads ${hasDisk(store) ? 'are served from memory' : 'hit'} with the present limit,${' '}
+      <b>${ratioAt(2)}</b> would ${hasDisk(store) && 'be '}with twice the memory, and <b>${ratioAt(0.5)}</b> with half.
+      ${hasDisk(store) && ' The hit rate in the table also counts the keys that are found on disk.'}
+    </p>
     <${Chart} key=${`${store.name} ${limit}`} isDiscrete top=${1} format=${percent}
       x=${points.map(([scale]) => Math.log2(scale))} formatX=${power => (limit ? size(2 ** power * limit) : `${2 ** power}×`)}
-      series=${[{name: 'estimated hit rate', values: points.map(([, ratio]) => ratio)}]} />`;
+      series=${[{name: hasDisk(store) ? 'estimated hit rate, memory only' : 'estimated hit rate', values: points.map(([, ratio]) => ratio)}]} />`;
 }
 
 function LargeKeys({store}) {
@@ -103,7 +108,7 @@ function Details({store, node, onChange}) {
   });
   return html`
     <div class="grid two">
-      <${Card} title="Hit rate over memory: ${store.name}"><${Curve} store=${store} /><//>
+      <${Card} title="${hasDisk(store) ? 'Reads served from memory' : 'Hit rate over memory'}: ${store.name}"><${Curve} store=${store} /><//>
       <${Card} title="Limits of ${store.name}" tools=${!(store.isRest && node) && html`<button onClick=${alter}>Change the limit</button>`}>
         <${Facts} facts=${{
           Memory: store.maxmemory ? size(store.maxmemory) : 'no limit of its own',
@@ -182,7 +187,8 @@ export function Stores({route: {store: chosen, node}}) {
               {title: 'Memory', by: store => store.used_memory, cell: store => usage(store.used_memory, store.maxmemory || store.serverLimit)},
               {title: 'Disk', cell: store => (store.engine === 'memory' ? '–' : usage(store.used_disk, store.maxdisk))},
               {title: 'Keys', kind: 'number', by: ({keys}) => keys, cell: ({keys}) => count(keys)},
-              {title: 'Hit rate', kind: 'number', by: store => hitRate(store) || 0, cell: store => percent(hitRate(store))},
+              {title: 'Hit rate', kind: 'number', by: store => hitRate(store) || 0, cell: store => html`
+                ${hasDisk(store) && html`<small>memory and disk</small> `}${percent(hitRate(store))}`},
               {title: 'Evicted', kind: 'number', by: store => store.evicted_keys, cell: store => count(store.evicted_keys)},
             ]} />
           <//>

@@ -1,9 +1,10 @@
 // One key: its facts, and its value in pages.
-import {all, call, Failure, orElse, pipeline} from './api.js';
+import {all, call, Failure, orElse, pipeline, toMap} from './api.js';
 import {escaped, plainText, preview} from './bytes.js';
 import {ask, ShowAll} from './dialog.js';
 import {Json} from './editor.js';
 import {count, counted, duration, size} from './format.js';
+import {ConsumerGroups} from './groups.js';
 import {go, link, useLoad, useState} from './hooks.js';
 import {JsonValue} from './json.js';
 import {formatted} from './layout.js';
@@ -55,12 +56,18 @@ function StringValue({store, name, version, onChange}) {
   <//>`;
 }
 
+/** Undefined for a user who may query the table, but not ask about it. */
+async function rowCount(name, options) {
+  const [info] = await pipeline([['TABLE.INFO', name]], options);
+  return toMap(orElse(info, [])).rows;
+}
+
 function Collection({store, name, type, version, onChange}) {
   const commands = TYPES[type];
   const [from, pager] = usePager();
   const page = useLoad(async ({signal}) => {
     const read = async rows => commands.rows(await call(commands.page(name, from, rows), {store, signal}), from, rows);
-    const length = commands.length && (await call([commands.length, name], {store, signal}));
+    const length = await (type === 'table' ? rowCount(name, {store, signal}) : call([commands.length, name], {store, signal}));
     const found = await read(PAGE_ROWS).catch(error => (error.code === 'TOOLARGE' ? read(1) : Promise.reject(error)));
     const [reply] = commands.ttls && found.rows.length ? await pipeline([commands.ttls(name, found.rows)], {store, signal}) : [];
     const ttls = Array.isArray(reply) ? new Map(found.rows.map((row, at) => [row, reply[at]])) : null; // the user may lack the right
@@ -101,7 +108,7 @@ function Collection({store, name, type, version, onChange}) {
     </div>`});
   return html`<${Loaded} from=${page} needs="+@read">${({length, rows, next, ttls, types, columns = commands.columns}) => html`
     <div class="toolbar">
-      <span class="wide">${commands.noun ? counted(length, commands.noun) : counted(columns.length, 'column')}</span>
+      <span class="wide">${commands.noun ? counted(length, commands.noun) : `${counted(length, 'row')} · ${counted(columns.length, 'column')}`}</span>
       ${commands.add
         ? html`<button onClick=${add}>Add</button>`
         : html`<a class="button" href=${link({view: 'workbench', tab: 'sql', store, table: escaped(name)})}>Query or change with SQL</a>`}
@@ -111,7 +118,9 @@ function Collection({store, name, type, version, onChange}) {
   <//>`;
 }
 
-const VIEWERS = {string: StringValue, [JSON_TYPE]: JsonValue, 'TSDB-TYPE': SeriesValue, vectorset: VectorSetValue};
+const StreamValue = props => html`<${ConsumerGroups} ...${props} /><${Collection} ...${props} />`;
+
+const VIEWERS = {string: StringValue, stream: StreamValue, [JSON_TYPE]: JsonValue, 'TSDB-TYPE': SeriesValue, vectorset: VectorSetValue};
 const viewerOf = type => VIEWERS[type] ?? (type in SKETCHES ? SketchValue : Collection);
 
 export function Value({store, name, onChange}) {
