@@ -2,6 +2,7 @@ package io.hydrion;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.cli.Main;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -9,6 +10,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -102,5 +104,31 @@ class HandbookTest {
     assertThat(quoted.find()).isTrue();
     assertThat(Path.of("examples/spring-boot/src/test/java/example", quoted.group(2) + ".java"))
         .hasContent(quoted.group(1));
+  }
+
+  @Test
+  void examplesThatStartAServerInTheBackground_waitForIt() throws IOException {
+    Pattern withoutWait = Pattern.compile("(?m)^.* &( done)?\n(?!\\$ until )");
+    for (Path page : files(".md", "README.md", "docs")) {
+      assertThat(withoutWait.matcher(Files.readString(page)).results().map(MatchResult::group))
+          .as("%s", page)
+          .isEmpty();
+    }
+  }
+
+  @Test
+  void optionsOfRedisCliInExamples_areKnownToOurClient() throws IOException {
+    Pattern options = Pattern.compile("(?<!`)redis-cli((?: -[\\w-]+(?: [^-A-Z|\\s]\\S*)?)+)");
+    List<String> used = new ArrayList<>();
+    for (Path page : files(".md", "README.md", "docs")) {
+      options
+          .matcher(Files.readString(page))
+          .results()
+          .flatMap(found -> Stream.of(found.group(1).split(" ", -1)))
+          .filter(word -> word.startsWith("-"))
+          .forEach(used::add);
+    }
+    var client = Main.commandLine().getSubcommands().get("cli").getCommandSpec();
+    assertThat(used).contains("--csv", "--pipe").isSubsetOf(client.optionsMap().keySet());
   }
 }
