@@ -698,8 +698,7 @@
   </build>
 
   <profiles>
-    <!-- Says how to install a JDK, where the toolchains plug-in would only ask for a toolchains.xml.
-         -P-older-java skips this check. -->
+    <!-- Says how to install a JDK, where the toolchains plug-in would only ask for a toolchains.xml. -->
     <profile>
       <id>older-java</id>
       <activation>
@@ -714,12 +713,14 @@
             <version>3.6.2</version>
             <executions>
               <execution>
-                <id>require-jdk-25-or-newer</id>
+                <id>look-for-jdk-25-or-newer</id>
                 <phase>validate</phase>
                 <goals><goal>exec</goal></goals>
                 <configuration>
                   <executable>${project.basedir}/hydrion</executable>
                   <commandlineArgs>java-home --for-maven</commandlineArgs>
+                  <!-- A failure here would bury the advice under a stack trace. The next step fails instead. -->
+                  <successCodes><code>0</code><code>1</code></successCodes>
                 </configuration>
               </execution>
             </executions>
