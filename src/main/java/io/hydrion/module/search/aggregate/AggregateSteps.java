@@ -34,6 +34,8 @@ public final class AggregateSteps {
   /** The one since the last GROUPBY. */
   private @Nullable SortStep sort;
 
+  private boolean countsAll;
+
   private long length;
   private boolean hasLoad;
   private boolean loadsAll;
@@ -81,6 +83,7 @@ public final class AggregateSteps {
    * @param isPaged whether a cursor reads the rows, which then have to be held until it does
    */
   public void countAll(boolean isPaged) {
+    countsAll = true;
     if (sort != null || isPaged) {
       sort().readAll();
     }
@@ -149,17 +152,27 @@ public final class AggregateSteps {
     };
   }
 
-  private static AggregateStep filter(Formula formula) {
+  private AggregateStep filter(Formula formula) {
     return scope -> {
       int[] slots = scope.find(formula);
       return (input, context, random) ->
-          () -> {
-            Datum[] row;
-            while ((row = input.next()) != null
-                && !formula.evaluate(row, slots, context).isTrue()) {
-              context.total--;
+          new RowSource() {
+            private long passed;
+
+            @Override
+            public Datum @Nullable [] next() {
+              Datum[] row;
+              while ((row = input.next()) != null
+                  && !formula.evaluate(row, slots, context).isTrue()) {
+                context.total--;
+              }
+              if (row != null) {
+                passed++;
+              } else if (countsAll) {
+                context.total = passed; // rows that an earlier limit has dropped do not count
+              }
+              return row;
             }
-            return row;
           };
     };
   }
