@@ -16,10 +16,12 @@ import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -49,13 +51,38 @@ public final class FilesInUse {
   FilesInUse(Settings settings, List<RedisProcess> running) {
     this.settings = settings;
     running.forEach(this::findObserved);
-    if (!running.isEmpty() && settings.file() instanceof Path file && Files.isRegularFile(file)) {
+    forEachUserOf(settings.file(), running, this::findConfigured);
+  }
+
+  /**
+   * Calls an action for each Redis that appears to run with a configuration file, with that file's
+   * values.
+   */
+  private static void forEachUserOf(
+      @Nullable Path file,
+      List<RedisProcess> running,
+      BiConsumer<RedisProcess, ConfigLoader> action) {
+    if (!running.isEmpty() && file != null && Files.isRegularFile(file)) {
       Path base = Path.of("").toAbsolutePath();
       ConfigLoader alone = new ConfigLoader(base, true);
-      alone.file(file.toString(), null);
+      try {
+        alone.file(file.toString(), null);
+      } catch (ConfigException e) {
+        // The file has been edited since the start. The lines before the error still count.
+      }
       running.stream()
           .filter(redis -> runsWith(redis, file, alone, base))
-          .forEach(redis -> findConfigured(redis, alone));
+          .forEach(redis -> action.accept(redis, alone));
+    }
+  }
+
+  /** Fails if CONFIG REWRITE would replace the configuration file of a running Redis. */
+  static void checkRewrite(Path file) throws IOException {
+    List<RedisProcess> users = new ArrayList<>();
+    forEachUserOf(file, RedisProcess.all(), (redis, values) -> users.add(redis));
+    if (!users.isEmpty()) {
+      throw new IOException(
+          "it is used by " + name(users.getFirst()) + "; start Hydrion with a copy");
     }
   }
 

@@ -475,6 +475,7 @@ public final class Settings implements SettingsView {
     }
     lock.lock();
     try {
+      FilesInUse.checkRewrite(config.file());
       ConfigRewriter.rewrite(config.file(), this, lineOwners, all);
       return null;
     } catch (IOException e) {

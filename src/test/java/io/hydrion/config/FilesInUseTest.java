@@ -86,12 +86,17 @@ class FilesInUseTest {
       try (Hydrion server = Hydrion.start(apart.build())) {
         assertThatThrownBy(() -> server.client().call("CONFIG", "SET", "dir", theirs.toString()))
             .hasMessageContaining("another server uses this directory");
+        String before = Files.readString(file);
+        assertThatThrownBy(() -> server.client().call("CONFIG", "REWRITE"))
+            .hasMessageContaining("start Hydrion with a copy");
+        assertThat(file).hasContent(before);
       }
       FILES.forEach(name -> assertThat(theirs.resolve(name)).exists());
       assertThat(redis.call("SET", "k", "v")).containsExactly("OK");
     }
     try (Hydrion server = Hydrion.start(Config.builder().file(file).port(0).build())) {
       assertThat(server.client().get("k")).isEqualTo("v");
+      assertThat(server.client().call("CONFIG", "REWRITE")).isEqualTo("OK");
     }
   }
 
