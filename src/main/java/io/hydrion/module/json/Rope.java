@@ -39,8 +39,11 @@ abstract sealed class Rope {
   abstract void writeTo(Json.Sink out, int skipped);
 
   static final class Leaf extends Rope {
-    /** This object, and the headers of its arrays. */
-    static final int OVERHEAD = 80;
+    /** This object, and the header and padding of its text. */
+    static final int OVERHEAD = 64;
+
+    /** The header of a filter's array. Leaves without names share an empty one. */
+    private static final int NAMES_OVERHEAD = 16;
 
     private static final long[] NO_NAMES = {};
 
@@ -56,7 +59,7 @@ abstract sealed class Rope {
       super(
           size,
           text.length + (tail == null ? 0L : tail.length()),
-          (hasNames ? (long) Long.BYTES * NameFilter.words(size) : 0)
+          (hasNames ? NAMES_OVERHEAD + (long) Long.BYTES * NameFilter.words(size) : 0)
               + OVERHEAD
               + text.length
               + (tail == null ? 0 : tail.bytes()));

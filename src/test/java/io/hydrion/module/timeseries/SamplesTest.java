@@ -82,7 +82,8 @@ class SamplesTest {
         long time = i % 8 == 0 ? random.nextLong(samples.lastTime() + 1) : samples.lastTime() + 3;
         double value = value(0);
         assertThat(samples.put(time, value, DuplicatePolicy.LAST)).isTrue();
-        model.put(time, new Sample(time, value));
+        // As in Redis 8.6, NaN does not replace an existing sample.
+        model.merge(time, new Sample(time, value), (old, next) -> Double.isNaN(value) ? old : next);
       }
       long from = random.nextLong(samples.lastTime());
       long to = from + random.nextLong(1L << random.nextInt(13));
