@@ -44,6 +44,10 @@ end
 
 function shared.key(value)
   local kind = type(value)
+  -- Debian's Lua hashes only a part of a longer string, so its tables have another order than in Redis.
+  if kind == "string" and #value > 31 then
+    return "long string"
+  end
   return (kind == "table" or kind == "function" or kind == "thread") and kind or value
 end
 
