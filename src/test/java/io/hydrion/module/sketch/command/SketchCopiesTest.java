@@ -25,7 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Sketches in logs, snapshots and chunks, on replicas and on disk. */
 class SketchCopiesTest extends StoreServers {
-  private static final String UNKNOWN = "1 of 'TSDB-TYPE' version 9";
+  private static final String UNKNOWN = "1 of 'TSDB-TYPE' version 108";
 
   private final RandomSketches commands = new RandomSketches(1);
 
@@ -166,7 +166,7 @@ class SketchCopiesTest extends StoreServers {
   @Test
   void fileWithUnknownTypes_isRefused_unlessTheyAreSkipped() throws IOException {
     byte[] file = fileOfRedis();
-    file[Bytes.string(file).indexOf("\3716\17\20\10") + 4]++; // the version of its time series
+    file[Bytes.string(file).indexOf("\3716\17\20\10") + 4] += 100; // the version of its time series
     Bytes.putLong(file, file.length - Long.BYTES, 0); // no checksum
     Files.write(Files.createDirectory(directory.resolve("a")).resolve("dump.rdb"), file);
     assertThatThrownBy(() -> start("a", "save 3600 1")).hasStackTraceContaining(UNKNOWN);
