@@ -125,7 +125,10 @@ public final class Controller {
     /** The replicas that the latest decisions, which may still be under way, call in sync. */
     Set<String> proposedInSync = Set.of();
 
-    /** The epoch when it was last suspect. Older reports of its primary say nothing about it. */
+    /**
+     * The epoch when it was last suspect, or fell out of sync. Older reports of its primary say
+     * nothing about it.
+     */
     long suspectEpoch;
 
     /** Whether it has reported from another address than the topology had. */
@@ -221,7 +224,7 @@ public final class Controller {
     seen.heardBeforeNanos = seen.heardNanos;
     seen.heardNanos = nowNanos;
     if (isSuspect(heartbeat.id())) {
-      seen.suspectEpoch = topology.epoch();
+      seen.suspectEpoch = Math.max(seen.suspectEpoch, topology.epoch());
     }
     seen.report = heartbeat;
     if (heartbeat.isRestarted() && !seen.isRestarted) {
@@ -506,6 +509,10 @@ public final class Controller {
                   && heartbeat.epoch() >= seen(replica.id()).suspectEpoch);
       if (heartbeat.inSync().contains(replica.id()) && isProven && !isSuspect(replica.id())) {
         actual.add(replica.id());
+      } else if (replica.isInSync()) {
+        // The primary checks the replica anew once it learns of this. If a report from before then
+        // could undo the change, the replica would leave and return forever.
+        seen(replica.id()).suspectEpoch = topology.epoch() + 1;
       }
     }
     // A primary that serves with less has begun another stream, whose offsets cannot be compared.
