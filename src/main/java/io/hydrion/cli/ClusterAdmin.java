@@ -150,7 +150,10 @@ public final class ClusterAdmin extends Tool {
             && members(node).stream()
                 .filter(member -> !member.slots().isEmpty())
                 .noneMatch(
-                    owner -> details(owner, Map.of()) instanceof Details own && !isUp(own.info))
+                    owner -> {
+                      Details own = details(owner, Map.of());
+                      return own != null && !isUp(own.info);
+                    })
         : namesDownSlots && !forgets;
   }
 
@@ -219,7 +222,8 @@ public final class ClusterAdmin extends Tool {
     print(rows, isGroup ? List.of("slots", "moves") : List.of());
     int down = Slots.COUNT;
     for (Member member : nodes) {
-      boolean serves = details.get(member.id()) instanceof Details own && isUp(own.info);
+      Details own = details.get(member.id());
+      boolean serves = own != null && isUp(own.info);
       down -= serves && !member.hasFailed() ? member.slots().cardinality() : 0;
     }
     if (isUp(info) && isGroup) {
@@ -232,7 +236,8 @@ public final class ClusterAdmin extends Tool {
     printHealth(info, byId, isGroup);
     problems.forEach(out::println);
     for (Member member : nodes) {
-      if (details.get(member.id()) instanceof Details own) {
+      Details own = details.get(member.id());
+      if (own != null) {
         printQuarantine(member, own.info);
       }
     }
@@ -243,7 +248,8 @@ public final class ClusterAdmin extends Tool {
   private static String describeMinority(
       List<Member> nodes, Map<String, @Nullable Details> details) {
     for (Member member : nodes) {
-      if (details.get(member.id()) instanceof Details other && hasLeader(other.info)) {
+      Details other = details.get(member.id());
+      if (other != null && hasLeader(other.info)) {
         return "This node is cut off from the majority, which has a leader. Ask %s for the status."
             .formatted(member.address());
       }
@@ -270,7 +276,11 @@ public final class ClusterAdmin extends Tool {
               .formatted(
                   leader.address(),
                   Arrays.stream(info.getOrDefault("cluster_voters", "").split(","))
-                      .map(id -> byId.get(id) instanceof Member voter ? voter.address() : id)
+                      .map(
+                          id -> {
+                            Member voter = byId.get(id);
+                            return voter != null ? voter.address() : id;
+                          })
                       .collect(Collectors.joining(", "))));
       out.println(
           "Replicas in sync: %s. Further failures that the voters can take: %s; %s: %s."

@@ -268,8 +268,8 @@ public final class Cluster implements AutoCloseable {
   /** Whether other nodes know this one by a {@code host:port}, or soon will. */
   public boolean isAt(String address) {
     Predicate<NodeInfo> isThere = info -> Addresses.isSame(address, info.address());
-    return isThere.test(announced)
-        || (view.self() instanceof Node self && isThere.test(self.info()));
+    Node self = view.self();
+    return isThere.test(announced) || (self != null && isThere.test(self.info()));
   }
 
   /** The node's name: 40 hexadecimal digits. */
@@ -314,7 +314,11 @@ public final class Cluster implements AutoCloseable {
 
   /** Whether the cluster may count on this replica's keys, for all that it knows. */
   private boolean mayTakeOver() {
-    return !hasMajority() || (view.self() instanceof Node self && self.isInSync());
+    if (!hasMajority()) {
+      return true;
+    }
+    Node self = view.self();
+    return self != null && self.isInSync();
   }
 
   /** Whether all of these slots belong to a node. */
@@ -385,7 +389,9 @@ public final class Cluster implements AutoCloseable {
     TopologyView current = view;
     if (!isUp()) {
       return DOWN;
-    } else if (!(current.self() instanceof Node self)) {
+    }
+    Node self = current.self();
+    if (self == null) {
       return "CLUSTERDOWN This node has left its cluster";
     } else if (!self.isPrimary() && !(isSynced() && quorum.isSynced(self))) {
       return NOT_SYNCED;
@@ -747,15 +753,16 @@ public final class Cluster implements AutoCloseable {
 
   /** Whether this node and its primary are no longer in the same shard. */
   private static boolean changesShard(TopologyView before, Topology next) {
-    if (!(before.self() instanceof Node old && next.node(old.id()) instanceof Node self)) {
+    Node old = before.self();
+    Node self = old != null ? next.node(old.id()) : null;
+    if (old == null || self == null) {
       return false;
     } else if (old.primary() == null) {
-      return !self.isPrimary()
-          && !(before.topology().node(primaryOf(self)) instanceof Node heir
-              && old.id().equals(heir.primary()));
+      Node heir = before.topology().node(primaryOf(self));
+      return !self.isPrimary() && !(heir != null && old.id().equals(heir.primary()));
     }
-    return !(next.node(old.primary()) instanceof Node former
-        && primaryOf(former).equals(primaryOf(self)));
+    Node former = next.node(old.primary());
+    return !(former != null && primaryOf(former).equals(primaryOf(self)));
   }
 
   private static String primaryOf(Node node) {
@@ -764,12 +771,10 @@ public final class Cluster implements AutoCloseable {
 
   /** A replica that has followed a working primary up to now has nothing that this lacks. */
   private void leaveShard(Topology next) {
-    if (replication.link() instanceof PrimaryLink link
-        && link.isUp()
-        && view.self() instanceof Node old
-        && next.node(primaryOf(old)) instanceof Node primary
-        && primary.isPrimary()
-        && !primary.hasFailed()) {
+    PrimaryLink link = replication.link();
+    Node old = view.self();
+    Node primary = link != null && link.isUp() && old != null ? next.node(primaryOf(old)) : null;
+    if (primary != null && primary.isPrimary() && !primary.hasFailed()) {
       BitSet all = new BitSet();
       all.set(0, Slots.COUNT);
       replication.setCopied(all, true);
@@ -781,10 +786,12 @@ public final class Cluster implements AutoCloseable {
   private void invalidateMoved(TopologyView before, Topology next) {
     if (context.tracking().isActive()) {
       BitSet moved = next.slotsMovedSince(before.topology());
-      if (before.self() instanceof Node old
-          && old.primary() instanceof String primary
-          && !(next.node(id) instanceof Node self && primary.equals(self.primary()))) {
-        moved.or(before.topology().slots(primary));
+      Node old = before.self();
+      Node self = next.node(id);
+      if (old != null
+          && old.primary() != null
+          && !(self != null && old.primary().equals(self.primary()))) {
+        moved.or(before.topology().slots(old.primary()));
       }
       if (!moved.isEmpty()) {
         awaitRunning();
@@ -840,12 +847,14 @@ public final class Cluster implements AutoCloseable {
       return;
     }
     int slot = old.slots(id).nextSetBit(0);
-    if (next.owner(slot) instanceof Node owner && owner.id().equals(old.moves().get(slot))) {
+    Node owner = next.owner(slot);
+    if (owner != null && owner.id().equals(old.moves().get(slot))) {
       Thread.startVirtualThread(
           () -> {
             next.replicas(id)
                 .forEach(node -> change(new TopologyChange.Replicate(node.id(), owner.id())));
-            if (change(new TopologyChange.Replicate(id, owner.id())) instanceof String error) {
+            String error = change(new TopologyChange.Replicate(id, owner.id()));
+            if (error != null) {
               LOG.warn("This node stays a primary without slots: {}", error);
             }
           });
@@ -855,7 +864,8 @@ public final class Cluster implements AutoCloseable {
   /** Redirects clients blocked on keys whose slots are now served elsewhere. */
   private void redirectWaiting() {
     for (Session session : sessions.all()) {
-      if (session.waiter() instanceof BlockedClient waiter && !waiter.keys.isEmpty()) {
+      BlockedClient waiter = session.waiter();
+      if (waiter != null && !waiter.keys.isEmpty()) {
         int slot = slot(waiter.keys.get(0));
         String error = interceptor.refuseWaiting(session, slot);
         if (error == null) {

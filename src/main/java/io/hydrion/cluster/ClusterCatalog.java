@@ -74,8 +74,9 @@ public final class ClusterCatalog {
   public void change(UnaryOperator<List<CatalogEntry>> plan) {
     String token = Long.toHexString(random.nextLong());
     for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-      if (cluster.catchUp() instanceof String error) {
-        throw new CommandError(error);
+      String lag = cluster.catchUp();
+      if (lag != null) {
+        throw new CommandError(lag);
       }
       SharedCatalog shared = SharedCatalog.of(cluster.view().topology().shared());
       if (shared.revision().equals(token)) {

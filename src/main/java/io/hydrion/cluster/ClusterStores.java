@@ -115,7 +115,8 @@ public final class ClusterStores {
   }
 
   private static StoreDefinition named(StoreCatalog catalog, String name) {
-    if (catalog.find(name) instanceof StoreDefinition store) {
+    StoreDefinition store = catalog.find(name);
+    if (store != null) {
       return store;
     }
     require(name.equals(StoreDefinition.DEFAULT_NAME), "no such store");
@@ -135,7 +136,8 @@ public final class ClusterStores {
         number >= stores.plain() && number < stores.capacity(),
         "the number of a store must be from %d to %d"
             .formatted(stores.plain(), stores.capacity() - 1));
-    if (catalog.at(number) instanceof StoreDefinition other) {
+    StoreDefinition other = catalog.at(number);
+    if (other != null) {
       throw new IllegalArgumentException(
           "database " + number + " is the store '" + other.name() + "'");
     }
@@ -168,7 +170,8 @@ public final class ClusterStores {
   }
 
   private void catchUp() {
-    if (cluster.catchUp() instanceof String error) {
+    String error = cluster.catchUp();
+    if (error != null) {
       throw new CommandError(error);
     }
   }
@@ -277,7 +280,8 @@ public final class ClusterStores {
   /** Whether this node's own changes may enter its stream just now. */
   private boolean mayWrite() {
     TopologyView view = cluster.view();
-    return view.self() instanceof Node self
+    Node self = view.self();
+    return self != null
         && self.isPrimary()
         && !view.isHolding()
         && !cluster.isClosed()
@@ -358,8 +362,8 @@ public final class ClusterStores {
 
   /** STORE.CREATE also gives an existing store another id. */
   private void put(Worker worker, StoreDefinition store) {
-    boolean isKnown =
-        stores.find(store.name()) instanceof NamedStore old && old.definition().id() == store.id();
+    NamedStore old = stores.find(store.name());
+    boolean isKnown = old != null && old.definition().id() == store.id();
     NamedStore unused = stores.put(store, true);
     log(worker, isKnown ? store.alteration() : store.command());
   }

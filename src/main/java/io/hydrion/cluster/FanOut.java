@@ -144,7 +144,8 @@ public final class FanOut {
     Topology topology = cluster.view().topology();
     List<CompletableFuture<byte[]>> pending = new ArrayList<>();
     for (byte[] key : keys) {
-      if (!(topology.owner(Slots.of(key, 0, key.length)) instanceof Node owner)) {
+      Node owner = topology.owner(Slots.of(key, 0, key.length));
+      if (owner == null) {
         throw new CommandError(Cluster.DOWN);
       }
       RespWriter command = new RespWriter();
@@ -154,7 +155,8 @@ public final class FanOut {
       pending.add(sender.apply(owner, command.toBytes()));
     }
     for (CompletableFuture<byte[]> each : pending) {
-      if (errorOf(await(each, budget)) instanceof String error) {
+      String error = errorOf(await(each, budget));
+      if (error != null) {
         throw new CommandError(Proxy.isRedirection(error) ? SlotInterceptor.SLOTS_MOVING : error);
       }
     }

@@ -116,8 +116,8 @@ final class Forwarder implements ClusterState.Forwarding {
         return topology.owner(slot);
       }
       Node current = topology.node(node.id());
-      return node.isPrimary() && current != null && current.primary() instanceof String successor
-          ? topology.node(successor)
+      return node.isPrimary() && current != null && current.primary() != null
+          ? topology.node(current.primary())
           : current;
     }
   }
@@ -289,7 +289,8 @@ final class Forwarder implements ClusterState.Forwarding {
 
   /** Whether the client has gone while its command was waiting. */
   boolean hasAbandonedWait() {
-    return wait instanceof FailoverWait.Wait current && current.isAbandoned();
+    FailoverWait.Wait current = wait;
+    return current != null && current.isAbandoned();
   }
 
   // ---- sending
@@ -537,7 +538,8 @@ final class Forwarder implements ClusterState.Forwarding {
   }
 
   private void watched(Watch next) {
-    if (watch instanceof Watch before && before.link != next.link) {
+    Watch before = watch;
+    if (before != null && before.link != next.link) {
       unwatch();
       session.watched().setDirty(true); // changes to the earlier keys may have gone unnoticed
     }
@@ -600,7 +602,8 @@ final class Forwarder implements ClusterState.Forwarding {
   /** Ends the wait, which may not have begun yet; the command is then sent again. */
   @Override
   public void checkPermissions() {
-    if (blocked instanceof Call call && !isClosed && hasOldRules(call)) {
+    Call call = blocked;
+    if (call != null && !isClosed && hasOldRules(call)) {
       ownUnblocks.incrementAndGet();
       var unused =
           unblock(true)

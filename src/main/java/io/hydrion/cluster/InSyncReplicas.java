@@ -149,7 +149,8 @@ public final class InSyncReplicas {
   }
 
   private boolean isInSync(Member member, long acknowledged, long offset, long now) {
-    if (samples.floorEntry(acknowledged) instanceof Map.Entry<Long, Long> sample) {
+    Map.Entry<Long, Long> sample = samples.floorEntry(acknowledged);
+    if (sample != null) {
       member.completeNanos = sample.getValue();
     }
     if (acknowledged >= member.target) {
@@ -188,7 +189,8 @@ public final class InSyncReplicas {
   /** This node's replicas in the topology. Other followers can never take over. */
   private Set<String> listed() {
     Set<String> names = new HashSet<>();
-    if (view.self() instanceof Node self) {
+    Node self = view.self();
+    if (self != null) {
       for (Node node : view.topology().replicas(self.id())) {
         names.add(node.id());
       }

@@ -80,9 +80,9 @@ public final class NodeProblems {
   }
 
   private @Nullable String brokenLink() {
-    return replication.link() instanceof PrimaryLink link
-            && link.failure() instanceof PrimaryLink.Failure failure
-            && hasLasted(failure.sinceMillis())
+    PrimaryLink link = replication.link();
+    PrimaryLink.Failure failure = link != null ? link.failure() : null;
+    return failure != null && hasLasted(failure.sinceMillis())
         ? "cannot follow its primary %s, and keeps trying. The last error is: %s"
             .formatted(Addresses.text(link.host(), link.port()), failure.reason())
         : null;
@@ -102,9 +102,10 @@ public final class NodeProblems {
     String found = null;
     for (int slot : topology.moves().keySet()) {
       long since = openMillis.computeIfAbsent(slot, any -> context.clock().monotonicMillis());
+      Node target = topology.target(slot);
       if (found == null
           && view.isSelf(topology.owner(slot))
-          && topology.target(slot) instanceof Node target
+          && target != null
           && hasLasted(since)) {
         found =
             "has left slot %s open, on its way to %s. Unless a reshard is still running, close it with redis-cli --cluster fix.%s"
@@ -122,15 +123,17 @@ public final class NodeProblems {
 
   /** Keys in slots of other nodes that no move accounts for, and that so are never deleted. */
   private @Nullable String findOrphanKeys(TopologyView view) {
-    if (!(view.self() instanceof Node self && self.isPrimary() && cluster.hasMajority())) {
+    Node self = view.self();
+    if (!(self != null && self.isPrimary() && cluster.hasMajority())) {
       return null;
     }
     Topology topology = view.topology();
     UnownedSlots moving = topology.copies(self.id());
     for (int slot = 0; slot < Slots.COUNT; slot++) {
+      Node owner = topology.owner(slot);
       if (!view.serves(slot)
           && context.keyspace().slotSize(slot) > 0
-          && topology.owner(slot) instanceof Node owner
+          && owner != null
           && !view.isSelf(owner)
           && !view.isSelf(topology.target(slot))
           && !moving.incoming().get(slot)

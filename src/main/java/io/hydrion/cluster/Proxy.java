@@ -431,7 +431,8 @@ final class Proxy {
 
   /** Writes a command, or all of a transaction. */
   private static void write(Request request, RespWriter out) {
-    if (request.session().transaction() instanceof Transaction transaction) {
+    Transaction transaction = request.session().transaction();
+    if (transaction != null) {
       out.array(1);
       out.bulk("MULTI");
       transaction.commands().forEach(command -> write(command, out));

@@ -84,9 +84,9 @@ final class ServiceLog {
   }
 
   private String role(Topology topology) {
-    return topology.node(cluster.id()) instanceof Node self
-            && self.primary() instanceof String id
-            && topology.node(id) instanceof Node primary
+    Node self = topology.node(cluster.id());
+    Node primary = self != null && self.primary() != null ? topology.node(self.primary()) : null;
+    return primary != null
         ? "a replica of " + primary.info().address()
         : "a primary with " + topology.slots(cluster.id()).cardinality() + " slots";
   }
@@ -97,13 +97,15 @@ final class ServiceLog {
 
   /** Called with each new topology. */
   void roleChanged(TopologyView before, Topology next) {
-    if (!(before.self() instanceof Node old && next.node(old.id()) instanceof Node self)
-        || Objects.equals(old.primary(), self.primary())) {
+    Node old = before.self();
+    Node self = old != null ? next.node(old.id()) : null;
+    if (old == null || self == null || Objects.equals(old.primary(), self.primary())) {
       return;
     }
     String former = Objects.requireNonNullElse(old.primary(), old.id());
     String reason = "the cluster or an operator has reassigned it";
-    if (next.node(former) instanceof Node replaced
+    Node replaced = next.node(former);
+    if (replaced != null
         && !replaced.isPrimary()
         && before.topology().hasSlots(former)
         && next.slots(Objects.requireNonNull(replaced.primary()))

@@ -148,7 +148,8 @@ public final class SharedState {
   /** Replaces the users on all nodes by those of this node's file (ACL LOAD). */
   public @Nullable String loadUsers() {
     Map<String, AclRules> loaded = new HashMap<>();
-    if (users.read(loaded) instanceof String error) {
+    String error = users.read(loaded);
+    if (error != null) {
       return "ERR " + error;
     }
     Map<String, String> values = new HashMap<>();

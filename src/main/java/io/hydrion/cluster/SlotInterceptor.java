@@ -229,10 +229,11 @@ final class SlotInterceptor extends ClusterInterceptor {
 
   /** A node that starts or stops has no lease, but probably a good slot map. */
   private boolean redirectsWithoutLease(TopologyView view, int slot) {
+    Node owner = view.topology().owner(slot);
     return cluster.hasJoined()
         && cluster.quorum().isStartingOrStopping()
         && view.isUp()
-        && view.topology().owner(slot) instanceof Node owner
+        && owner != null
         && !view.isSelf(owner);
   }
 

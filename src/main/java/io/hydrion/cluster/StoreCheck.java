@@ -73,7 +73,8 @@ final class StoreCheck {
     }
     StoreCatalog catalog = topology.stores();
     StoreDefinition wanted = catalog.at(database);
-    if (stores.exists(database) && stores.of(database) instanceof NamedStore store) {
+    NamedStore store = stores.exists(database) ? stores.of(database) : null;
+    if (store != null) {
       StoreDefinition own = store.definition();
       return mayBeOwn
           || (wanted == null
@@ -126,9 +127,11 @@ final class StoreCheck {
       return stores.exists(number) || catalog.at(number) != null ? number : UNKNOWN;
     }
     String name = request.text(i, NAME_MAX);
-    if (catalog.find(name) instanceof StoreDefinition store) {
+    StoreDefinition store = catalog.find(name);
+    if (store != null) {
       return store.number();
     }
-    return stores.find(name) instanceof NamedStore own ? own.database() : UNKNOWN;
+    NamedStore own = stores.find(name);
+    return own != null ? own.database() : UNKNOWN;
   }
 }

@@ -164,8 +164,8 @@ public final class KeyWalk {
       PartitionScanner.Visitor visitor = key -> visit(Objects.requireNonNull(partition), key);
       reader.now = clock.millis();
       long until = reader.work + STEP;
-      boolean readsDisk =
-          partition != null && partition.cold() instanceof ColdKeys cold && cold.absent() > 0;
+      ColdKeys cold = partition != null ? partition.cold() : null;
+      boolean readsDisk = cold != null && cold.absent() > 0;
       int bucketWork = readsDisk ? DISK_READ : 1;
       BooleanSupplier wantsMore =
           () -> {

@@ -39,15 +39,15 @@ public final class ConfigException extends RuntimeException {
   public String report(String product) {
     StringBuilder out = new StringBuilder();
     out.append("\n*** FATAL CONFIG FILE ERROR (").append(product).append(") ***\n");
-    if (origin instanceof Origin at) {
-      out.append("Reading the ").append(at.source());
-      if (at.line() > 0) {
-        out.append(", at line ").append(at.line());
+    if (origin != null) {
+      out.append("Reading the ").append(origin.source());
+      if (origin.line() > 0) {
+        out.append(", at line ").append(origin.line());
       }
-      if (at.file() != null) {
-        out.append(at.line() > 0 ? " of " : " ").append(at.file());
+      if (origin.file() != null) {
+        out.append(origin.line() > 0 ? " of " : " ").append(origin.file());
       }
-      out.append("\n>>> '").append(at.text()).append("'\n");
+      out.append("\n>>> '").append(origin.text()).append("'\n");
     }
     return out.append(getMessage()).append('\n').toString();
   }

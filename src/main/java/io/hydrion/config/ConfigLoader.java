@@ -284,7 +284,8 @@ final class ConfigLoader {
   Config finish(@Nullable Path file, boolean ephemeralPort, boolean ephemeralHttpPort) {
     applyClusterFile();
     applyClusterShards();
-    if (KeyFiles.conflict(values, values) instanceof String conflict) {
+    String conflict = KeyFiles.conflict(values, values);
+    if (conflict != null) {
       throw new ConfigException(conflict);
     }
     checkLogFile();
@@ -323,7 +324,8 @@ final class ConfigLoader {
   }
 
   private static void requireHonoured(Directive<?> directive, Object value, Origin origin) {
-    if (directive.refusal(value) instanceof String refusal) {
+    String refusal = directive.refusal(value);
+    if (refusal != null) {
       throw new ConfigException(refusal, origin, directive.name());
     }
   }

@@ -94,7 +94,8 @@ public final class FilesInUse {
   public static void checkStart(Settings settings) {
     boolean hasFiles = !settings.isDirectoryTemporary() || settings.file() != null;
     FilesInUse files = new FilesInUse(settings, hasFiles ? RedisProcess.all() : List.of());
-    if (files.path(UNIXSOCKET) instanceof Path socket && UnixSockets.isInUse(socket)) {
+    Path socket = files.path(UNIXSOCKET);
+    if (socket != null && UnixSockets.isInUse(socket)) {
       files.add(UNIXSOCKET, socket, "another server");
     }
     files.requireNone();
@@ -117,11 +118,12 @@ public final class FilesInUse {
     if (isSame(redis.directory(), settings.get(DIR))) {
       add(DIR, settings.get(DIR), name(redis));
     }
-    if (path(PIDFILE) instanceof Path file && new PidFile(file).read() == redis.pid()) {
-      add(PIDFILE, file, name(redis));
+    Path pidFile = path(PIDFILE);
+    if (pidFile != null && new PidFile(pidFile).read() == redis.pid()) {
+      add(PIDFILE, pidFile, name(redis));
     }
-    if (path(LOGFILE) instanceof Path file
-        && ("\n" + tail(file)).contains("\n" + redis.pid() + ":")) {
+    Path file = path(LOGFILE);
+    if (file != null && ("\n" + tail(file)).contains("\n" + redis.pid() + ":")) {
       add(LOGFILE, file, name(redis));
     }
   }
@@ -134,9 +136,8 @@ public final class FilesInUse {
    */
   private static boolean runsWith(RedisProcess redis, Path file, ConfigLoader alone, Path base) {
     Path directory = alone.get(DIR);
-    if (redis.directory() instanceof Path actual
-        && !isSame(actual, directory)
-        && !isSame(base, directory)) {
+    Path actual = redis.directory();
+    if (actual != null && !isSame(actual, directory) && !isSame(base, directory)) {
       return false;
     }
     return new PidFile(directory.resolve(alone.get(PIDFILE))).read() == redis.pid()
@@ -154,7 +155,8 @@ public final class FilesInUse {
       add(DIR, settings.get(DIR), name(redis));
     }
     for (Directive<String> directive : FILES) {
-      if (path(directive) instanceof Path own
+      Path own = path(directive);
+      if (own != null
           && (directive == UNIXSOCKET || (Files.isRegularFile(own) && !own.startsWith("/dev")))
           && isSame(directory.resolve(alone.get(directive)), own)) {
         add(directive, own, name(redis));

@@ -358,7 +358,8 @@ abstract class Kind {
     Object parse(List<String> args, Object current) throws BadValue {
       Set<ShutdownOption> options = EnumSet.noneOf(ShutdownOption.class);
       for (String arg : args) {
-        if (ShutdownOption.named(arg) instanceof ShutdownOption option) {
+        ShutdownOption option = ShutdownOption.named(arg);
+        if (option != null) {
           options.add(option);
         } else if (!arg.equalsIgnoreCase(NONE)) {
           throw unknown();
@@ -415,7 +416,8 @@ abstract class Kind {
 
     @Override
     Object parse(List<String> args, Object current) throws BadValue {
-      if (check.fault(args.getFirst()) instanceof String fault) {
+      String fault = check.fault(args.getFirst());
+      if (fault != null) {
         throw new BadValue(fault);
       }
       return args.getFirst();

@@ -246,7 +246,8 @@ public final class Settings implements SettingsView {
       if (Glob.matches(pattern, directive.name())) {
         addMatch(directive.name(), directive, now, matches);
       }
-      if (directive.alias() instanceof String alias && Glob.matches(pattern, alias)) {
+      String alias = directive.alias();
+      if (alias != null && Glob.matches(pattern, alias)) {
         addMatch(alias, directive, now, matches);
       }
     }
@@ -335,7 +336,8 @@ public final class Settings implements SettingsView {
       }
     }
     if (fileDirective != null) {
-      if (KeyFiles.conflict(after, config.values) instanceof String conflict) {
+      String conflict = KeyFiles.conflict(after, config.values);
+      if (conflict != null) {
         return failed(fileDirective, conflict);
       }
     }
@@ -359,7 +361,8 @@ public final class Settings implements SettingsView {
     List<ApplyHook> done = new ArrayList<>();
     for (Map.Entry<ApplyHook, String> entry : toRun.entrySet()) {
       done.add(entry.getKey());
-      if (run(entry.getKey()) instanceof String refusal) {
+      String refusal = run(entry.getKey());
+      if (refusal != null) {
         publish(before);
         done.forEach(this::run);
         return failed(entry.getValue(), refusal);

@@ -163,12 +163,15 @@ final class ClusterMember implements AutoCloseable {
         Stream.of(
             new Watchdog.Part(
                 "Its append log",
-                () -> journal.log() instanceof AppendLog log ? log.oldestTask() : Watchdog.IDLE,
-                () ->
-                    Watchdog.DISK_TIMEOUT_MILLIS
-                        + (journal.log() instanceof AppendLog log
-                            ? log.pendingBytes() / DISK_BYTES_PER_MILLI
-                            : 0)),
+                () -> {
+                  AppendLog current = journal.log();
+                  return current != null ? current.oldestTask() : Watchdog.IDLE;
+                },
+                () -> {
+                  AppendLog current = journal.log();
+                  return Watchdog.DISK_TIMEOUT_MILLIS
+                      + (current != null ? current.pendingBytes() / DISK_BYTES_PER_MILLI : 0);
+                }),
             new Watchdog.Part(
                 "Each of its event loops", server::pingLoops, () -> LOOP_TIMEOUT_MILLIS));
     return Stream.concat(core, engine.modules.livenessChecks.stream()).toList();

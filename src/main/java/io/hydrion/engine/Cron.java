@@ -69,7 +69,8 @@ final class Cron implements Scheduler, AutoCloseable {
   @Override
   public void close() {
     executor.shutdownNow();
-    if (thread instanceof Thread running && running != Thread.currentThread()) {
+    Thread running = thread;
+    if (running != null && running != Thread.currentThread()) {
       try {
         running.join(CLOSE_MILLIS_MAX);
       } catch (InterruptedException e) {

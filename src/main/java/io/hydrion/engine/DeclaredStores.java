@@ -143,7 +143,8 @@ final class DeclaredStores {
         if (!policy.equals(StoreOptions.AUTOMATIC)) {
           var unused = EvictionPolicies.create(policy);
         }
-        if (store.number() > 0 && names.put(store.number(), store.name()) instanceof String other) {
+        String other = store.number() > 0 ? names.put(store.number(), store.name()) : null;
+        if (other != null) {
           throw new IllegalArgumentException(
               "database " + store.number() + " is the store '" + other + "'");
         }

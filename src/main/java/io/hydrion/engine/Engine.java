@@ -511,7 +511,8 @@ public final class Engine implements AutoCloseable {
     if (replication.isStale()) {
       return Errors.STALE;
     }
-    return joined != null && joined.unready() instanceof String error ? error : modules.unready();
+    String error = joined != null ? joined.unready() : null;
+    return error != null ? error : modules.unready();
   }
 
   /**
@@ -574,10 +575,12 @@ public final class Engine implements AutoCloseable {
     if (group != null) {
       startGroup(group);
     }
-    if (cluster instanceof Cluster joined) {
+    Cluster joined = cluster;
+    if (joined != null) {
       joined.join();
     }
-    if (migrations instanceof SlotMigrations mover) {
+    SlotMigrations mover = migrations;
+    if (mover != null) {
       mover.start();
     }
   }
@@ -652,7 +655,8 @@ public final class Engine implements AutoCloseable {
     for (int i = 0; i < LEAK_WAIT_MILLIS && leaks() != null; i++) {
       LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1));
     }
-    if (leaks() instanceof String leaks) {
+    String leaks = leaks();
+    if (leaks != null) {
       throw new AssertionError(leaks);
     }
   }

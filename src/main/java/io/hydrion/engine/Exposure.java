@@ -120,7 +120,8 @@ public final class Exposure {
     if (settings.get(CLUSTER_ENABLED)) {
       addPort("cluster bus", Announcement.busPort(settings), bind);
     }
-    if (settings.getOrNull(UNIXSOCKET) instanceof String socket) {
+    String socket = settings.getOrNull(UNIXSOCKET);
+    if (socket != null) {
       listeners.add("RESP: Unix socket " + settings.resolveExternal(socket));
       risk(
           (settings.get(UNIXSOCKETPERM) & 2) != 0,
@@ -177,7 +178,8 @@ public final class Exposure {
     risk(
         isReachable && !plain.isEmpty(),
         "passwords and data cross the network unencrypted: " + String.join(", ", plain));
-    if (settings.getOrNull(REQUIREPASS) instanceof String password) {
+    String password = settings.getOrNull(REQUIREPASS);
+    if (password != null) {
       byte[] bytes = Bytes.of(ConfigText.toByteString(password));
       risk(
           users.isDefaultOpen() || users.login("default", bytes) == null,

@@ -476,7 +476,8 @@ public final class Server implements AutoCloseable {
   public boolean requestStop(Set<ShutdownOption> options) {
     SlotMigrations moves = engine.migrations();
     if (moves != null && settings().get(CLUSTER_LEAVE_ON_STOP) && !isStopRequested()) {
-      if (moves.leaveWithin(LEAVE_MILLIS_MAX) instanceof String error) {
+      String error = moves.leaveWithin(LEAVE_MILLIS_MAX);
+      if (error != null) {
         LOG.warn("This node stops as a member of the cluster: {}", error);
       }
     }
@@ -509,7 +510,8 @@ public final class Server implements AutoCloseable {
     }
     closed = true;
     stopRequested.countDown();
-    if (warmUp instanceof WarmUp running) {
+    WarmUp running = warmUp;
+    if (running != null) {
       running.close();
     }
     synchronized (gatewayLock) {
@@ -526,7 +528,8 @@ public final class Server implements AutoCloseable {
       engine.persistence.durability().aofRewriter().awaitLog();
     }
     engine.close();
-    if (temporaryDirectory instanceof Path directory) {
+    Path directory = temporaryDirectory;
+    if (directory != null) {
       FileDisk.deleteTemporary(directory);
     }
   }

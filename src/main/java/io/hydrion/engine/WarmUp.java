@@ -90,7 +90,8 @@ final class WarmUp implements AutoCloseable {
 
   /** Whether the calling thread works for a throw-away server, which must leave no trace. */
   static boolean ownsCurrentThread() {
-    return CURRENT.get() instanceof WarmUp warmUp && warmUp.isRunning;
+    WarmUp warmUp = CURRENT.get();
+    return warmUp != null && warmUp.isRunning;
   }
 
   private void run() {

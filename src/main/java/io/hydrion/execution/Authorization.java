@@ -126,7 +126,8 @@ public final class Authorization {
         requireNonNull(request.worker().context().commands().findByOriginalName(name));
     Arguments withoutKeys = new WordArguments(List.of(name));
     int database = request.db().index();
-    if (user.check(command, withoutKeys, database) instanceof Denial denial) {
+    Denial denial = user.check(command, withoutKeys, database);
+    if (denial != null) {
       throw new CommandError("NOPERM " + denial.describe(user.name(), name, ""));
     }
     return user.keys(command, withoutKeys, database, false);

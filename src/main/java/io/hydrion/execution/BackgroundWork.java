@@ -165,7 +165,8 @@ public final class BackgroundWork {
 
   /** Interrupts the work that a client waits for, which makes the pending I/O fail. */
   public void interrupt(Session session) {
-    if (session.backgroundThread() instanceof Thread thread) {
+    Thread thread = session.backgroundThread();
+    if (thread != null) {
       thread.interrupt();
     }
   }

@@ -182,7 +182,8 @@ public final class Blocking {
 
   /** Ends the wait of a client, if it is blocked, with an error. */
   public void refuse(Session session, String error) {
-    if (session.waiter() instanceof BlockedClient waiter && end(waiter, out -> out.error(error))) {
+    BlockedClient waiter = session.waiter();
+    if (waiter != null && end(waiter, out -> out.error(error))) {
       countFailure(waiter);
     }
   }
@@ -196,7 +197,8 @@ public final class Blocking {
 
   /** Ends the wait of a client, if it is blocked, as if it had timed out. */
   public void timeOut(Session session) {
-    if (session.waiter() instanceof BlockedClient waiter) {
+    BlockedClient waiter = session.waiter();
+    if (waiter != null) {
       boolean unused = end(waiter, waiter.timeoutReply);
     }
   }
@@ -285,7 +287,8 @@ public final class Blocking {
       shard.unlock();
     }
     for (BlockedClient waiter : waiting) {
-      if (executor.serve(worker, waiter) instanceof OwnedBytes reply) {
+      OwnedBytes reply = executor.serve(worker, waiter);
+      if (reply != null) {
         waiter.session.setWaiter(null);
         release(waiter.session, reply, worker.effects().position(), worker.takeServedUnconfirmed());
       } else if (there && !existsNow(shard, key, entry)) {

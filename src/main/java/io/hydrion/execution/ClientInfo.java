@@ -127,7 +127,8 @@ public final class ClientInfo {
     if (tracking != Tracker.Mode.OFF) {
       flags.append('t');
     }
-    if (Tracker.of(session) instanceof Tracker tracker && tracker.isRedirectBroken()) {
+    Tracker tracker = Tracker.of(session);
+    if (tracker != null && tracker.isRedirectBroken()) {
       flags.append('R');
     }
     if (tracking == Tracker.Mode.BCAST) {

@@ -387,8 +387,9 @@ public final class CommandExecutor {
       } else {
         worker.locks().awaitAll(shards);
       }
+      String error = writes ? serverFlags.writeError() : null;
       CommandHandler handler =
-          writes && serverFlags.writeError() instanceof String error
+          error != null
               ? (again, reply) -> reply.error(error)
               : decorator.apply(request.command(), then);
       RespWriter out = worker.out();

@@ -151,7 +151,8 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
 
   /** Shows a read or a change of a key to its store's estimate of the hit rate. */
   private void sample(Entry entry, boolean isRead, boolean exists) {
-    if (stores.curve(index) instanceof MissRatioCurve curve && curve.follows(entry.hash())) {
+    MissRatioCurve curve = stores.curve(index);
+    if (curve != null && curve.follows(entry.hash())) {
       long bytes = exists ? partition(entry).bytesOf(entry) : 0;
       long expireAt = exists ? entry.expireAt() : Partition.NEVER;
       if (isRead) {
@@ -168,7 +169,8 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
   }
 
   private void count(NamedStore.Count what) {
-    if (stores.of(index) instanceof NamedStore store) {
+    NamedStore store = stores.of(index);
+    if (store != null) {
       store.count(what);
     }
   }
@@ -235,7 +237,8 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
       }
       return false;
     }
-    if (partition.cold() instanceof ColdKeys cold) {
+    ColdKeys cold = partition.cold();
+    if (cold != null) {
       worker.storeRules().load(request, cold, entry);
     }
     if (request.hasFlag(CommandFlags.CHANGES)) {
@@ -333,8 +336,8 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
   /** Sets a key to an argument of the running command. A large one is not copied. */
   public void setString(Entry entry, int argument, long expireAt) {
     int length = request.length(argument);
-    if (length < Arena.SHARED_MIN
-        || !(request.largeArgument(argument) instanceof LargeArgument large)) {
+    LargeArgument large = length < Arena.SHARED_MIN ? null : request.largeArgument(argument);
+    if (large == null) {
       setString(entry, request.bytes(argument), request.offset(argument), length, expireAt);
       return;
     }
@@ -792,7 +795,8 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
   /** Signals to clients blocked on a key that they may now be served. */
   public void ready(Entry entry) {
     if (waiters.size() > 0) {
-      if (waiters.awaited(index, entry) instanceof DatabaseKey key) {
+      DatabaseKey key = waiters.awaited(index, entry);
+      if (key != null) {
         worker.changes().addReady(key);
       }
     }
@@ -826,7 +830,8 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
   }
 
   private void flushAfter(CompletionStage<?> task) {
-    if (worker.current() instanceof Session writer) {
+    Session writer = worker.current();
+    if (writer != null) {
       writer.output().flushAfter(task);
     }
   }

@@ -20,12 +20,14 @@ public final class Databases {
   public static void flush(Database db, boolean lazily) {
     Worker worker = db.worker();
     Keyspace keyspace = worker.context().keyspace();
-    if (keyspace.stores().curve(db.index()) instanceof MissRatioCurve curve) {
+    MissRatioCurve curve = keyspace.stores().curve(db.index());
+    if (curve != null) {
       curve.flushed();
     }
     KeyListeners listeners = begin(worker);
     for (int i = 0; i < keyspace.shardCount(); i++) {
-      if (keyspace.shard(i).partition(db.index()) instanceof Partition partition) {
+      Partition partition = keyspace.shard(i).partition(db.index());
+      if (partition != null) {
         listeners.partitionReplaced(i, db.index(), partition, null, db);
         worker.stats().dirty += partition.size();
         worker.stats().lazyFreed += lazily ? partition.size() : 0;

@@ -416,10 +416,9 @@ public final class Effects {
 
   /** Adds an argument of the current command. A large one is not copied. */
   public Effects argument(Arguments arguments, int i) {
-    if (isKept
-        && arguments instanceof Request request
-        && request.largeArgument(i) instanceof LargeArgument large
-        && mayInsert(arguments.length(i))) {
+    LargeArgument large =
+        isKept && arguments instanceof Request request ? request.largeArgument(i) : null;
+    if (large != null && mayInsert(arguments.length(i))) {
       missing--;
       if (reserve(NUMBER_MAX)) {
         putCount('$', arguments.length(i));

@@ -73,7 +73,8 @@ final class KeyspaceNotifier {
   }
 
   private void publish(Worker worker, byte[] channel, byte[] payload) {
-    boolean isReplayed = worker.current() instanceof Session session && session.isPrimary();
+    Session session = worker.current();
+    boolean isReplayed = session != null && session.isPrimary();
     pubSub.notify(worker, channel, payload, isReplayed);
   }
 

@@ -101,7 +101,8 @@ public abstract sealed class RequestArguments implements Arguments permits Reque
 
   @Override
   public ByteBuffer buffer(int i) {
-    if (largeArgument(i) instanceof LargeArgument large) {
+    LargeArgument large = largeArgument(i);
+    if (large != null) {
       return large.bytes();
     } else if (viewed != bytes) {
       viewed = bytes;
@@ -125,7 +126,8 @@ public abstract sealed class RequestArguments implements Arguments permits Reque
     }
 
     byte[] bytes(int position, byte[] otherwise) {
-      if (!(decoder.detached(position) instanceof LargeArgument large)) {
+      LargeArgument large = decoder.detached(position);
+      if (large == null) {
         return otherwise;
       }
       return copies.computeIfAbsent(position, any -> copy(large.bytes()));

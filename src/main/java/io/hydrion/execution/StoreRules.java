@@ -110,9 +110,8 @@ public final class StoreRules {
     private long prefetch(Keyspace keyspace) {
       Entry entry = new Entry().key(key, 0, key.length, keyspace.seed());
       Partition partition = keyspace.shardOfSlot(entry.slot()).partition(database);
-      return partition != null && partition.cold() instanceof ColdKeys cold
-          ? cold.prefetch(entry, withValue)
-          : 0;
+      ColdKeys cold = partition != null ? partition.cold() : null;
+      return cold != null ? cold.prefetch(entry, withValue) : 0;
     }
   }
 
@@ -131,26 +130,33 @@ public final class StoreRules {
     Authorization.requireDatabases(request);
     if (!stores.exists(request.db().index()) && !request.isGlobal()) {
       throw new CommandError("ERR the selected store has been dropped");
-    } else if (request.command().has(CommandFlags.WRITE)
-        && !request.isReplaying()
-        && stores.of(request.db().index()) instanceof NamedStore store
+    }
+    NamedStore store =
+        request.command().has(CommandFlags.WRITE) && !request.isReplaying()
+            ? stores.of(request.db().index())
+            : null;
+    if (store != null
         && (request.command().has(CommandFlags.DENYOOM)
             ? worker.isNested() && store.isOverrun()
             : GROWING.contains(request.command().name()) && store.isStalled())) {
       store.count(NamedStore.Count.REJECTED_WRITES);
       throw new CommandError(Errors.OUT_OF_MEMORY);
-    } else if (!(stores.tier() instanceof Stores.Tier tier)) {
+    }
+    Stores.Tier tier = stores.tier();
+    if (tier == null) {
       return;
-    } else if (request.command().has(CommandFlags.WRITE)
-        && tier.disk().writeFailure() instanceof TierException failure
-        && wouldPileUp(request, tier)) {
+    }
+    TierException failure =
+        request.command().has(CommandFlags.WRITE) ? tier.disk().writeFailure() : null;
+    if (failure != null && wouldPileUp(request, tier)) {
       throw failure;
     } else if (!request.command().hasOneKey()) {
       // A key that came into the index later would move the others under the handler.
       boolean unused =
           request.keys(
               (i, flags) -> {
-                if (partitionOf(request, i) instanceof Partition in && in.cold() != null) {
+                Partition in = partitionOf(request, i);
+                if (in != null && in.cold() != null) {
                   in.find(entry);
                 }
               });
@@ -164,10 +170,11 @@ public final class StoreRules {
       return false;
     }
     // Even EXPIRE makes a value dirty, and each deletion leaves a tombstone.
+    NamedStore store = stores.of(request.db().index());
     return tier.disk().tombstoneMemory() > worker.context().budget().smallShare()
         || (needsValue(request)
             && !request.isReplaying()
-            && stores.of(request.db().index()) instanceof NamedStore store
+            && store != null
             && store.isTiered()
             && store.hasOutrunDisk());
   }
@@ -213,16 +220,18 @@ public final class StoreRules {
     } else {
       request.route(this::wantIfCold);
     }
+    NamedStore store = stores.of(request.db().index());
     return !wanted.isEmpty()
         || (request.hasFlag(CommandFlags.DENYOOM | CommandFlags.MAY_REPLICATE)
-            && stores.of(request.db().index()) instanceof NamedStore store
+            && store != null
             && store.isTiered()
             && (store.hasOutrunDisk() || (store.isOverDisk() && store.hasAbsentKeys())));
   }
 
   private void wantIfCold(Request request, int argument) {
-    if (partitionOf(request, argument) instanceof Partition partition
-        && partition.cold() instanceof ColdKeys cold
+    Partition partition = partitionOf(request, argument);
+    ColdKeys cold = partition != null ? partition.cold() : null;
+    if (cold != null
         && partition.isHeld()
         && cold.needsRead(entry, true)
         && cold.needsRead(entry, needsValue(request))) {
@@ -309,8 +318,11 @@ public final class StoreRules {
     loadedBytes = 0;
     if (stores.forcedEngine() != StoreOptions.Engine.MEMORY) {
       demoteAll();
-    } else if (mayHaveGrown && stores.of(request.db().index()) instanceof NamedStore store) {
-      demote(store, !request.mayOffload());
+    } else {
+      NamedStore store = mayHaveGrown ? stores.of(request.db().index()) : null;
+      if (store != null) {
+        demote(store, !request.mayOffload());
+      }
     }
   }
 
@@ -318,9 +330,8 @@ public final class StoreRules {
    * @param mayTakeLong if not, whatever would is left to the threads of the tier
    */
   void demote(NamedStore store, boolean mayTakeLong) {
-    if (store.isTiered()
-        && (mayTakeLong
-            || !(stores.tier() instanceof Stores.Tier tier && tier.disk().isBehind()))) {
+    Stores.Tier tier = stores.tier();
+    if (store.isTiered() && (mayTakeLong || !(tier != null && tier.disk().isBehind()))) {
       long unused = store.demote(store.options().maxmemory(), worker.nowMillis(), mayTakeLong);
     }
   }
@@ -386,7 +397,8 @@ public final class StoreRules {
             expire(key, partition, defaultExpiry(request, store));
           }
           ColdRecord.compress(partition, entry, store.options().compression());
-          if (store.curve() instanceof MissRatioCurve curve && curve.follows(entry.hash())) {
+          MissRatioCurve curve = store.curve();
+          if (curve != null && curve.follows(entry.hash())) {
             long bytes = partition.bytesOf(entry);
             curve.changed(entry.hash(), bytes, entry.expireAt(), worker.nowMillis());
           }

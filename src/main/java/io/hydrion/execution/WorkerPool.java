@@ -33,7 +33,8 @@ public final class WorkerPool {
   /** See {@link Worker#forgetValues}. */
   void forgetValues() {
     for (int i = idle.size(); i > 0; i--) {
-      if (idle.poll() instanceof Worker worker) {
+      Worker worker = idle.poll();
+      if (worker != null) {
         worker.forgetValues();
         release(worker);
       }

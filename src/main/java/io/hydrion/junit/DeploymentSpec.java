@@ -32,7 +32,8 @@ record DeploymentSpec(List<String> directives, int shards, int replicas, boolean
     for (Annotation annotation : type.getDeclaredAnnotations()) {
       collect(annotation.annotationType(), seen, to);
     }
-    if (type.getDeclaredAnnotation(HydrionTest.class) instanceof HydrionTest own) {
+    HydrionTest own = type.getDeclaredAnnotation(HydrionTest.class);
+    if (own != null) {
       to.add(own);
     }
   }

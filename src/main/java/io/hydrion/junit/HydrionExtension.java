@@ -91,7 +91,8 @@ public final class HydrionExtension
 
   @SuppressWarnings("deprecation") // its replacement computeIfAbsent requires JUnit 6
   private static LocalDeployment deployment(ExtensionContext context) {
-    if (usesSpring(context) && SpringSupport.deployment(context) instanceof LocalDeployment bean) {
+    LocalDeployment bean = usesSpring(context) ? SpringSupport.deployment(context) : null;
+    if (bean != null) {
       return bean;
     }
     DeploymentSpec spec = spec(context);

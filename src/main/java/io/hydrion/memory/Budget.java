@@ -152,7 +152,8 @@ public final class Budget {
   }
 
   private void growReservation(Reservation held, long more) {
-    if (supervisor instanceof Supervisor current) {
+    Supervisor current = supervisor;
+    if (current != null) {
       current.beforeGrowth(more);
     }
     long missing = Math.max(0, bytes.get() + more - held.bytes());
@@ -262,7 +263,8 @@ public final class Budget {
     } else if (parent != null) {
       parent.check();
     } else {
-      if (supervisor instanceof Supervisor current) {
+      Supervisor current = supervisor;
+      if (current != null) {
         current.check();
       }
       long now = clock.nanos();

@@ -68,7 +68,8 @@ public final class BufferPool {
 
   /** Drops an idle array whose work a new one of this length will do, or each size would stay. */
   private static synchronized void dropSuperseded(int length) {
-    if (IDLE.lowerKey(length) instanceof Integer shorter && shorter > length / 2) {
+    Integer shorter = IDLE.lowerKey(length);
+    if (shorter != null && shorter > length / 2) {
       drop(shorter);
     }
   }

@@ -112,7 +112,8 @@ final class PageHeap {
 
   /** Adds a dirty run, so that nobody has to wait for its pages to be faulted in. */
   void prefault(int length) {
-    if (takeClean(length) instanceof Run run) {
+    Run run = takeClean(length);
+    if (run != null) {
       for (int at = 0; at < length; at += VirtualMemory.PAGE) {
         run.slab.put(run.offset + at, (byte) 0);
       }
@@ -180,12 +181,14 @@ final class PageHeap {
   @GuardedBy("this")
   private void add(Run run, NavigableSet<Run> runs) {
     Run merged = run;
-    if (run.next instanceof Run next && next.freeIn == runs) {
+    Run next = run.next;
+    if (next != null && next.freeIn == runs) {
       remove(next, runs);
       run.length += next.length;
       link(run, next.next);
     }
-    if (run.previous instanceof Run previous && previous.freeIn == runs) {
+    Run previous = run.previous;
+    if (previous != null && previous.freeIn == runs) {
       remove(previous, runs);
       previous.length += run.length;
       link(previous, run.next);

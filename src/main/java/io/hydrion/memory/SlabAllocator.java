@@ -218,9 +218,10 @@ public final class SlabAllocator {
   }
 
   private void prefaultIfGrowing(PageHeap from) {
+    Executor executor = background;
     if (from.dirtyBytes() < PREFAULT_BYTES / 2
         && activeBytes() > 4 * PREFAULT_BYTES
-        && background instanceof Executor executor
+        && executor != null
         && isPrefaulting.compareAndSet(false, true)) {
       executor.execute(
           () -> {

@@ -54,7 +54,8 @@ public final class Errors {
 
   /** The reply to a command that has found no memory. It names the setting to raise. */
   public static String of(NoMemoryException failure) {
-    return failure.workError() instanceof String error ? error : OUT_OF_MEMORY;
+    String error = failure.workError();
+    return error != null ? error : OUT_OF_MEMORY;
   }
 
   public static String wrongArity(String command) {

@@ -204,7 +204,8 @@ public final class PrimaryLink implements Runnable {
   /** Ends the connection for good, and waits until no more of it will be applied. */
   void close() {
     isClosed = true;
-    if (applying instanceof ReplicationApplier applier) {
+    ReplicationApplier applier = applying;
+    if (applier != null) {
       applier.stop();
     }
     disconnect();
@@ -224,7 +225,8 @@ public final class PrimaryLink implements Runnable {
 
   /** Ends the current connection; the thread begins another one. */
   void disconnect() {
-    if (link instanceof Network.Link current) {
+    Network.Link current = link;
+    if (current != null) {
       current.close();
     }
   }
@@ -260,15 +262,15 @@ public final class PrimaryLink implements Runnable {
   }
 
   private void recordFailure(Throwable e) {
-    long since = failure instanceof Failure first ? first.sinceMillis : clock.monotonicMillis();
+    Failure first = failure;
+    long since = first != null ? first.sinceMillis : clock.monotonicMillis();
     failure = new Failure(Objects.requireNonNullElse(e.getMessage(), e.toString()), since);
   }
 
   private void recordDivergence(String reason) {
     long now = clock.monotonicMillis();
-    if (divergence instanceof Divergence last
-        && last.isRepaired
-        && now - last.sinceMillis >= RESYNC_MILLIS_MAX) {
+    Divergence last = divergence;
+    if (last != null && last.isRepaired && now - last.sinceMillis >= RESYNC_MILLIS_MAX) {
       resyncMillis = 0;
     }
     divergence = new Divergence(reason, now, false);
@@ -278,9 +280,8 @@ public final class PrimaryLink implements Runnable {
   private long nextDelayMillis() {
     long delay = retryMillis;
     retryMillis = Math.min(2 * retryMillis, RETRY_MILLIS_MAX);
-    if (divergence instanceof Divergence last
-        && !last.isRepaired
-        && (state == State.SYNC || state == State.CONNECTED)) {
+    Divergence last = divergence;
+    if (last != null && !last.isRepaired && (state == State.SYNC || state == State.CONNECTED)) {
       delay = Math.max(delay, resyncMillis);
       resyncMillis = Math.clamp(2 * resyncMillis, RETRY_MILLIS_MAX, RESYNC_MILLIS_MAX);
       LOG.warn("This replica lacks a change, and asks for a full sync in {} ms.", delay);
@@ -333,7 +334,8 @@ public final class PrimaryLink implements Runnable {
       } finally {
         replication.sessions().remove(primary);
         applier.close();
-        if (applier.divergence() instanceof String reason) {
+        String reason = applier.divergence();
+        if (reason != null) {
           replication.requireFullSync();
           recordDivergence(reason);
         }
@@ -345,8 +347,9 @@ public final class PrimaryLink implements Runnable {
 
   /** Any other primary may be of another make. Over TLS, a full one does not say that it is. */
   private boolean asksForReservedPlace(Network.Link opened) {
+    Failure last = failure;
     return replication.nodes() != null
-        || (failure instanceof Failure last
+        || (last != null
             && (opened.isEncrypted() || last.reason.contains(AdmissionControl.TOO_MANY)));
   }
 
@@ -414,7 +417,8 @@ public final class PrimaryLink implements Runnable {
         }
         fallback = null;
         retryMillis = RETRY_MILLIS_MIN;
-        if (divergence instanceof Divergence last && !last.isRepaired) {
+        Divergence last = divergence;
+        if (last != null && !last.isRepaired) {
           divergence = new Divergence(last.reason, clock.monotonicMillis(), true);
         }
       } catch (IOException e) {

@@ -136,14 +136,16 @@ public final class Replicas {
   /** Called when a connection has ended. */
   public void forget(Session session) {
     waiting.remove(session);
-    if (bySession.remove(session) instanceof Replica replica) {
+    Replica replica = bySession.remove(session);
+    if (replica != null) {
       if (replica.hasUnconfirmedCopy()) {
         failedSyncs.failed(replica, now());
       }
       boolean hasSpace = away.size() < AWAY_MAX && settings.get(REPL_LOG_RETENTION) > 0;
       if (replica.isOnline() && replica.port() > 0 && hasSpace) {
         replica.leave(now());
-        if (away.put(name(replica), replica) instanceof Replica before) {
+        Replica before = away.put(name(replica), replica);
+        if (before != null) {
           before.free();
         }
       } else {
@@ -160,7 +162,8 @@ public final class Replicas {
 
   /** Called when a replica resumes or gets a full sync. */
   private void expireDisconnected(Replica back) {
-    if (away.remove(name(back)) instanceof Replica before) {
+    Replica before = away.remove(name(back));
+    if (before != null) {
       before.free();
     }
   }
@@ -406,7 +409,8 @@ public final class Replicas {
    * @param synced -1: unknown
    */
   public void acknowledge(Session session, long offset, long synced) {
-    if (bySession.get(session) instanceof Replica replica) {
+    Replica replica = bySession.get(session);
+    if (replica != null) {
       if (replica.acknowledge(offset, synced, now())) {
         LOG.info("Synchronization with replica {} succeeded", session.address());
         failedSyncs.succeeded(replica);

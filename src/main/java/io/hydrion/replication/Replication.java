@@ -467,7 +467,8 @@ public final class Replication implements AutoCloseable {
 
   /** Schedules an acknowledgement, if the request came from the primary. */
   public void acknowledge(Session asking) {
-    if (link instanceof PrimaryLink current && asking.isPrimary()) {
+    PrimaryLink current = link;
+    if (current != null && asking.isPrimary()) {
       current.acknowledgeSoon();
     }
   }

@@ -76,7 +76,8 @@ final class ReplicationHandshake {
     long port =
         announced == 0 ? settings.get(Tls.peersUseTlsPort(settings) ? TLS_PORT : PORT) : announced;
     configure("listening-port", Long.toString(port));
-    if (settings.getOrNull(REPLICA_ANNOUNCE_IP) instanceof String address) {
+    String address = settings.getOrNull(REPLICA_ANNOUNCE_IP);
+    if (address != null) {
       configure("ip-address", address);
     }
     configure("capa", "eof", "capa", "psync2", "capa", "events");
@@ -94,10 +95,13 @@ final class ReplicationHandshake {
     }
     if (password == null || NodeLogin.isOn(settings)) {
       proveSecret();
-    } else if (settings.getOrNull(MASTERUSER) instanceof String user) {
-      auth("AUTH", ConfigText.toByteString(user), ConfigText.toByteString(password));
     } else {
-      auth("AUTH", ConfigText.toByteString(password));
+      String user = settings.getOrNull(MASTERUSER);
+      if (user != null) {
+        auth("AUTH", ConfigText.toByteString(user), ConfigText.toByteString(password));
+      } else {
+        auth("AUTH", ConfigText.toByteString(password));
+      }
     }
   }
 
@@ -124,7 +128,8 @@ final class ReplicationHandshake {
    * node has restarted with an old topology, and its former primary has other slots today.
    */
   private void checkNode() throws IOException {
-    if (replication.nodes() instanceof Replication.NodePair expected) {
+    Replication.NodePair expected = replication.nodes();
+    if (expected != null) {
       String reply =
           ask(
               "REPLCONF",

@@ -83,7 +83,8 @@ public final class ReplicationHistory {
   }
 
   private void resize() {
-    if (backlog instanceof Backlog current) {
+    Backlog current = backlog;
+    if (current != null) {
       resize(current);
     }
   }
@@ -189,7 +190,8 @@ public final class ReplicationHistory {
   }
 
   private void close() {
-    if (backlog instanceof Backlog current) {
+    Backlog current = backlog;
+    if (current != null) {
       journal.remove(current);
       current.close();
       backlog = null;
@@ -260,14 +262,16 @@ public final class ReplicationHistory {
 
   /** Keeps no more than fits into memory: no replica will be served any more. */
   void leaveDisk() {
-    if (backlog instanceof Backlog current) {
+    Backlog current = backlog;
+    if (current != null) {
       current.close();
     }
   }
 
   /** Saves the backlog once the stream has stopped growing. */
   synchronized void save(BacklogFile file) {
-    if (backlog instanceof Backlog current) {
+    Backlog current = backlog;
+    if (current != null) {
       try {
         file.write(knownId(offset()), current);
       } catch (IOException e) {

@@ -126,7 +126,8 @@ final class CommandCaller {
    * @return the value of its reply, which may be an error table
    */
   @Nullable Object call(@Nullable Object[] args) {
-    if (take(args) instanceof LuaTable wrong) {
+    LuaTable wrong = take(args);
+    if (wrong != null) {
       return wrong;
     }
     Worker w = worker;
@@ -134,7 +135,8 @@ final class CommandCaller {
     ScriptRun current = run;
     assert w != null && running != null && current != null;
     CommandSpec command = resolve(running, args.length);
-    if (refuse(current, running, command, args.length) instanceof String refusal) {
+    String refusal = refuse(current, running, command, args.length);
+    if (refusal != null) {
       context.telemetry().errors().count(refusal);
       if (command != null) {
         w.stats().rejected[command.id()]++;
@@ -192,8 +194,9 @@ final class CommandCaller {
           + Authorization.describe(denial, current.session, request);
     } else if (current.isReadOnly && command.has(CommandFlags.WRITE | CommandFlags.MAY_REPLICATE)) {
       return "ERR Write commands are not allowed from read-only scripts.";
-    } else if (command.has(CommandFlags.DENYOOM)
-        && enterStore(current, request) instanceof String full) {
+    }
+    String full = command.has(CommandFlags.DENYOOM) ? enterStore(current, request) : null;
+    if (full != null) {
       return full;
     } else if (!command.has(CommandFlags.WRITE) || current.hasWritten) {
       return null;
@@ -222,9 +225,12 @@ final class CommandCaller {
       return null;
     }
     NamedStore store = context.keyspace().stores().of(database);
-    if (store != null && store.refusal() instanceof String error) {
-      store.count(NamedStore.Count.REJECTED_WRITES);
-      return error;
+    if (store != null) {
+      String error = store.refusal();
+      if (error != null) {
+        store.count(NamedStore.Count.REJECTED_WRITES);
+        return error;
+      }
     }
     current.admittedDatabase = database;
     return null;

@@ -46,8 +46,8 @@ final class DeclaredKeys {
 
   /** Whether the arguments name a command that may compute for long. */
   static boolean isQuery(CommandTable commands, List<AbstractValue> arguments) {
-    return command(commands, arguments) instanceof CommandSpec command
-        && command.has(CommandTrait.QUERY);
+    CommandSpec command = command(commands, arguments);
+    return command != null && command.has(CommandTrait.QUERY);
   }
 
   /** Whether the arguments name a command that may follow a value's links to other keys. */

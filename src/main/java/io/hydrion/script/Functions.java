@@ -71,7 +71,8 @@ public final class Functions {
     void add(Collection<FunctionLibrary> added) throws InvalidScriptException {
       List<FunctionLibrary> replaced = new ArrayList<>();
       for (FunctionLibrary library : added) {
-        if (remove(library.name()) instanceof FunctionLibrary old) {
+        FunctionLibrary old = remove(library.name());
+        if (old != null) {
           replaced.add(old);
         }
       }

@@ -109,7 +109,8 @@ final class RedisLibrary {
   }
 
   private Object mayCall(@Nullable Object[] args) {
-    if (caller.take(args) instanceof LuaTable wrong) {
+    LuaTable wrong = caller.take(args);
+    if (wrong != null) {
       throw ScriptErrors.raise(wrong);
     }
     Boolean isAllowed = caller.isAllowed(args);

@@ -83,7 +83,8 @@ final class Sandbox {
   static void protect(LuaState lua, LuaTable globals) {
     rejectUnknown(lua, globals);
     protect(globals);
-    if (lua.stringMetatable() instanceof LuaTable strings) {
+    LuaTable strings = lua.stringMetatable();
+    if (strings != null) {
       protect(strings);
     }
   }
@@ -116,7 +117,8 @@ final class Sandbox {
         protect(inner);
       }
     }
-    if (table.metatable() instanceof LuaTable metatable) {
+    LuaTable metatable = table.metatable();
+    if (metatable != null) {
       protect(metatable);
     }
   }

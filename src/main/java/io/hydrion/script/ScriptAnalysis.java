@@ -243,7 +243,8 @@ final class ScriptAnalysis {
 
   /** For {@link FunctionCost#iterated}. */
   private Object iterated(Expression table, AbstractValue value) {
-    if (ownTable(table) instanceof Variable variable) {
+    Variable variable = ownTable(table);
+    if (variable != null) {
       return variable;
     }
     boolean isNoOther = value == Kind.NEW_TABLE || value == Kind.KEYS || value == Kind.ARGV;

@@ -82,7 +82,8 @@ final class ScriptRun {
   /** Sets the host that runs the script. The script may already have been killed. */
   void setHost(LuaHost value) {
     host = value;
-    if (killError instanceof String error) {
+    String error = killError;
+    if (error != null) {
       value.kill(this, error);
     }
   }
@@ -94,7 +95,8 @@ final class ScriptRun {
   /** Kills the script after its current step, with an error reply that includes its code. */
   void kill(String error) {
     killError = error;
-    if (host instanceof LuaHost current) {
+    LuaHost current = host;
+    if (current != null) {
       current.kill(this, error);
     }
   }

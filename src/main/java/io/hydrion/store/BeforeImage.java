@@ -36,7 +36,8 @@ public final class BeforeImage {
     this.database = database;
     this.partition = partition;
     int bytes = of.recordBytes();
-    if (of.isString() && partition.shareableSpan(of) instanceof Span shared) {
+    Span shared = of.isString() ? partition.shareableSpan(of) : null;
+    if (shared != null) {
       span = shared.retain();
       imageEntry.load(of.chunk, of.base, of.element());
     } else {

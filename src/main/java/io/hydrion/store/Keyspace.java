@@ -394,7 +394,8 @@ public final class Keyspace {
   public long[] sizes(int database, ValueType type) {
     long[] sums = new long[SizeHistogram.BINS - 1];
     for (Shard shard : shards) {
-      if (shard.partition(database) instanceof Partition partition) {
+      Partition partition = shard.partition(database);
+      if (partition != null) {
         partition.sizes().addTo(sums, type);
       }
     }

@@ -153,7 +153,10 @@ public final class NamedStore implements EvictionPolicy.Store {
   /** The bytes that count towards its MAXMEMORY. */
   public long memory() {
     return sum(
-            each -> each.memory() + (each.cold() instanceof ColdKeys cold ? cold.cleanBytes() : 0))
+            each -> {
+              ColdKeys cold = each.cold();
+              return each.memory() + (cold != null ? cold.cleanBytes() : 0);
+            })
         + overhead();
   }
 
@@ -186,7 +189,8 @@ public final class NamedStore implements EvictionPolicy.Store {
   /** The error for writes if it has no memory and cannot make any; else null. */
   public @Nullable String refusal() {
     if (isTiered() && !isWithinLimit()) {
-      if (tierFailure() instanceof TierException failure) {
+      TierException failure = tierFailure();
+      if (failure != null) {
         return failure.getMessage();
       }
       long limit = options().maxmemory();
@@ -244,12 +248,17 @@ public final class NamedStore implements EvictionPolicy.Store {
 
   /** Null until a store has needed it. */
   public @Nullable DiskTier tier() {
-    return keyspace.stores().tier() instanceof Stores.Tier tier ? tier.disk() : null;
+    Stores.Tier tier = keyspace.stores().tier();
+    return tier != null ? tier.disk() : null;
   }
 
   /** Adds up a figure of its partitions' parts on disk, without their locks. */
   public long sumCold(ToLongFunction<ColdKeys> of) {
-    return sum(each -> each.cold() instanceof ColdKeys cold ? of.applyAsLong(cold) : 0);
+    return sum(
+        each -> {
+          ColdKeys cold = each.cold();
+          return cold != null ? of.applyAsLong(cold) : 0;
+        });
   }
 
   /** Whether it is so far above its memory that clients have to wait for the disk. */
@@ -306,8 +315,13 @@ public final class NamedStore implements EvictionPolicy.Store {
     long limit = options().maxdisk();
     while (limit > 0 && sumCold(ColdKeys::diskBytes) > limit && tierFailure() == null) {
       Partition partition =
-          drawPartition(each -> each.cold() instanceof ColdKeys cold ? cold.copyBytes() : 0);
-      if (partition == null || !(partition.cold() instanceof ColdKeys cold)) {
+          drawPartition(
+              each -> {
+                ColdKeys cold = each.cold();
+                return cold != null ? cold.copyBytes() : 0;
+              });
+      ColdKeys cold = partition == null ? null : partition.cold();
+      if (cold == null) {
         return;
       }
       partition.shard().lock();
@@ -333,7 +347,8 @@ public final class NamedStore implements EvictionPolicy.Store {
 
   /** How many records of a partition could give up memory. */
   private long demotable(Partition of) {
-    return of.cold() instanceof ColdKeys cold ? cold.demotable(options().engine()) : of.size();
+    ColdKeys cold = of.cold();
+    return cold != null ? cold.demotable(options().engine()) : of.size();
   }
 
   /** One of its partitions, in proportion to a weight; null if all have none. */
@@ -411,7 +426,8 @@ public final class NamedStore implements EvictionPolicy.Store {
   public boolean demoteAll() {
     boolean isDone = true;
     for (int i = 0; i < keyspace.shardCount(); i++) {
-      if (keyspace.shard(i).partition(database) instanceof Partition partition) {
+      Partition partition = keyspace.shard(i).partition(database);
+      if (partition != null) {
         isDone &= keyspace.stores().demoteAll(partition, demotion(Long.MAX_VALUE, true));
       }
     }

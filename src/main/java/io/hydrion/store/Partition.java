@@ -112,7 +112,8 @@ public final class Partition {
 
   /** The number of keys, including expired ones that have not been removed yet. */
   public int size() {
-    return size + (cold instanceof ColdKeys disk ? disk.absent() : 0);
+    ColdKeys disk = cold;
+    return size + (disk != null ? disk.absent() : 0);
   }
 
   /** The same without those that are only on disk, of all keys or of those with an expiry. */
@@ -148,7 +149,8 @@ public final class Partition {
 
   /** Whether the disk has a record as it is. */
   boolean isOnDisk(Entry entry) {
-    return cold instanceof ColdKeys disk && disk.bodyLength(entry) >= 0;
+    ColdKeys disk = cold;
+    return disk != null && disk.bodyLength(entry) >= 0;
   }
 
   /** Lends a record to a consumer with its value, wherever that is; it stays as it is. */
@@ -167,17 +169,20 @@ public final class Partition {
 
   /** How many keys have an expiry. */
   public int expiring() {
-    return expiries.size() + (cold instanceof ColdKeys disk ? disk.absentExpiring() : 0);
+    ColdKeys disk = cold;
+    return expiries.size() + (disk != null ? disk.absentExpiring() : 0);
   }
 
   /** How many hashes have fields with an expiry. */
   public int fieldExpiring() {
-    return fieldExpiries.size() + (cold instanceof ColdKeys disk ? disk.absentFieldExpiring() : 0);
+    ColdKeys disk = cold;
+    return fieldExpiries.size() + (disk != null ? disk.absentFieldExpiring() : 0);
   }
 
   /** How many values only Redis 8.8 and later can read. */
   public int newer() {
-    return newer + (cold instanceof ColdKeys disk ? disk.absentNewer() : 0);
+    ColdKeys disk = cold;
+    return newer + (disk != null ? disk.absentNewer() : 0);
   }
 
   /** False if none of its streams has ever had a consumer. */
@@ -296,7 +301,8 @@ public final class Partition {
   }
 
   void markObjectType(String name) {
-    if (objectTypes.add(name) && shard.objectTasks.get(name) instanceof Runnable task) {
+    Runnable task = objectTypes.add(name) ? shard.objectTasks.get(name) : null;
+    if (task != null) {
       task.run();
     }
   }
@@ -388,7 +394,8 @@ public final class Partition {
    * {@linkplain Entry#isPlain have its value}. A key that is only on disk is read, and gets a stub.
    */
   public boolean find(Entry entry) {
-    return findInMemory(entry) || (cold instanceof ColdKeys disk && disk.find(entry));
+    ColdKeys disk = cold;
+    return findInMemory(entry) || (disk != null && disk.find(entry));
   }
 
   /**
@@ -407,7 +414,8 @@ public final class Partition {
     if (findInMemory(entry)) {
       return entry;
     }
-    return cold instanceof ColdKeys disk ? disk.readAbsent(entry) : null;
+    ColdKeys disk = cold;
+    return disk != null ? disk.readAbsent(entry) : null;
   }
 
   /** As {@link #find}, without the keys that are only on disk. */
@@ -541,7 +549,9 @@ public final class Partition {
     beforeChange(entry);
     if (keep && entry.exists() && !entry.isPlain()) {
       throw new IllegalStateException("the value has not been loaded");
-    } else if (cold instanceof ColdKeys disk) {
+    }
+    ColdKeys disk = cold;
+    if (disk != null) {
       disk.store(entry, () -> place(entry, layout, n, expireAt, fieldsExpireAt, access, keep));
     } else {
       place(entry, layout, n, expireAt, fieldsExpireAt, access, keep);
@@ -758,7 +768,8 @@ public final class Partition {
     if (shard.isListening() && entry.exists()) {
       shard.captureForSnapshot(this, entry);
     }
-    if (cold instanceof ColdKeys disk && entry.exists()) {
+    ColdKeys disk = cold;
+    if (disk != null && entry.exists()) {
       disk.beforeChange(entry);
     }
   }
@@ -787,7 +798,8 @@ public final class Partition {
   public void delete(Entry entry) {
     assert shard.isHeld();
     beforeChange(entry);
-    if (cold instanceof ColdKeys disk) {
+    ColdKeys disk = cold;
+    if (disk != null) {
       disk.beforeDelete(entry);
     }
     setNewer(entry, false);
@@ -832,7 +844,8 @@ public final class Partition {
 
   /** Frees all memory of a dropped partition. */
   void free() {
-    if (cold instanceof ColdKeys disk) {
+    ColdKeys disk = cold;
+    if (disk != null) {
       disk.free();
     }
     objects.clear();
@@ -860,7 +873,8 @@ public final class Partition {
     keys.relocate(local, step);
     expiries.relocate(local, step);
     fieldExpiries.relocate(local, step);
-    if (cold instanceof ColdKeys disk) {
+    ColdKeys disk = cold;
+    if (disk != null) {
       disk.relocateTables(local, step);
     }
   }
@@ -881,7 +895,8 @@ public final class Partition {
     if (entry.hasFieldExpiry()) {
       fieldExpiries.replace(local, old, moved);
     }
-    if (cold instanceof ColdKeys disk) {
+    ColdKeys disk = cold;
+    if (disk != null) {
       disk.relocated(local, old, moved);
     }
     load(entry, entry.slot, moved);
@@ -906,6 +921,7 @@ public final class Partition {
 
   /** The number of keys in a slot. */
   public int slotSize(int slot) {
-    return keys.size(slot & slotMask) + (cold instanceof ColdKeys disk ? disk.absent(slot) : 0);
+    ColdKeys disk = cold;
+    return keys.size(slot & slotMask) + (disk != null ? disk.absent(slot) : 0);
   }
 }

@@ -126,7 +126,8 @@ final class PartitionDefrag {
     }
     Arena blocks = partition.arenaOf(entry);
     if (blocks != partition.arena()) {
-      if (blocks.isFragmented(effort) && entry.tryCopyKey() instanceof byte[] key) {
+      byte[] key = blocks.isFragmented(effort) ? entry.tryCopyKey() : null;
+      if (key != null) {
         largeKeys.add(key);
       }
     } else if (evacuatesShared) {

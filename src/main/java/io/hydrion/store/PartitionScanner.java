@@ -59,7 +59,8 @@ public final class PartitionScanner {
   private long scanBucket(int slot, long cursor, LongConsumer visiting, Visitor visitor) {
     assert shard.isHeld();
     int local = slot & slotMask;
-    if (!(partition.cold() instanceof ColdKeys disk) || disk.absent(slot) == 0) {
+    ColdKeys disk = partition.cold();
+    if (disk == null || disk.absent(slot) == 0) {
       return keys.scan(local, cursor, visiting);
     }
     // A bucket is a range of hashes, the same in memory and on disk, so no key slips between them.
@@ -131,7 +132,8 @@ public final class PartitionScanner {
   public void forEach(int slot, Entry entry, Visitor visitor) {
     assert shard.isHeld();
     keys.forEach(slot & slotMask, element -> visitor.visit(partition.load(entry, slot, element)));
-    if (partition.cold() instanceof ColdKeys disk && disk.absent(slot) > 0) {
+    ColdKeys disk = partition.cold();
+    if (disk != null && disk.absent(slot) > 0) {
       disk.scanAbsent(slot, 0, TierKey.ORDERS, stub -> visit(visitor, stub));
     }
   }
@@ -142,7 +144,8 @@ public final class PartitionScanner {
    * @return false when there is none
    */
   public boolean random(Entry entry, RandomGenerator random) {
-    if (partition.cold() instanceof ColdKeys disk
+    ColdKeys disk = partition.cold();
+    if (disk != null
         && disk.absent() > 0
         && random.nextInt(partition.size()) >= partition.inMemory(false)) {
       disk.random(entry, random);

@@ -174,9 +174,15 @@ public final class Stores {
   /** The bytes that the stores hold besides their keys. */
   public long overhead() {
     long[] sum = {all.stream().mapToLong(NamedStore::overhead).sum() + serverPolicy.memory()};
-    all.forEach(store -> sum[0] += store.curve() instanceof MissRatioCurve of ? of.memory() : 0);
-    sum[0] += serverCurve instanceof MissRatioCurve of ? of.memory() : 0;
-    if (tier instanceof Tier open) {
+    all.forEach(
+        store -> {
+          MissRatioCurve of = store.curve();
+          sum[0] += of != null ? of.memory() : 0;
+        });
+    MissRatioCurve ofServer = serverCurve;
+    sum[0] += ofServer != null ? ofServer.memory() : 0;
+    Tier open = tier;
+    if (open != null) {
       sum[0] += open.disk.engineMemory() + open.disk.tombstoneMemory();
       forEachCold((database, cold) -> sum[0] += cold.overhead());
     }
@@ -314,8 +320,8 @@ public final class Stores {
 
   /** Reads would otherwise evict keys, one by one, or take the store beyond its limit. */
   private void requireFitWithoutDisk(StoreDefinition next) {
-    if (exists(next.number())
-        && of(next.number()) instanceof NamedStore store
+    NamedStore store = exists(next.number()) ? of(next.number()) : null;
+    if (store != null
         && store.isTiered()
         && next.options().engine() == StoreOptions.Engine.MEMORY
         && next.options().maxmemory() > 0
@@ -365,7 +371,8 @@ public final class Stores {
 
   /** Forgets a store, which has no keys. */
   public synchronized void drop(int database) {
-    if (byDatabase[database] instanceof NamedStore store) {
+    NamedStore store = byDatabase[database];
+    if (store != null) {
       onDrop.accept(store.definition().name());
     }
     byDatabase[database] = null;
@@ -424,7 +431,8 @@ public final class Stores {
 
   /** Why the tier could not be opened or written at the last attempt; null if it could. */
   public @Nullable TierException tierFailure() {
-    return tier instanceof Tier open ? open.disk.writeFailure() : openFailure;
+    Tier open = tier;
+    return open != null ? open.disk.writeFailure() : openFailure;
   }
 
   /** Sets what gives the tier: the same at each call. */
@@ -438,7 +446,8 @@ public final class Stores {
       for (int database = first; database < first + databases; database++) {
         for (int i = 0; i < keyspace.shardCount(); i++) {
           Partition partition = keyspace.shard(i).partition(database);
-          if (partition != null && partition.cold() instanceof ColdKeys cold) {
+          ColdKeys cold = partition != null ? partition.cold() : null;
+          if (cold != null) {
             visitor.visit(database, cold);
           }
         }
@@ -506,7 +515,8 @@ public final class Stores {
         for (int i = 0; i < keyspace.shardCount(); i++) {
           keyspace.shard(i).swap(database, capacity + database);
           keyspace.shard(i).drop(capacity + database);
-          if (keyspace.shard(i).partition(database) instanceof Partition partition) {
+          Partition partition = keyspace.shard(i).partition(database);
+          if (partition != null) {
             partition.markConsumers(); // its values have not been read
           }
         }

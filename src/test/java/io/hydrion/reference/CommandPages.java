@@ -114,7 +114,10 @@ final class CommandPages {
   boolean needsCluster(String group) {
     return groups.get(group).stream()
         .anyMatch(
-            each -> examples.get(name(each)) instanceof Example example && example.needsCluster());
+            each -> {
+              Example example = examples.get(name(each));
+              return example != null && example.needsCluster();
+            });
   }
 
   String page(String group, Path directory, boolean withClusters) throws IOException {

@@ -104,7 +104,7 @@ final class ConfigurationPages {
           case IMMUTABLE -> "Read at the start";
           case PROTECTED -> "Changes at run time with `enable-protected-configs`";
         }
-        + (directive.alias() instanceof String alias ? " · Also called " + quoted(alias) : "");
+        + (directive.alias() != null ? " · Also called " + quoted(directive.alias()) : "");
   }
 
   private static String names(Support support) {

@@ -34,12 +34,17 @@ final class Guarantees {
     for (int slot : History.SLOTS) {
       List<SimulatedNode> serving =
           cluster.nodes.stream()
-              .filter(node -> node.cluster() instanceof Cluster c && c.serves(slot))
+              .filter(
+                  node -> {
+                    Cluster c = node.cluster();
+                    return c != null && c.serves(slot);
+                  })
               .toList();
       require(serving.size() <= 1, () -> serving + " all serve slot " + slot);
       // Writes can disappear only when another process begins to serve.
       for (SimulatedNode node : serving) {
-        if (servers.get(slot) != node.process() && node.inMemory() instanceof BitSet present) {
+        BitSet present = servers.get(slot) != node.process() ? node.inMemory() : null;
+        if (present != null) {
           servers.put(slot, node.process());
           checkLoss(node, within(without(history.unlost, present), each -> each == slot));
         }

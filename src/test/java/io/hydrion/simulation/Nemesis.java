@@ -108,9 +108,8 @@ final class Nemesis {
 
   /** Any node, but often the leader. */
   private SimulatedNode victim() {
-    return random.nextInt(3) == 0 && cluster.leader() instanceof SimulatedNode leader
-        ? leader
-        : any(cluster.nodes);
+    SimulatedNode leader = cluster.leader();
+    return random.nextInt(3) == 0 && leader != null ? leader : any(cluster.nodes);
   }
 
   /** Only such a node can outlast its lease. Among overlapping faults, it takes waiting for one. */
@@ -228,7 +227,8 @@ final class Nemesis {
   /** Gives up a node that has lost its directory, if the cluster waits for it. */
   private boolean forgetWipedNode() {
     Matcher forget = FORGET.matcher(String.join(" ", cluster.problems()));
-    if (hasWiped && forget.find() && cluster.leader() instanceof SimulatedNode leader) {
+    SimulatedNode leader = cluster.leader();
+    if (hasWiped && forget.find() && leader != null) {
       call(leader, "CLUSTER", "FORGET", forget.group(1));
       return true;
     }

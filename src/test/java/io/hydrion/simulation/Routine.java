@@ -49,7 +49,8 @@ final class Routine {
   }
 
   private static boolean isReady(SimulatedNode node) {
-    return node.cluster() instanceof Cluster c && c.unready() == null;
+    Cluster c = node.cluster();
+    return c != null && c.unready() == null;
   }
 
   private List<Node> primaries() {

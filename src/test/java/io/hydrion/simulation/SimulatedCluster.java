@@ -158,7 +158,8 @@ final class SimulatedCluster {
   /** The newest one that any node has had. */
   Topology topology() {
     for (SimulatedNode node : nodes) {
-      if (node.cluster() instanceof Cluster cluster
+      Cluster cluster = node.cluster();
+      if (cluster != null
           && !cluster.quorum().topology().slots().isEmpty()
           && cluster.quorum().topology().epoch() > newest.epoch()) {
         newest = cluster.quorum().topology();
@@ -229,8 +230,8 @@ final class SimulatedCluster {
 
   private int countClustersWithSlots(Set<String> found) {
     for (SimulatedNode node : nodes) {
-      if (node.cluster() instanceof Cluster cluster
-          && !cluster.quorum().topology().slots().isEmpty()) {
+      Cluster cluster = node.cluster();
+      if (cluster != null && !cluster.quorum().topology().slots().isEmpty()) {
         found.add(node.clusterId());
       }
     }
@@ -241,8 +242,8 @@ final class SimulatedCluster {
   private void writeEverywhere() {
     int slot = History.SLOTS.get(operator.random().nextInt(History.SLOTS.size()));
     for (SimulatedNode node : nodes) {
-      if (node.cluster() instanceof Cluster cluster
-          && cluster.view().isSelf(cluster.view().topology().owner(slot))) {
+      Cluster cluster = node.cluster();
+      if (cluster != null && cluster.view().isSelf(cluster.view().topology().owner(slot))) {
         write(node, cluster, slot);
       }
     }
@@ -353,8 +354,8 @@ final class SimulatedCluster {
 
   @Nullable SimulatedNode leader() {
     for (SimulatedNode node : nodes) {
-      if (node.cluster() instanceof Cluster cluster
-          && cluster.id().equals(cluster.quorum().health().leader())) {
+      Cluster cluster = node.cluster();
+      if (cluster != null && cluster.id().equals(cluster.quorum().health().leader())) {
         return node;
       }
     }
@@ -363,15 +364,16 @@ final class SimulatedCluster {
 
   /** What the status tells the operator. */
   List<String> problems() {
-    return leader() instanceof SimulatedNode leader
+    SimulatedNode leader = leader();
+    return leader != null
         ? requireNonNull(leader.cluster()).quorum().health().problems()
         : List.of();
   }
 
   private boolean serves(int slot) {
-    return topology().owner(slot) instanceof Node owner
-        && nodeOf(owner).cluster() instanceof Cluster cluster
-        && cluster.serves(slot);
+    Node owner = topology().owner(slot);
+    Cluster cluster = owner != null ? nodeOf(owner).cluster() : null;
+    return cluster != null && cluster.serves(slot);
   }
 
   boolean servesAll() {

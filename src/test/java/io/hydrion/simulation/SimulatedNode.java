@@ -94,7 +94,8 @@ final class SimulatedNode {
   }
 
   void kill() {
-    if (process().sockets.backend() instanceof Backend backend) {
+    Backend backend = process().sockets.backend();
+    if (backend != null) {
       backend.context().budget().close(); // the JVM's list of budgets would keep the server
     }
     process().kill();
@@ -120,7 +121,8 @@ final class SimulatedNode {
 
   /** Whether it has a lease, and all slots have an owner. */
   boolean isUp() {
-    return cluster() instanceof Cluster cluster && cluster.isUp();
+    Cluster cluster = cluster();
+    return cluster != null && cluster.isUp();
   }
 
   /** Sends a command as a client on the same host. The reply is RESP, and may never come. */
@@ -136,8 +138,9 @@ final class SimulatedNode {
     process()
         .spawn(
             () -> {
-              if (process().sockets.accept(timeline.random.nextInt(2), pushed -> {})
-                  instanceof LocalConnection client) {
+              LocalConnection client =
+                  process().sockets.accept(timeline.random.nextInt(2), pushed -> {});
+              if (client != null) {
                 client.session().cluster().setDirect(true);
                 client.session().selectDatabase(database);
                 var _ =

@@ -180,7 +180,8 @@ public final class SimulationLoader extends ClassLoader {
     BitSet dropped = findReplaced(elements, replaced);
     for (int i = dropped.nextClearBit(0); i < elements.size(); i = dropped.nextClearBit(i + 1)) {
       CodeElement element = elements.get(i);
-      if (replaced.get(i) && standIn(element) instanceof StandIn standIn) {
+      StandIn standIn = replaced.get(i) ? standIn(element) : null;
+      if (standIn != null) {
         code.invokestatic(standIn.owner, standIn.name, standIn.type);
       } else if (element instanceof MonitorInstruction monitor) {
         monitor(code, monitor.opcode() == Opcode.MONITORENTER ? "enter" : "exit");

@@ -185,9 +185,8 @@ public final class SearchModel {
   // ---- queries
 
   private static List<String> split(Map<String, String> document, String field, String separator) {
-    return document.get(field) instanceof String value
-        ? List.of(value.split(separator, -1))
-        : List.of();
+    String value = document.get(field);
+    return value != null ? List.of(value.split(separator, -1)) : List.of();
   }
 
   private static Predicate<Map<String, String>> anyWord(String fields, Predicate<String> test) {
@@ -268,7 +267,10 @@ public final class SearchModel {
   }
 
   private static Predicate<Map<String, String>> number(IntPredicate test) {
-    return document -> document.get("n") instanceof String n && test.test(Integer.parseInt(n));
+    return document -> {
+      String n = document.get("n");
+      return n != null && test.test(Integer.parseInt(n));
+    };
   }
 
   private Expected filter(float[] vector) {
@@ -299,7 +301,8 @@ public final class SearchModel {
   }
 
   private float distance(Map<String, String> document, float[] query) {
-    if (!(document.get("v") instanceof String value)) {
+    String value = document.get("v");
+    if (value == null) {
       return Float.NaN;
     }
     ByteBuffer blob = ByteBuffer.wrap(Bytes.of(value)).order(ByteOrder.LITTLE_ENDIAN);

@@ -195,7 +195,8 @@ public final class Backup {
             });
       }
     }
-    if (failure.get() instanceof Throwable e) {
+    Throwable e = failure.get();
+    if (e != null) {
       throw e instanceof IOException io ? io : new TransferException(e.toString(), e);
     }
     return List.of(shards);

@@ -81,8 +81,8 @@ public final class Deployment {
     NodeClient client =
         new NodeClient(open(node, timeoutMillis), node.address(), timeoutMillis, isReplaced);
     try {
-      if (node.equals(named) && sentinel.password() instanceof String own) {
-        client.call("AUTH", Bytes.utf8(own));
+      if (node.equals(named) && sentinel.password() != null) {
+        client.call("AUTH", Bytes.utf8(sentinel.password()));
       } else if ((user != null || password != null)
           && client.attempt("AUTH", user(), Bytes.utf8(password == null ? "" : password))
               instanceof ReplyError error

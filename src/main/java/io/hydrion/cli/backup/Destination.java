@@ -54,7 +54,8 @@ final class Destination {
       for (Member node : map.primaries()) {
         NodeClient client = router.client(node);
         requirePrimary(node, client);
-        if (content(client) instanceof String found) {
+        String found = content(client);
+        if (found != null) {
           throw new TransferException(
               "the target must be empty, but " + node.address() + " has " + found);
         }

@@ -202,7 +202,8 @@ public final class LiveImport implements Closeable {
   /** Waits a moment, and throws what has ended a follower. */
   private void tick(long millis) throws TransferException {
     Progress.pause(millis);
-    if (failure.get() instanceof Throwable e) {
+    Throwable e = failure.get();
+    if (e != null) {
       throw new TransferException(
           e instanceof IOException io ? OsErrors.text(io) : e.toString(), e);
     }

@@ -456,7 +456,8 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
   @Override
   public void close() {
     isClosed = true;
-    if (link instanceof NodeClient primary) {
+    NodeClient primary = link;
+    if (primary != null) {
       primary.close();
     }
     router.close();

@@ -114,7 +114,8 @@ final class TargetStores {
 
   /** Gives the target a store of the source. One that it has already gets the source's options. */
   synchronized void add(CommandRouter router, StoreDefinition store) throws IOException {
-    if (added.putIfAbsent(store.name(), store.number()) instanceof Integer earlier) {
+    Integer earlier = added.putIfAbsent(store.name(), store.number());
+    if (earlier != null) {
       requireNumber(store, earlier);
       return;
     }

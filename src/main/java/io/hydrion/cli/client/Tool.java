@@ -25,7 +25,8 @@ public abstract class Tool implements Callable<Integer> {
 
   @Override
   public final Integer call() {
-    if (validate() instanceof String problem) {
+    String problem = validate();
+    if (problem != null) {
       throw new CommandLine.ParameterException(spec().commandLine(), problem);
     }
     int status = run();

@@ -62,7 +62,8 @@ public final class BulkPipe {
       }
     } catch (IOException e) {
       errors++;
-      printer.error(failure instanceof String reason ? reason : OsErrors.text(e));
+      String reason = failure;
+      printer.error(reason != null ? reason : OsErrors.text(e));
     } finally {
       sender.interrupt();
     }

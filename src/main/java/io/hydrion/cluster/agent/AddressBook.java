@@ -26,7 +26,8 @@ record AddressBook(
     Supplier<? extends Collection<MemberMetadata>> reachedSeeds) {
   /** The bus address of a node: where gossip or the seeds have seen it, or the topology has it. */
   @Nullable String address(String node) {
-    if (gossip.find(node) instanceof MemberMetadata metadata) {
+    MemberMetadata metadata = gossip.find(node);
+    if (metadata != null) {
       return metadata.address();
     }
     for (MemberMetadata seed : reachedSeeds.get()) {

@@ -317,7 +317,8 @@ public final class ClusterAgent implements AutoCloseable {
     watchdog.add(
         new Watchdog.Part(
             "The log of its voter", voting::oldestProposal, () -> Watchdog.DISK_TIMEOUT_MILLIS));
-    if (membership.cluster() instanceof String own && Voter.isIn(directory, UUID.fromString(own))) {
+    String own = membership.cluster();
+    if (own != null && Voter.isIn(directory, UUID.fromString(own))) {
       voting.start(own, Voter.Start.CONTINUE);
     }
     gossip.start();
@@ -553,7 +554,8 @@ public final class ClusterAgent implements AutoCloseable {
     boolean isFresh = contact.silentMillis() < leaseMillis();
     String refusal = versions.refusal() == null ? bus.refusal() : versions.refusal();
     ClusterHealth known = isFresh ? contact.health() : ClusterHealth.NO_LEADER;
-    if (seeds.problem() instanceof String problem && recovery.lastKnown().slots().isEmpty()) {
+    String problem = seeds.problem();
+    if (problem != null && recovery.lastKnown().slots().isEmpty()) {
       known = isFresh ? known.with(problem) : ClusterHealth.withoutLeader(problem);
     }
     String obstacle = discovery.problem();
@@ -846,9 +848,10 @@ public final class ClusterAgent implements AutoCloseable {
   }
 
   private void report(long now) {
+    MetadataQuorum.Service it = server;
     heartbeats.send(
         this::report,
-        server instanceof MetadataQuorum.Service it && it.refusesWrites(),
+        it != null && it.refusesWrites(),
         ownProblems(),
         now,
         leaseMillis() / 3,
@@ -869,9 +872,8 @@ public final class ClusterAgent implements AutoCloseable {
     if (verdict.leaseNanos() > 0 && self != null) { // so its topology is the newest
       isSuspect &= self.isInSync();
     }
-    contact.answered(
-        heartbeats.lastAnswered() instanceof String leader ? topology.node(leader) : null,
-        verdict.health());
+    String leader = heartbeats.lastAnswered();
+    contact.answered(leader != null ? topology.node(leader) : null, verdict.health());
     // A node with a history waits only for the voters: it may be a new one that has restarted.
     if (self != null
         && !self.hasFailed()
@@ -985,7 +987,8 @@ public final class ClusterAgent implements AutoCloseable {
   void reset(String nextId) throws IOException {
     membership.reset(nextId, topology.epoch() > 0 && topology.nodes().isEmpty());
     close();
-    if (membership.cluster() instanceof String own) {
+    String own = membership.cluster();
+    if (own != null) {
       Voter.delete(directory, UUID.fromString(own));
     }
   }

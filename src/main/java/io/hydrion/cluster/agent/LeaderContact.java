@@ -70,7 +70,8 @@ final class LeaderContact {
 
   /** Why a node that is not stalled has no lease, as a clause. */
   String leaseProblem(String id, Topology known) {
-    if (address instanceof String leader) {
+    String leader = address;
+    if (leader != null) {
       return "the leader " + leader + " has not given it a lease";
     }
     List<String> others =

@@ -43,8 +43,8 @@ final class TopologyFile {
     this.disk = disk;
     this.directory = directory;
     try {
-      if (JsonFile.read(disk, directory.resolve(NAME), Known.class, BYTES_MAX)
-          instanceof Known saved) {
+      Known saved = JsonFile.read(disk, directory.resolve(NAME), Known.class, BYTES_MAX);
+      if (saved != null) {
         newest = saved;
       }
     } catch (IOException e) {

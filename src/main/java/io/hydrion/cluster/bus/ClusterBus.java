@@ -399,7 +399,8 @@ public final class ClusterBus implements AutoCloseable {
     List<Link> links = new ArrayList<>();
     peers.forEach(
         (channel, peer) -> {
-          if (channel.unsafe().outboundBuffer() instanceof ChannelOutboundBuffer unsent) {
+          ChannelOutboundBuffer unsent = channel.unsafe().outboundBuffer();
+          if (unsent != null) {
             links.add(
                 new Link(
                     peer.id, peer.isOutgoing, peer.sinceMillis, unsent.totalPendingWriteBytes()));
@@ -475,7 +476,8 @@ public final class ClusterBus implements AutoCloseable {
       channel.writeAndFlush(
           frame(channel, Kind.FAILURE, number, String.valueOf(failure).getBytes(UTF_8)));
     }
-    if (channel.pipeline().get(Frames.class) instanceof Frames frames && !channel.isWritable()) {
+    Frames frames = channel.pipeline().get(Frames.class);
+    if (frames != null && !channel.isWritable()) {
       channel.eventLoop().execute(() -> frames.report(channel));
     }
   }
@@ -608,8 +610,8 @@ public final class ClusterBus implements AutoCloseable {
       Kind kind = Kind.of(frame.readByte());
       timeouts.set(0);
       CompletableFuture<byte[]> answer = asked.remove(frame.readLong());
-      if (kind == Kind.NAME
-          && identify(context.channel(), frame, recipient) instanceof String why) {
+      String why = kind == Kind.NAME ? identify(context.channel(), frame, recipient) : null;
+      if (why != null) {
         end(new IOException(why));
         context.close();
         return;

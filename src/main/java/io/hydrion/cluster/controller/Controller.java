@@ -273,7 +273,11 @@ public final class Controller {
   private boolean mayGiveUpEarly(Heartbeat primary, Topology topology) {
     return seen(primary.id()).proposedInSync.stream()
         .filter(id -> !primary.inSync().contains(id))
-        .anyMatch(id -> topology.node(id) instanceof Node replica && !replica.isInSync());
+        .anyMatch(
+            id -> {
+              Node replica = topology.node(id);
+              return replica != null && !replica.isInSync();
+            });
   }
 
   /** A promotion that is under way rests on what the replica had before any restart. */
@@ -597,7 +601,8 @@ public final class Controller {
 
   /** Whether the settings let a replica take over that may lack any amount of writes. */
   private boolean acceptsLoss(Node replica) {
-    return rules.mayLose && seen(replica.id()).report instanceof Heartbeat it && it.acceptsLoss();
+    Heartbeat it = seen(replica.id()).report;
+    return rules.mayLose && it != null && it.acceptsLoss();
   }
 
   private @Nullable Node longest(
@@ -790,7 +795,8 @@ public final class Controller {
     boolean areFew = rules.rebalances || idle.size() <= rules.replicas;
     ToIntFunction<Node> enough =
         node -> areFew || node.info().weight() == 0 ? Integer.MAX_VALUE : rules.replicas;
-    if (Placement.nextReplica(topology, idle, primaries, enough) instanceof TopologyChange next) {
+    TopologyChange next = Placement.nextReplica(topology, idle, primaries, enough);
+    if (next != null) {
       changes.add(next);
       return; // the next choice depends on it
     }
@@ -851,8 +857,8 @@ public final class Controller {
             .filter(node -> node.isPrimary() && !primaries.contains(node))
             .filter(node -> topology.replicas(node.id()).isEmpty())
             .toList();
-    if (Placement.nextReplica(topology, idle, primaries, node -> rules.replicas)
-        instanceof TopologyChange next) {
+    TopologyChange next = Placement.nextReplica(topology, idle, primaries, node -> rules.replicas);
+    if (next != null) {
       changes.add(next);
       return;
     }
@@ -872,7 +878,11 @@ public final class Controller {
     Set<String> upToDate =
         alive.stream()
             .map(Node::id)
-            .filter(id -> seen(id).report instanceof Heartbeat it && it.epoch() == topology.epoch())
+            .filter(
+                id -> {
+                  Heartbeat it = seen(id).report;
+                  return it != null && it.epoch() == topology.epoch();
+                })
             .collect(Collectors.toSet());
     if (!rules.isSeedMajority.test(upToDate)) {
       return false; // see ClusterMerger

@@ -245,7 +245,8 @@ public final class Placement {
         Comparator.comparingInt(node -> -unpaired.getOrDefault(node.info().failureDomain(), 0));
     List<Node> sorted = primaries.stream().sorted(order).toList();
     for (Node node : idle.stream().sorted(order).toList()) {
-      if (primaryFor(node, topology, sorted, enough.applyAsInt(node)) instanceof Node primary) {
+      Node primary = primaryFor(node, topology, sorted, enough.applyAsInt(node));
+      if (primary != null) {
         return new TopologyChange.Replicate(node.id(), primary.id());
       }
     }

@@ -217,7 +217,8 @@ public final class Seeds {
    * greeting would draw it into this cluster. A node that is alone goes where its seeds lead.
    */
   private boolean isStranger(Answer answer) {
-    return membership.cluster() instanceof String own
+    String own = membership.cluster();
+    return own != null
         && !ClusterIds.areRelated(own, answer.member.cluster())
         && answer.seeds != resolved.addresses.hashCode()
         && topology.get().nodes().size() > 1;

@@ -136,7 +136,8 @@ public final class SlotExport {
       worked = true; // perhaps: the other node will learn it from the topology
       throw new IOException(e.getMessage(), e);
     } finally {
-      if (tail instanceof BacklogReader opened) {
+      BacklogReader opened = tail;
+      if (opened != null) {
         opened.close();
       }
       if (!worked) {
@@ -292,7 +293,8 @@ public final class SlotExport {
       } else { // the new node tells whether it still has everything
         transfer(Kind.COMMANDS, new byte[0]);
       }
-      if (server.cluster().commitMigration(change) instanceof String refusal) {
+      String refusal = server.cluster().commitMigration(change);
+      if (refusal != null) {
         throw new IOException(refusal);
       }
       server.context().keyspace().hide(slots, true);

@@ -66,7 +66,8 @@ final class SlotFilter implements RecordedCommands.Target {
     end += bytes.length;
     next = 0;
     int rest = commands.read(buffer, 0, end, this);
-    if (session.decoder().error() instanceof String error) {
+    String error = session.decoder().error();
+    if (error != null) {
       throw new IOException("the stream of changes has what is no command: " + error);
     }
     System.arraycopy(buffer, rest, buffer, 0, end - rest);

@@ -141,7 +141,8 @@ final class SlotImport {
   }
 
   private void receive(byte[] commands) throws IOException {
-    if (server.context().flags().writeError() instanceof String error) {
+    String error = server.context().flags().writeError();
+    if (error != null) {
       throw new IOException(error);
     } else if (!server.eviction().evictToLimit(worker)) {
       throw new IOException("used memory is above maxmemory");
@@ -176,7 +177,8 @@ final class SlotImport {
    * @param wasSaved whether the other node has these keys on disk, so that this one must too
    */
   private void settle(boolean wasSaved) throws IOException {
-    if (server.context().journal().log() instanceof AppendLog log) {
+    AppendLog log = server.context().journal().log();
+    if (log != null) {
       server.context().journal().flush();
       server.durability().await(log.appendedPosition());
     } else if (wasSaved && !server.rdbSaver().saveAfterOthers()) {

@@ -327,10 +327,13 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   /** The last failure, while its slots are here and their target is in the cluster; or null. */
   private @Nullable String failedMove() {
     Failure last = lastFailure;
-    if (last == null
-        || now() - last.atMillis > FAILURE_MILLIS
-        || !cluster.owns(cluster.id(), last.move.slots())
-        || !(cluster.view().topology().node(last.move.to()) instanceof Node to)) {
+    Node to =
+        last == null
+                || now() - last.atMillis > FAILURE_MILLIS
+                || !cluster.owns(cluster.id(), last.move.slots())
+            ? null
+            : cluster.view().topology().node(last.move.to());
+    if (to == null) {
       return null;
     }
     BitSet slots = last.move.slots();
@@ -511,7 +514,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
           .join();
       return null;
     } catch (CompletionException e) {
-      if (cluster.view().self() instanceof Node now && now.primary() == null) {
+      Node now = cluster.view().self();
+      if (now != null && now.primary() == null) {
         return null; // its primary has failed meanwhile, and the voters have chosen this node
       }
       LOG.warn("The primary has not handed over: {}", String.valueOf(e.getCause()));
@@ -520,7 +524,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   private synchronized SlotImport importOf(MigrationMessage message) throws IOException {
-    if (imports.get(message.move()) instanceof SlotImport known) {
+    SlotImport known = imports.get(message.move());
+    if (known != null) {
       return known;
     } else if (message.kind() != Kind.BEGIN) {
       throw new IOException("this move has ended, or never begun");
@@ -587,7 +592,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     }
     BitSet slots = OrphanKeyCleaner.find(server);
     imports.values().forEach(slotImport -> slots.andNot(slotImport.slots()));
-    if (export instanceof SlotExport leaving) {
+    SlotExport leaving = export;
+    if (leaving != null) {
       slots.andNot(leaving.slots());
     }
     if (!slots.isEmpty()) {
@@ -725,10 +731,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       }
       done.incrementAndGet();
       failuresInARow.set(0);
-      lastFailure =
-          lastFailure instanceof Failure last && !last.move.slots().intersects(move.slots())
-              ? last
-              : null;
+      Failure last = lastFailure;
+      lastFailure = last != null && !last.move.slots().intersects(move.slots()) ? last : null;
       return true;
     } catch (IOException | RuntimeException | AssertionError e) {
       lastFailure = new Failure(move, isPinned, OsErrors.reason(e), now());
@@ -785,7 +789,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     if (isPaused() && pauseProblem == null) {
       endedMillis = now(); // a backup usually ends by itself
     }
-    if (failuresInARow.get() >= LEAVE_FAILURES_MAX && failedMove() instanceof String failure) {
+    String failure = failuresInARow.get() >= LEAVE_FAILURES_MAX ? failedMove() : null;
+    if (failure != null) {
       return "this node " + failure;
     }
     return export == null && now() - endedMillis > BEGIN_MILLIS_MAX
@@ -808,7 +813,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     } catch (IOException e) {
       return "ERR " + e.getMessage();
     }
-    if (successor() instanceof Node successor) {
+    Node successor = successor();
+    if (successor != null) {
       try {
         new Switchover(server).transferRole(successor.id());
       } catch (IOException e) {
@@ -886,7 +892,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     synchronized (this) {
       isClosed = true;
     }
-    if (export instanceof SlotExport leaving) {
+    SlotExport leaving = export;
+    if (leaving != null) {
       leaving.abort(); // an interrupt would close the append log
     }
   }

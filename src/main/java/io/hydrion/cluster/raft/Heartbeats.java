@@ -191,7 +191,8 @@ public final class Heartbeats {
           }
           then.accept(verdict);
         };
-    if (leadership.get() instanceof Leader leading) {
+    Leader leading = leadership.get();
+    if (leading != null) {
       refuted = null;
       lastAnswered = id;
       take.accept(judge(leading, request.get()));

@@ -58,7 +58,8 @@ public final class Proposals {
   }
 
   private void propose(TopologyChange change, CompletableFuture<Topology> result, long began) {
-    if (leadership.get() instanceof Leader leading) {
+    Leader leading = leadership.get();
+    if (leading != null) {
       Leader.pass(leading.propose(change), result);
       return;
     }

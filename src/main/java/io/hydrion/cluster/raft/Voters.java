@@ -217,7 +217,8 @@ public final class Voters {
   }
 
   private @Nullable String diagnose(Voter current) {
-    if (current.diskError() instanceof Throwable error) {
+    Throwable error = current.diskError();
+    if (error != null) {
       return rootCause(error);
     }
     unsavedChecks = current.isAlive() && !current.hasSavedTerm() ? unsavedChecks + 1 : 0;
@@ -288,7 +289,8 @@ public final class Voters {
 
   /** Stops voting permanently; may take a while. */
   public synchronized void end(String of) {
-    if (voter instanceof Voter old && old.cluster().equals(of)) {
+    Voter old = voter;
+    if (old != null && old.cluster().equals(of)) {
       voter = null;
       old.close();
     }
@@ -357,7 +359,8 @@ public final class Voters {
   /** Stops the voter, and keeps its log. */
   public synchronized void close() {
     isClosed = true;
-    if (voter instanceof Voter current) {
+    Voter current = voter;
+    if (current != null) {
       current.close();
     }
   }

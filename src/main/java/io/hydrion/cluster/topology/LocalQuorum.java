@@ -75,16 +75,16 @@ public final class LocalQuorum implements MetadataQuorum {
   /** No leader finds out which replicas are in sync. */
   @Override
   public boolean isSynced(Node replica) {
-    return services.get(replica.id()) instanceof Service service
-        ? service.isSynced()
-        : replica.isInSync();
+    Service service = services.get(replica.id());
+    return service != null ? service.isSynced() : replica.isInSync();
   }
 
   @Override
   public ClusterHealth health() {
     ClusterHealth health = ClusterHealth.LOCAL;
     for (Node node : topology.nodes()) {
-      if (services.get(node.id()) instanceof Service service) {
+      Service service = services.get(node.id());
+      if (service != null) {
         health = health.withProblemsOf(node.info(), service.problems());
       }
     }
@@ -117,7 +117,8 @@ public final class LocalQuorum implements MetadataQuorum {
   /** Only renames the node: it has no other cluster to go to. */
   @Override
   public void reset(String id, String nextId) {
-    if (services.remove(id) instanceof Service service) {
+    Service service = services.remove(id);
+    if (service != null) {
       services.put(nextId, service);
     }
   }

@@ -44,8 +44,8 @@ public final class StoreCatalog {
     }
     unusedNumber = unused;
     revision = shared.getOrDefault(REVISION, "");
-    tombstones =
-        shared.get(TOMBSTONES) instanceof String ids ? List.of(ids.split(" ", -1)) : List.of();
+    String ids = shared.get(TOMBSTONES);
+    tombstones = ids != null ? List.of(ids.split(" ", -1)) : List.of();
   }
 
   /** A token that each change replaces; empty if there has been none. */

@@ -71,7 +71,8 @@ public final class ArrayAggregation {
   private void run(RespWriter out) {
     ArrayIndex.check(request, 2);
     ArrayIndex.check(request, 3);
-    if (parse() instanceof String error) {
+    String error = parse();
+    if (error != null) {
       throw new CommandError(error);
     }
     ArrayValue array = request.values().array(request.readKey(1));
@@ -114,7 +115,8 @@ public final class ArrayAggregation {
     } else if (len <= Bytes.LONG_TEXT_MAX && Buffers.isLong(a, off, len)) {
       add(Buffers.parseLong(a, off, len));
     } else {
-      if (LongDouble.parse(a, off, len) instanceof LongDouble value) {
+      LongDouble value = LongDouble.parse(a, off, len);
+      if (value != null) {
         add(asStored(value, a, off, len));
       }
     }

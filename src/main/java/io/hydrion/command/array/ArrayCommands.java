@@ -143,7 +143,8 @@ public final class ArrayCommands {
       if (!request.is(4, "limit")) {
         throw new CommandError(Errors.SYNTAX);
       }
-      if (limitError(request, 5) instanceof String error) {
+      String error = limitError(request, 5);
+      if (error != null) {
         throw new CommandError(error);
       }
       most = request.longAt(5);

@@ -66,7 +66,8 @@ public final class ArraySearch {
   private void run(RespWriter out) {
     checkBound(2);
     checkBound(3);
-    if (parse() instanceof String error) {
+    String error = parse();
+    if (error != null) {
       throw new CommandError(error);
     }
     ArrayValue array = request.values().array(request.readKey(1));

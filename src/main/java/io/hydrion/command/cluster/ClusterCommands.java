@@ -477,7 +477,8 @@ public final class ClusterCommands {
     Shard shard = request.keyspace().shardOfSlot(slot);
     request.beginStep(shard.index());
     try {
-      if (shard.partition(request.db().index()) instanceof Partition partition && most > 0) {
+      Partition partition = shard.partition(request.db().index());
+      if (partition != null && most > 0) {
         long cursor = 0;
         do {
           cursor = partition.scanner().scan(slot, cursor, request.walker(), collect);
@@ -648,7 +649,8 @@ public final class ClusterCommands {
         out,
         () -> {
           for (Map.Entry<Integer, Node> other : others.entrySet()) {
-            if (moves().refuseToLeaveKeys(other.getValue(), other.getKey()) instanceof String no) {
+            String no = moves().refuseToLeaveKeys(other.getValue(), other.getKey());
+            if (no != null) {
               return no;
             }
           }
@@ -787,10 +789,11 @@ public final class ClusterCommands {
     } else if (isPrimary && request.keyspace().size() > 0) {
       out.error("ERR CLUSTER RESET can't be called with master nodes containing keys");
     } else {
+      PrimaryLink link = replication.link();
       boolean hasOnlyCopy =
           !isPrimary
               && request.keyspace().size() > 0
-              && !(replication.link() instanceof PrimaryLink link && link.isUp() && cluster.isUp());
+              && !(link != null && link.isUp() && cluster.isUp());
       CompletableFuture<@Nullable String> error = new CompletableFuture<>();
       CommandHandler then = (reset, reply) -> endReset(reset, error.join(), isPrimary, reply);
       if (request.mayBlock()) {

@@ -323,7 +323,8 @@ public final class ClientCommands {
     if (request.argc() == 3) {
       filter.address(request.text(2));
     } else {
-      if (filter.parse(2) instanceof String error) {
+      String error = filter.parse(2);
+      if (error != null) {
         throw new CommandError(error);
       }
     }
@@ -363,7 +364,8 @@ public final class ClientCommands {
       sessions = named(request);
     } else {
       ClientFilter filter = newFilter(request, false);
-      if (filter.parse(2) instanceof String error) {
+      String error = filter.parse(2);
+      if (error != null) {
         out.error(isById ? "ERR Invalid client ID" : error); // as in Redis
         return;
       }
@@ -385,7 +387,8 @@ public final class ClientCommands {
   private List<Session> named(Request request) {
     List<Session> found = new ArrayList<>();
     for (int i = 3; i < request.argc(); i++) {
-      if (context.sessions().find(request.longAt(i)) instanceof Session session) {
+      Session session = context.sessions().find(request.longAt(i));
+      if (session != null) {
         found.add(session);
       }
     }

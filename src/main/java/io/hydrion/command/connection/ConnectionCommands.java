@@ -168,7 +168,8 @@ public final class ConnectionCommands {
   /** Begins a {@link NodeLogin}. */
   private void challenge(Request request, RespWriter out) {
     String address = request.text(2);
-    if (!(cluster.get() instanceof Cluster own && own.isAt(address))) {
+    Cluster own = cluster.get();
+    if (!(own != null && own.isAt(address))) {
       throw new CommandError("ERR This node has another address");
     }
     String challenge = NodeLogin.nonce();

@@ -170,10 +170,13 @@ final class TrackingCommands {
     }
     NavigableSet<byte[]> earlier = new TreeSet<>(Arrays::compareUnsigned);
     for (byte[] prefix : prefixes) {
-      if (Tracker.of(session) instanceof Tracker tracker
-          && overlap(tracker.prefixes(), prefix) instanceof byte[] other) {
+      Tracker tracker = Tracker.of(session);
+      byte[] other = tracker != null ? overlap(tracker.prefixes(), prefix) : null;
+      if (other != null) {
         throw overlapping(prefix, "an existing", other);
-      } else if (overlap(earlier, prefix) instanceof byte[] other) {
+      }
+      other = overlap(earlier, prefix);
+      if (other != null) {
         throw overlapping(other, "another provided", prefix);
       }
       earlier.add(prefix);

@@ -152,7 +152,8 @@ public final class DiagnosticCommands {
       sources.context().commands().all().forEach(command -> addCounts(totals, command, found));
     }
     for (int i = 2; i < request.argc(); i++) {
-      if (sources.context().commands().find(request.text(i)) instanceof CommandSpec command) {
+      CommandSpec command = sources.context().commands().find(request.text(i));
+      if (command != null) {
         addCounts(totals, command, found);
         command.subcommands().values().forEach(sub -> addCounts(totals, sub, found));
       }
@@ -178,7 +179,8 @@ public final class DiagnosticCommands {
 
   private static void addCounts(
       StatsSnapshot totals, CommandSpec command, Map<String, LatencyHistogram> to) {
-    if (totals.latencies(command) instanceof LatencyHistogram counts) {
+    LatencyHistogram counts = totals.latencies(command);
+    if (counts != null) {
       to.put(command.fullName(), counts);
     }
   }

@@ -55,7 +55,8 @@ final class HealthReport {
     context = sources.context();
     files();
     replication();
-    if (sources.cluster().get() instanceof Cluster cluster) {
+    Cluster cluster = sources.cluster().get();
+    if (cluster != null) {
       cluster(cluster);
     }
     found.addAll(MemoryReport.warnings(sources, MemoryStats.of(sources)));
@@ -78,7 +79,8 @@ final class HealthReport {
               "Wait. INFO persistence shows the progress."));
     }
     AppendLogService log = sources.persistence().durability();
-    if (log.failure() instanceof LogFailure failure) {
+    LogFailure failure = log.failure();
+    if (failure != null) {
       String problem = "The append log cannot be written: " + failure.text() + ".";
       found.add(
           critical(
@@ -113,7 +115,8 @@ final class HealthReport {
               "Wait if a full sync is under way. Otherwise check that the primary runs, and"
                   + " accepts this replica's login."));
     }
-    if (link != null && link.divergence() instanceof PrimaryLink.Divergence divergence) {
+    PrimaryLink.Divergence divergence = link != null ? link.divergence() : null;
+    if (divergence != null) {
       diverged(divergence);
     }
     if (link == null
@@ -134,7 +137,8 @@ final class HealthReport {
                   + " such as expiring hash fields, arrays, JSON or tables."));
     }
     for (Replica replica : sources.replication().replicas().connected()) {
-      if (replica.unsupportedData(context.keyspace()) instanceof String data) {
+      String data = replica.unsupportedData(context.keyspace());
+      if (data != null) {
         found.add(
             warning(
                 "replica-lacks-type",
@@ -225,10 +229,8 @@ final class HealthReport {
 
   private void store(NamedStore store) {
     String name = store.definition().name();
-    TierException failure =
-        store.tierFailure() == null && store.isTiered() && store.tier() instanceof DiskTier disk
-            ? disk.readFailure()
-            : store.tierFailure();
+    DiskTier disk = store.tierFailure() == null && store.isTiered() ? store.tier() : null;
+    TierException failure = disk != null ? disk.readFailure() : store.tierFailure();
     if (failure != null) {
       String problem = "The disk of the store " + name + " fails: " + failure.getMessage();
       found.add(critical("tier-failed", problem, REPAIR_DISK));

@@ -65,7 +65,8 @@ public final class HotKeysCommands {
   }
 
   private void start(Request request, RespWriter out) {
-    if (hotKeys().report() instanceof HotKeys.Report running && running.isActive()) {
+    HotKeys.Report running = hotKeys().report();
+    if (running != null && running.isActive()) {
       throw new CommandError("ERR hotkey tracking session already in progress");
     }
     if (request.argc() < 4 || !request.is(2, "metrics")) {

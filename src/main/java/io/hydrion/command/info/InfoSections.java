@@ -162,7 +162,8 @@ public final class InfoSections {
 
   /** Only for Prometheus: INFO's section on the cluster is that of Redis. */
   private void clusterHealth() {
-    if (sources.cluster().get() instanceof Cluster cluster) {
+    Cluster cluster = sources.cluster().get();
+    if (cluster != null) {
       ClusterHealth health = cluster.quorum().health();
       out.put(Metric.CLUSTER_IS_LEADER, health.leader().equals(cluster.id()) ? 1 : 0);
       out.put(Metric.CLUSTER_VOTERS, health.voters().size());
@@ -261,7 +262,8 @@ public final class InfoSections {
     if (settings.get(PORT) != 0) {
       out.field("listener" + number++, "name=tcp" + addresses + ",port=" + settings.get(PORT));
     }
-    if (settings.getOrNull(UNIXSOCKET) instanceof String path && !path.isEmpty()) {
+    String path = settings.getOrNull(UNIXSOCKET);
+    if (path != null && !path.isEmpty()) {
       out.field("listener" + number++, "name=unix,bind=" + path);
     }
     if (settings.get(TLS_PORT) != 0) {
@@ -663,7 +665,8 @@ public final class InfoSections {
       return;
     }
     for (CommandSpec command : context.commands().all()) {
-      if (totals.latencies(command) instanceof LatencyHistogram counts) {
+      LatencyHistogram counts = totals.latencies(command);
+      if (counts != null) {
         out.field(
             "latency_percentiles_usec_" + command.fullName(),
             percentiles(command.fullName(), counts));

@@ -76,14 +76,16 @@ public final class ClusterScanCommand {
   }
 
   private void clusterScan(Request request, RespWriter out) {
-    if (!(currentCluster.get() instanceof Cluster cluster)) {
+    Cluster cluster = currentCluster.get();
+    if (cluster == null) {
       throw new CommandError(Errors.CLUSTER_DISABLED);
     }
     ScanOptions options = new ScanOptions(request, ScanOptions.Of.CLUSTER_KEYS, 1);
     options.read();
     KeyFilter filter = new KeyFilter(request, true);
     filter.match(options.pattern());
-    if (options.type() instanceof String type) {
+    String type = options.type();
+    if (type != null) {
       filter.type(type);
     }
     if (options.slot() >= 0) {
@@ -144,8 +146,9 @@ public final class ClusterScanCommand {
   }
 
   private static boolean replicates(TopologyView view, int slot) {
-    return view.self() instanceof Node self
-        && view.topology().owner(slot) instanceof Node owner
+    Node self = view.self();
+    Node owner = self != null ? view.topology().owner(slot) : null;
+    return owner != null
         && owner.id().equals(self.primary())
         && view.topology().target(slot) == null;
   }

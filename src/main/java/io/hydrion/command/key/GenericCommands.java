@@ -185,7 +185,9 @@ public final class GenericCommands {
     NamedStore target = request.keyspace().stores().of(to);
     if (from == to || target == null || request.isReplaying()) {
       return;
-    } else if (target.refusal() instanceof String error) {
+    }
+    String error = target.refusal();
+    if (error != null) {
       throw new CommandError(error);
     } else if (target.isOverrun()) {
       throw new CommandError(Errors.OUT_OF_MEMORY);
@@ -199,9 +201,9 @@ public final class GenericCommands {
 
   /** The database that an argument names, by its number or as a store. */
   public static int databaseAt(Request request, int i) {
-    if (!request.isLong(i)
-        && request.keyspace().stores().find(request.text(i, NAME_MAX))
-            instanceof NamedStore store) {
+    NamedStore store =
+        !request.isLong(i) ? request.keyspace().stores().find(request.text(i, NAME_MAX)) : null;
+    if (store != null) {
       return store.database();
     }
     long index = request.integer(i);
@@ -358,7 +360,8 @@ public final class GenericCommands {
   private static void relink(
       Request request, ObjectValue value, Map<ByteKey, ObjectValue> partners) {
     for (ByteKey name : value.links()) {
-      if (partners.get(name) instanceof ObjectValue partner) {
+      ObjectValue partner = partners.get(name);
+      if (partner != null) {
         partner.relink(new ByteKey(request.copy(1)), new ByteKey(request.copy(2)));
         recount(request, request.linkedKey(name));
       } else {

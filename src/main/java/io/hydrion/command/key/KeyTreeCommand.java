@@ -87,8 +87,8 @@ public final class KeyTreeCommand {
     Cluster cluster = currentCluster.get();
     KeyWalk walk = new KeyWalk(request, glob, "pttl", cluster);
     if (cluster != null && request.session().peer() != Session.Peer.NODE) {
-      if (!(cluster.view().topology().owner(walk.slotOf(cursor)) instanceof Node owner)
-          || owner.hasFailed()) {
+      Node owner = cluster.view().topology().owner(walk.slotOf(cursor));
+      if (owner == null || owner.hasFailed()) {
         throw new CommandError(Cluster.DOWN);
       } else if (!cluster.view().isSelf(owner)) {
         Offload.toNode(request, cluster, owner, 0);

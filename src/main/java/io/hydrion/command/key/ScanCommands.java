@@ -204,7 +204,8 @@ public final class ScanCommands {
     options.read();
     KeyFilter filter = new KeyFilter(request, true);
     filter.match(options.pattern());
-    if (options.type() instanceof String type) {
+    String type = options.type();
+    if (type != null) {
       filter.type(type);
     }
     long next = scan(request, filter, options.cursor(), options.count());

@@ -77,7 +77,8 @@ public final class ListBatchMoves {
   }
 
   private void run() {
-    if (parse() instanceof String error) {
+    String error = parse();
+    if (error != null) {
       throw new CommandError(error);
     }
     long timeoutMillis = 0;

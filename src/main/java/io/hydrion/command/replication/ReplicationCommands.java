@@ -181,9 +181,10 @@ public final class ReplicationCommands {
         && configureNode(request)) {
       out.ok();
       return;
-    } else if (request.argc() == 3
-        && request.is(1, "pause-moves")
-        && migrations.get() instanceof SlotMigrations moves) {
+    }
+    SlotMigrations moves =
+        request.argc() == 3 && request.is(1, "pause-moves") ? migrations.get() : null;
+    if (moves != null) {
       out.integer(moves.pause(request.session()) ? 1 : 0);
       return;
     } else if (request.argc() == 3
@@ -331,7 +332,8 @@ public final class ReplicationCommands {
       case "cluster-primary":
         return isNode(request.text(value)) ? null : OTHER_NODE;
       case "cluster-replica", "cluster-stopping-replica":
-        if (!(findReplica(request.text(value)) instanceof Node node)) {
+        Node node = findReplica(request.text(value));
+        if (node == null) {
           return "ERR That is no replica of this node";
         }
         if (request.is(i, "cluster-replica")) {
@@ -355,7 +357,8 @@ public final class ReplicationCommands {
   }
 
   private boolean isNode(String id) {
-    return currentCluster.get() instanceof Cluster cluster && cluster.id().equals(id);
+    Cluster cluster = currentCluster.get();
+    return cluster != null && cluster.id().equals(id);
   }
 
   /**
@@ -363,7 +366,8 @@ public final class ReplicationCommands {
    * tells it from a server on a copy of its directory.
    */
   private @Nullable Node findReplica(String name) {
-    return currentCluster.get() instanceof Cluster cluster
+    Cluster cluster = currentCluster.get();
+    return cluster != null
         ? cluster.view().topology().replicas(cluster.id()).stream()
             .filter(node -> name.equals(node.id() + '@' + node.info().address()))
             .findFirst()
@@ -462,7 +466,8 @@ public final class ReplicationCommands {
     if (link != null && !link.isUp()) {
       throw new CommandError("NOMASTERLINK Can't SYNC while not connected with my master");
     }
-    if (currentCluster.get() instanceof Cluster cluster && !cluster.hasMajority()) {
+    Cluster cluster = currentCluster.get();
+    if (cluster != null && !cluster.hasMajority()) {
       // After a restart, a copy of this node could replace the only complete one.
       throw new CommandError("NOMASTERLINK Can't SYNC before the cluster has confirmed this node");
     }
@@ -476,7 +481,8 @@ public final class ReplicationCommands {
     Session session = request.session();
     Replicas replicas = replication.replicas();
     Replica replica = replicas.of(session);
-    if (replicas.copyError(replica) instanceof String error) {
+    String error = replicas.copyError(replica);
+    if (error != null) {
       throw new CommandError(error);
     }
     request

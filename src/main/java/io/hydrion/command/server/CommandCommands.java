@@ -98,7 +98,8 @@ public final class CommandCommands {
       wanted.addAll(table(request).commands());
     }
     for (int i = 2; i < request.argc(); i++) {
-      if (table(request).find(request.text(i)) instanceof CommandSpec command) {
+      CommandSpec command = table(request).find(request.text(i));
+      if (command != null) {
         wanted.add(command);
       }
     }

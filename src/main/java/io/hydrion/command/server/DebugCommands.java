@@ -232,7 +232,8 @@ public final class DebugCommands {
       Partition partition = shard.partition(request.db().index());
       boolean found = partition != null && partition.find(entry); // even if it has expired
       if (found) {
-        if (entry.isCold() && partition != null && partition.cold() instanceof ColdKeys cold) {
+        ColdKeys cold = entry.isCold() && partition != null ? partition.cold() : null;
+        if (cold != null) {
           long unused = cold.load(entry);
         }
         if (entry.isCompressed()) {

@@ -170,7 +170,8 @@ public final class ServerCommands {
   }
 
   private static long bytes(Partition of) {
-    return of.memory() + (of.cold() instanceof ColdKeys cold ? cold.diskBytes() : 0);
+    ColdKeys cold = of.cold();
+    return of.memory() + (cold != null ? cold.diskBytes() : 0);
   }
 
   private static boolean isInt(Request request, int i) {

@@ -238,10 +238,9 @@ public final class StoreCommands {
     Shard shard = request.keyspace().shardOfSlot(key.slot());
     request.beginStep(shard.index());
     try {
-      boolean mayHave =
-          shard.partition(database) instanceof Partition partition
-              && partition.cold() instanceof ColdKeys cold
-              && cold.mayBeAbsent(key);
+      Partition partition = shard.partition(database);
+      ColdKeys cold = partition != null ? partition.cold() : null;
+      boolean mayHave = cold != null && cold.mayBeAbsent(key);
       out.integer(mayHave ? 1 : 0);
     } finally {
       request.endStep(shard.index());

@@ -262,7 +262,8 @@ public final class StreamCommands {
       throw new CommandError(
           "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");
     }
-    if (setIdError(stream, id, added) instanceof String error) {
+    String error = setIdError(stream, id, added);
+    if (error != null) {
       throw new CommandError(error);
     }
     stream.setLastId(id.ms, id.seq);

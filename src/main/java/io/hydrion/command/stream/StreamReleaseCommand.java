@@ -59,7 +59,8 @@ public final class StreamReleaseCommand {
     if (group == null) {
       throw StreamReplies.noGroup(request, 1, 2, "");
     }
-    if (parse() instanceof String error) {
+    String error = parse();
+    if (error != null) {
       throw new CommandError(error);
     }
     StreamId.checkIds(request, first, end);

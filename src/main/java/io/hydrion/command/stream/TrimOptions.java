@@ -301,9 +301,8 @@ final class TrimOptions {
 
   /** Trims a stream; returns how many entries were deleted. */
   long trim(StreamValue stream) {
-    if (references instanceof EntryReferences policy
-        && isSelective()
-        && strategy != Strategy.NONE) {
+    EntryReferences policy = references;
+    if (policy != null && isSelective() && strategy != Strategy.NONE) {
       return stream.trimAllowed(
           strategy == Strategy.ID,
           length,

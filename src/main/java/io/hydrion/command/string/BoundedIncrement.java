@@ -58,7 +58,8 @@ public final class BoundedIncrement {
   }
 
   private void run() {
-    if (parse() instanceof String error) {
+    String error = parse();
+    if (error != null) {
       throw new CommandError(error);
     }
     long deadline = Partition.NEVER;

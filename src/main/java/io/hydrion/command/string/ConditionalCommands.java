@@ -68,7 +68,8 @@ public final class ConditionalCommands {
       return;
     }
     if (hasCondition) {
-      if (conditionError(request, entry) instanceof String error) {
+      String error = conditionError(request, entry);
+      if (error != null) {
         throw new CommandError(error);
       }
     }

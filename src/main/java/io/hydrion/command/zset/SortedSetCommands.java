@@ -131,7 +131,8 @@ public final class SortedSetCommands {
     for (int flag; first < request.argc() && (flag = flag(request, first)) != 0; first++) {
       flags |= flag;
     }
-    if (check(request, flags, first) instanceof String error) {
+    String error = check(request, flags, first);
+    if (error != null) {
       throw new CommandError(error);
     }
     double score = Double.NaN;

@@ -146,7 +146,8 @@ public final class Watches implements KeyListener {
    * them or none.
    */
   public void unwatchAll(Session session) {
-    if (session.cluster().forwarding() instanceof ClusterState.Forwarding forwarding) {
+    ClusterState.Forwarding forwarding = session.cluster().forwarding();
+    if (forwarding != null) {
       forwarding.unwatch();
     }
     int count = session.watched().watches.size();

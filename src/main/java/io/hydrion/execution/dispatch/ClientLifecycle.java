@@ -39,7 +39,8 @@ public final class ClientLifecycle {
     context.tracking().forget(session);
     transactions.forget(session);
     forgetReplica.accept(session);
-    if (session.cluster().forwarding() instanceof ClusterState.Forwarding forwarding) {
+    ClusterState.Forwarding forwarding = session.cluster().forwarding();
+    if (forwarding != null) {
       forwarding.close();
     }
   }

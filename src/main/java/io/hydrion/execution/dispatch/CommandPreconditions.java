@@ -320,7 +320,8 @@ final class CommandPreconditions {
 
   @Nullable CommandSpec reject(
       Session session, Worker worker, @Nullable CommandSpec command, String error) {
-    if (session.transaction() instanceof Transaction transaction) {
+    Transaction transaction = session.transaction();
+    if (transaction != null) {
       transaction.fail();
     }
     if (command != null) {

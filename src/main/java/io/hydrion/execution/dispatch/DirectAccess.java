@@ -119,7 +119,8 @@ public final class DirectAccess {
   /** Drops references into the store, which would keep freed slabs in memory. Never waits. */
   public void forgetValues() {
     for (int i = 0; i < callers.length(); i++) {
-      if (callers.get(i) instanceof Caller caller && keyspace.shard(i).tryLock()) {
+      Caller caller = callers.get(i);
+      if (caller != null && keyspace.shard(i).tryLock()) {
         try {
           caller.entry.clear();
           caller.worker.forgetValues();
@@ -146,7 +147,8 @@ public final class DirectAccess {
 
   /** As {@link #begin}, for a change: waits until writes are allowed. */
   private Caller beginChange(byte[] key) {
-    if (context.flags().writeError() instanceof String error) {
+    String error = context.flags().writeError();
+    if (error != null) {
       throw new CommandError(error);
     }
     while (true) {

@@ -114,7 +114,8 @@ public final class Dispatcher {
           }
         }
         at = next;
-        if (decoder.error() instanceof String error) {
+        String error = decoder.error();
+        if (error != null) {
           out.error("ERR " + error);
           session.closeAfterReply();
           return end;
@@ -163,8 +164,9 @@ public final class Dispatcher {
       }
     }
     RespWriter out = worker.out();
-    if (Tracker.of(session) instanceof Tracker tracker) {
-      tracker.beginCommand(worker);
+    Tracker before = Tracker.of(session);
+    if (before != null) {
+      before.beginCommand(worker);
     }
     out.setMuted(session.replies().beginReply());
     boolean asks = session.isAsking();
@@ -175,7 +177,8 @@ public final class Dispatcher {
     }
     session.replies().endReply();
     out.setMuted(false);
-    if (Tracker.of(session) instanceof Tracker tracker) {
+    Tracker tracker = Tracker.of(session);
+    if (tracker != null) {
       tracker.endCommand(worker, command);
     }
   }

@@ -31,7 +31,8 @@ public final class UserConnections implements Users.Clients {
         user,
         session -> {
           session.updatePermissions();
-          if (session.cluster().forwarding() instanceof ClusterState.Forwarding elsewhere) {
+          ClusterState.Forwarding elsewhere = session.cluster().forwarding();
+          if (elsewhere != null) {
             elsewhere.checkPermissions();
           }
           boolean seesEvents =

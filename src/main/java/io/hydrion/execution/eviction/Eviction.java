@@ -252,7 +252,8 @@ public final class Eviction {
     if (store != null && !store.canHold(bytes)) {
       return store.tooLarge();
     }
-    return store != null && store.refusal() instanceof String error ? error : Errors.OUT_OF_MEMORY;
+    String error = store != null ? store.refusal() : null;
+    return error != null ? error : Errors.OUT_OF_MEMORY;
   }
 
   /** Moves values of any stores to disk, which costs no key; false if there are too few. */

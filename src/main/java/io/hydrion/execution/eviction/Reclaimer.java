@@ -165,7 +165,8 @@ public final class Reclaimer implements DirectReclaim {
   }
 
   private void warnIfKeysAreDisplaced() {
-    if (budget.dominantPart() instanceof Part largest && displacementWarnings.admits()) {
+    Part largest = budget.dominantPart();
+    if (largest != null && displacementWarnings.admits()) {
       LOG.warn(
           "Less than half of the memory limit of {} bytes is left for keys: budget.{} takes {}."
               + " See MEMORY STATS. This is logged at most once a minute.",

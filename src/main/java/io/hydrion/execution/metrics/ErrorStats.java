@@ -89,7 +89,8 @@ public final class ErrorStats {
 
   /** How many errors had this code, since the last reset. */
   public long total(String code) {
-    return byCode.get(code) instanceof AtomicLong counter ? counter.get() : 0;
+    AtomicLong counter = byCode.get(code);
+    return counter != null ? counter.get() : 0;
   }
 
   /** How many codes have been dropped because there were too many. */

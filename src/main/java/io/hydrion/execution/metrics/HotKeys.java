@@ -114,7 +114,8 @@ public final class HotKeys {
   }
 
   private void stopIfDue() {
-    if (tracking instanceof Tracking t && active && t.options.millis > 0) {
+    Tracking t = tracking;
+    if (t != null && active && t.options.millis > 0) {
       long due = t.startMillis + t.options.millis;
       if (clock.millis() >= due) {
         end(t, due);

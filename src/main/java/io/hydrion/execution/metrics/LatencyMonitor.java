@@ -31,7 +31,8 @@ public final class LatencyMonitor {
   public synchronized void add(String event, long seconds, long millis) {
     Events events = byEvent.computeIfAbsent(event, name -> new Events());
     events.max = Math.max(events.max, millis);
-    if (events.samples.peekLast() instanceof Sample last && last.seconds() == seconds) {
+    Sample last = events.samples.peekLast();
+    if (last != null && last.seconds() == seconds) {
       if (millis > last.millis()) {
         events.samples.removeLast();
         events.samples.addLast(new Sample(seconds, millis));

@@ -188,14 +188,17 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     if (length >= WorkMemory.LARGE_BYTES
         && arrived < length
         && end - start + inserts.length() + length
-            <= Math.min(context.settings().get(CLIENT_QUERY_BUFFER_LIMIT), Integer.MAX_VALUE - 128)
-        && LargeArgument.tryAllocate(context.keyspace().slabs(), decoder.awaitedOffset(), length)
-            instanceof LargeArgument large) {
-      end -= arrived;
-      unfilled = large.bytes().duplicate().put(buffer, end, arrived);
-      moveTo(buffer); // so that its position stays
-      inserts.add(end, large.bytes(), large.span().retain());
-      decoder.detach(large);
+            <= Math.min(
+                context.settings().get(CLIENT_QUERY_BUFFER_LIMIT), Integer.MAX_VALUE - 128)) {
+      LargeArgument large =
+          LargeArgument.tryAllocate(context.keyspace().slabs(), decoder.awaitedOffset(), length);
+      if (large != null) {
+        end -= arrived;
+        unfilled = large.bytes().duplicate().put(buffer, end, arrived);
+        moveTo(buffer); // so that its position stays
+        inserts.add(end, large.bytes(), large.span().retain());
+        decoder.detach(large);
+      }
     }
   }
 
@@ -226,7 +229,8 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     if (passesOn) { // the primary's writers do, or this heap would be the more fragmented one
       executor.assistReclaim(worker, len);
     }
-    if (session.decoder().error() instanceof String misuse) {
+    String misuse = session.decoder().error();
+    if (misuse != null) {
       throw new IOException("the primary has sent what is no command: " + misuse);
     }
     if (session.isClosing()) {
@@ -266,7 +270,8 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   }
 
   private void checkNotDiverged() throws IOException {
-    if (divergence.get() instanceof String reason) {
+    String reason = divergence.get();
+    if (reason != null) {
       throw new IOException("a change cannot be applied here: " + reason);
     }
   }
@@ -353,7 +358,8 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   /** Waits for a failed disk by ending the connection: its stores would fill the heap. */
   private void requireDisk() throws IOException {
     Stores stores = context.keyspace().stores();
-    if (stores.tierFailure() instanceof TierException failure
+    TierException failure = stores.tierFailure();
+    if (failure != null
         && stores.all().stream().anyMatch(store -> store.isTiered() && store.hasOutrunDisk())) {
       runBatch();
       throw new IOException(failure.getMessage(), failure);

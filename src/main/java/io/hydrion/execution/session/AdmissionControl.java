@@ -101,7 +101,8 @@ public final class AdmissionControl {
     }
     InetAddress ip = isLimited ? Addresses.ip(address) : null;
     boolean isForbidden = !isLoopback && isProtected();
-    if (filter(address) instanceof String denial) {
+    String denial = filter(address);
+    if (denial != null) {
       return denial;
     } else if (!isForbidden && ip != null && hasTooMany(ip)) {
       sessions.countOverLimitPerIp();

@@ -320,7 +320,8 @@ public final class ClientMemory {
             + session.namesBytes()
             + session.cluster().heldBytes()
             + session.output().chargedBytes();
-    if (session.pendingLogin() instanceof PendingLogins.Login login) {
+    PendingLogins.Login login = session.pendingLogin();
+    if (login != null) {
       login.hold(bytes);
       return;
     }

@@ -170,7 +170,8 @@ public final class PubSub {
     for (Session session : List.copyOf(sessions.keySet())) {
       RespWriter out = new RespWriter();
       out.setResp3(session.isResp3());
-      if (detach(session, Kind.SHARD_CHANNEL, new ByteKey(name)) instanceof Subscription last) {
+      Subscription last = detach(session, Kind.SHARD_CHANNEL, new ByteKey(name));
+      if (last != null) {
         confirm(session, Kind.SHARD_CHANNEL, Kind.SHARD_CHANNEL.unsubscribed, name, out);
         session
             .output()
@@ -195,7 +196,8 @@ public final class PubSub {
   }
 
   private void remove(Session session, Kind kind, ByteKey key) {
-    if (detach(session, kind, key) instanceof Subscription subscription) {
+    Subscription subscription = detach(session, kind, key);
+    if (subscription != null) {
       subscription.end();
     }
   }
@@ -266,7 +268,8 @@ public final class PubSub {
     if (!relays.isEmpty()) {
       Encoded encoded = new Encoded(Kind.CHANNEL, null, channel, message);
       for (Session node : relays) {
-        if (encoded.bytesOrClose(node, true) instanceof OwnedBytes push) {
+        OwnedBytes push = encoded.bytesOrClose(node, true);
+        if (push != null) {
           node.output().send(push, () -> true);
         }
       }
@@ -331,7 +334,8 @@ public final class PubSub {
       Session session = entry.getKey();
       if (audience.test(session)
           && (message.kind == Kind.SHARD_CHANNEL || session.mayHear(message.channel))) {
-        if (message.bytesOrClose(session, session.isResp3()) instanceof OwnedBytes bytes) {
+        OwnedBytes bytes = message.bytesOrClose(session, session.isResp3());
+        if (bytes != null) {
           messenger.deliver(session, bytes, entry.getValue());
         }
         receivers++;

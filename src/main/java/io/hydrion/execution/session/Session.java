@@ -305,7 +305,8 @@ public final class Session implements LogTags.Source {
 
   /** Frees the client from the limits of those that have not logged in. */
   public void endPendingLogin() {
-    if (pendingLogin instanceof PendingLogins.Login login) {
+    PendingLogins.Login login = pendingLogin;
+    if (login != null) {
       pendingLogin = null;
       login.end();
     }
@@ -372,7 +373,8 @@ public final class Session implements LogTags.Source {
     }
     halt = Halt.NONE;
     replies.resume();
-    if (tracking instanceof TrackingState state) {
+    TrackingState state = tracking;
+    if (state != null) {
       state.resume();
     }
     return true;
@@ -491,7 +493,8 @@ public final class Session implements LogTags.Source {
    */
   public long namesBytes() {
     BlockedClient blocked = waiter;
-    long prefixBytes = tracking instanceof TrackingState state ? state.prefixBytes() : 0;
+    TrackingState state = tracking;
+    long prefixBytes = state != null ? state.prefixBytes() : 0;
     return namesBytes + prefixBytes + labels.bytes() + (blocked == null ? 0 : blocked.memory());
   }
 

@@ -164,7 +164,8 @@ public final class ServerFlags {
   private @Nullable String writeError(int among) {
     for (Map.Entry<Integer, Supplier<@Nullable String>> entry : writeErrors.entrySet()) {
       if ((restrictions & among & entry.getKey()) != 0) {
-        if (entry.getValue().get() instanceof String error) {
+        String error = entry.getValue().get();
+        if (error != null) {
           return error;
         }
       }

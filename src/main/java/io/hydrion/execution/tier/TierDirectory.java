@@ -198,7 +198,8 @@ public final class TierDirectory implements AutoCloseable {
 
   /** Goes on in new files if the engine will never take a write again. */
   synchronized void overlayIfBroken() {
-    if (tier instanceof Stores.Tier open && overlays < OVERLAYS_MAX && open.disk().isBroken()) {
+    Stores.Tier open = tier;
+    if (open != null && overlays < OVERLAYS_MAX && open.disk().isBroken()) {
       try {
         Path files = lockDirectory().resolve(DATA).resolve("overlay-" + (overlays + 1));
         FileDisk.deleteTree(files);
@@ -284,7 +285,8 @@ public final class TierDirectory implements AutoCloseable {
    * @param isLogged whether the files include a log
    */
   public void checkpoint(boolean isLogged) {
-    if (!(stores.tier() instanceof Stores.Tier open) || open.disk().readFailure() != null) {
+    Stores.Tier open = stores.tier();
+    if (open == null || open.disk().readFailure() != null) {
       return;
     }
     keyspace.locks().lock(keyspace.allShards());
@@ -312,8 +314,9 @@ public final class TierDirectory implements AutoCloseable {
   private void describe(int database, List<String> to) {
     for (int i = 0; i < keyspace.shardCount(); i++) {
       Shard shard = keyspace.shard(i);
-      if (shard.partition(database) instanceof Partition partition
-          && partition.cold() instanceof ColdKeys cold) {
+      Partition partition = shard.partition(database);
+      ColdKeys cold = partition != null ? partition.cold() : null;
+      if (cold != null) {
         to.add(database + " " + i + " " + cold.id() + " " + cold.keep());
       }
     }

@@ -193,8 +193,13 @@ public final class Tiering implements AutoCloseable {
     EvictionPolicy policy = stores.policy(store.database());
     for (int futile = 0; futile < FUTILE_SAMPLES_MAX && mayEvict(store); futile++) {
       Partition partition =
-          store.drawPartition(each -> each.cold() instanceof ColdKeys cold ? cold.onDisk() : 0);
-      if (partition == null || !(partition.cold() instanceof ColdKeys cold)) {
+          store.drawPartition(
+              each -> {
+                ColdKeys cold = each.cold();
+                return cold != null ? cold.onDisk() : 0;
+              });
+      ColdKeys cold = partition == null ? null : partition.cold();
+      if (cold == null) {
         return;
       }
       List<Entry> victims =
@@ -345,7 +350,8 @@ public final class Tiering implements AutoCloseable {
 
   /** Takes deleted data out of the tier's files, for DISK.PURGE. No snapshot may be running. */
   public void purge() throws IOException {
-    if (stores.tier() instanceof Stores.Tier tier) {
+    Stores.Tier tier = stores.tier();
+    if (tier != null) {
       tier.disk().compact();
     }
   }

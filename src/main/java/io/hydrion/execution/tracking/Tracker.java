@@ -95,7 +95,8 @@ public final class Tracker implements TrackingState {
   }
 
   public static Options optionsOf(Session session) {
-    return of(session) instanceof Tracker tracker ? tracker.options : Options.OFF;
+    Tracker tracker = of(session);
+    return tracker != null ? tracker.options : Options.OFF;
   }
 
   /** The reply of CLIENT GETREDIR: -1 without tracking, 0 without a redirection. */
@@ -106,7 +107,8 @@ public final class Tracker implements TrackingState {
 
   /** What marks the changes of a client with NOLOOP, on all nodes; 0 for other clients. */
   public static long writerId(Session session) {
-    return of(session) instanceof Tracker tracker && tracker.options.isNoLoop
+    Tracker tracker = of(session);
+    return tracker != null && tracker.options.isNoLoop
         ? tracker.writerId
         : session.cluster().forwardedWriter();
   }
@@ -243,8 +245,8 @@ public final class Tracker implements TrackingState {
 
   /** Whether the client's user may know of a key. */
   boolean maySee(int database, byte[] key) {
-    if (session.isLimited() && session.account() instanceof User user) {
-      AclRules rules = user.rules();
+    if (session.isLimited() && session.account() != null) {
+      AclRules rules = session.account().rules();
       // The rules can't be applied to a name that has been cut, and it is not going to be sent.
       if (key.length <= Tracking.NAME_MAX && !rules.allowKey(database, key)) {
         invalidateIfRulesChanged();
@@ -255,7 +257,8 @@ public final class Tracker implements TrackingState {
   }
 
   private @Nullable AclRules rules() {
-    return session.account() instanceof User user ? user.rules() : null;
+    User user = session.account();
+    return user != null ? user.rules() : null;
   }
 
   /** The old rules may have hidden changes, and the new ones may hide those of cached keys. */
@@ -275,7 +278,8 @@ public final class Tracker implements TrackingState {
 
   /** Sends what a slow or failed command has left behind, and notices new ACL rules. */
   void tick(long tick) {
-    Tracker receiver = options.redirect instanceof Session target ? of(target) : this;
+    Session target = options.redirect;
+    Tracker receiver = target != null ? of(target) : this;
     if (receiver != null) {
       receiver.queue.wakeIfOverdue(tick);
     }
@@ -283,13 +287,15 @@ public final class Tracker implements TrackingState {
   }
 
   void invalidate(byte[] key, Cause.AfterCommand afterCommand) {
-    if (receiver(afterCommand) instanceof InvalidationQueue to) {
+    InvalidationQueue to = receiver(afterCommand);
+    if (to != null) {
       to.add(new Invalidation.Keys(List.of(key)), key.length, afterCommand);
     }
   }
 
   void invalidateAll(Cause.AfterCommand afterCommand) {
-    if (receiver(afterCommand) instanceof InvalidationQueue to) {
+    InvalidationQueue to = receiver(afterCommand);
+    if (to != null) {
       to.add(Invalidation.ALL, 0, afterCommand);
     }
   }
@@ -302,9 +308,12 @@ public final class Tracker implements TrackingState {
           key,
           keys -> new Invalidation.Relayed(keys, database, cause.writer()),
           cause.afterCommand());
-    } else if (receiver(cause.afterCommand()) instanceof InvalidationQueue to) {
-      to.addToBatch(
-          new PrefixTopic(this, prefix), key, Invalidation.Keys::new, cause.afterCommand());
+    } else {
+      InvalidationQueue to = receiver(cause.afterCommand());
+      if (to != null) {
+        to.addToBatch(
+            new PrefixTopic(this, prefix), key, Invalidation.Keys::new, cause.afterCommand());
+      }
     }
   }
 
@@ -313,7 +322,9 @@ public final class Tracker implements TrackingState {
     Session target = options.redirect;
     if (target == null) {
       return session.isResp3() ? queue : null;
-    } else if (!target.isClosing() && of(target) instanceof Tracker other) {
+    }
+    Tracker other = !target.isClosing() ? of(target) : null;
+    if (other != null) {
       return other.queue;
     }
     isRedirectBroken = true;

@@ -82,7 +82,8 @@ public final class Tracking implements KeyListener {
 
   /** Turns a client's tracking on, or changes its options. */
   public synchronized void enable(Session session, Options options) {
-    if (options.redirect() instanceof Session target) {
+    Session target = options.redirect();
+    if (target != null) {
       Tracker unused = attach(target);
     }
     Tracker tracker = attach(session);
@@ -103,7 +104,8 @@ public final class Tracking implements KeyListener {
 
   /** Adds a prefix of at most {@link #NAME_MAX} bytes to a client in broadcasting mode. */
   public synchronized void addPrefix(Session session, byte[] prefix) {
-    if (trackers.get(session.id()) instanceof Tracker tracker) {
+    Tracker tracker = trackers.get(session.id());
+    if (tracker != null) {
       tracker.addPrefix(prefix);
       prefixes.add(prefix, tracker);
     }
@@ -117,7 +119,8 @@ public final class Tracking implements KeyListener {
   }
 
   private Tracker attach(Session session) {
-    if (Tracker.of(session) instanceof Tracker known) {
+    Tracker known = Tracker.of(session);
+    if (known != null) {
       return known;
     }
     Tracker tracker = new Tracker(session, queues, SeededHash.newSeed() >>> 1 | 1);
@@ -127,7 +130,8 @@ public final class Tracking implements KeyListener {
 
   /** Turns a client's tracking off. */
   public synchronized void disable(Session session) {
-    if (trackers.remove(session.id()) instanceof Tracker tracker) {
+    Tracker tracker = trackers.remove(session.id());
+    if (tracker != null) {
       tracker.prefixes().forEach(prefix -> prefixes.remove(prefix, tracker));
       tracker.setOptions(Options.OFF);
       if (trackers.isEmpty()) {
@@ -140,7 +144,8 @@ public final class Tracking implements KeyListener {
 
   /** Removes a client whose connection has ended. */
   public void forget(Session session) {
-    if (Tracker.of(session) instanceof Tracker tracker) {
+    Tracker tracker = Tracker.of(session);
+    if (tracker != null) {
       disable(session);
       tracker.queue.close();
     }
@@ -169,7 +174,8 @@ public final class Tracking implements KeyListener {
    * for its reply, so what another node may read for it is not left in the client's cache.
    */
   public void blocks(Session client, CommandSpec command, Arguments arguments) {
-    if (Tracker.of(client) instanceof Tracker tracker
+    Tracker tracker = Tracker.of(client);
+    if (tracker != null
         && tracker.options().scope() == Scope.CLUSTER
         && tracker.cachesReads()
         && command.has(CommandFlags.READONLY)) {
@@ -178,9 +184,8 @@ public final class Tracking implements KeyListener {
   }
 
   private void record(Session client, CommandSpec command, Arguments arguments, boolean reads) {
-    if (Tracker.of(client) instanceof Tracker tracker
-        && tracker.options().mode() != Mode.OFF
-        && !command.keySpecs().isEmpty()) {
+    Tracker tracker = Tracker.of(client);
+    if (tracker != null && tracker.options().mode() != Mode.OFF && !command.keySpecs().isEmpty()) {
       tracker.queue.setHeld(true);
       if (!reads || !tracker.cachesReads()) {
         return;
@@ -326,7 +331,8 @@ public final class Tracking implements KeyListener {
 
   /** Tells a client of a key that is no longer in the table. */
   private void untrack(byte[] key, long id) {
-    if (trackers.get(id) instanceof Tracker tracker && tracker.options().mode() != Mode.BCAST) {
+    Tracker tracker = trackers.get(id);
+    if (tracker != null && tracker.options().mode() != Mode.BCAST) {
       tracker.invalidate(key, Cause.NOW);
     }
   }

@@ -97,7 +97,8 @@ final class TrackingTable {
     Stripe stripe = stripes[slot(key) % STRIPES];
     ByteKey name = new ByteKey(key);
     synchronized (stripe) {
-      if (stripe.readers.get(name) instanceof LongSet clients) {
+      LongSet clients = stripe.readers.get(name);
+      if (clients != null) {
         int before = clients.size();
         clients.removeIf(test);
         countItems(stripe, clients.size() - before);

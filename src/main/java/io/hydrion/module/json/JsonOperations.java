@@ -90,7 +90,8 @@ public final class JsonOperations {
     long held = (long) ENTRY_BYTES * changes.size();
     JsonBuilder result = new JsonBuilder(JsonKind.OBJECT, budget);
     for (JsonCursor old = new JsonCursor(target, budget); old.next(); ) {
-      if (changes.remove(old.name()) instanceof Json change) {
+      Json change = changes.remove(old.name());
+      if (change != null) {
         addMerged(result, old.name(), old.value(), change, budget);
       } else {
         result.add(old.name(), old.value());
@@ -138,7 +139,8 @@ public final class JsonOperations {
     JsonCursor kept = new JsonCursor(object, budget);
     Set<FlatJson> placed = new HashSet<>();
     for (JsonCursor member = new JsonCursor(object, budget); member.next(); ) {
-      if (last.get(member.name()) instanceof Json value) {
+      Json value = last.get(member.name());
+      if (value != null) {
         boolean isFirst = placed.add(member.name());
         if (!isFirst || !value.equals(member.value())) {
           kept.copyUntil(member.index(), result);

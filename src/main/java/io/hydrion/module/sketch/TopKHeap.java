@@ -80,9 +80,9 @@ final class TopKHeap {
   int find(long fingerprint, byte[] a, int off, int len, Quota quota) {
     quota.charge(k() / 4);
     for (int place = k() - 1; place >= 0; place--) {
-      if (fingerprint(place) == fingerprint && items[place] instanceof byte[] item) {
+      if (fingerprint(place) == fingerprint && items[place] != null) {
         quota.charge(1L + len / 32);
-        if (Arrays.equals(item, 0, item.length, a, off, off + len)) {
+        if (Arrays.equals(items[place], 0, items[place].length, a, off, off + len)) {
           return place;
         }
       }

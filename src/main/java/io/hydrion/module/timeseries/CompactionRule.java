@@ -155,7 +155,8 @@ public final class CompactionRule {
     if (isPercentile() && bucket == buckets.of(source.lastTime())) {
       return 0;
     }
-    return usableCheckpoint(source, bucket) instanceof Checkpoint begun && time > begun.to
+    Checkpoint begun = usableCheckpoint(source, bucket);
+    return begun != null && time > begun.to
         ? source.view(begun.to + 1, buckets.last(bucket)).countMax()
         : samplesIn(source, time);
   }
@@ -241,10 +242,8 @@ public final class CompactionRule {
   /** Reads the bucket of a time that has changed. */
   private BucketSummary summarize(TimeSeries source, long time) {
     long bucket = buckets.of(time);
-    Checkpoint begun =
-        usableCheckpoint(source, bucket) instanceof Checkpoint known
-            ? known
-            : begin(source, bucket);
+    Checkpoint known = usableCheckpoint(source, bucket);
+    Checkpoint begun = known != null ? known : begin(source, bucket);
     long safe = source.view(time, time).chunks().getFirst().firstTime() - 1;
     if (!isPercentile() && safe > begun.to && safe < time) {
       read(source.view(begun.to + 1, safe), begun.summary);
@@ -263,7 +262,8 @@ public final class CompactionRule {
     if (isWeighted()) {
       SampleView view = source.view(start, buckets.last(bucket));
       SampleView.Cursor first = view.cursor();
-      if (view.before() instanceof Sample before && first.next()) {
+      Sample before = view.before();
+      if (before != null && first.next()) {
         empty.enter(start, before, first.sample());
         return new Checkpoint(bucket, before.time(), start - 1, empty);
       }

@@ -62,8 +62,9 @@ public final class LabelConditions {
     int found = 0;
     for (Map.Entry<String, String> label : labels.toMap().entrySet()) {
       String name = label.getKey();
+      Set<String> values = allowed.get(name);
       if (absent.contains(name)
-          || (allowed.get(name) instanceof Set<String> values && !values.contains(label.getValue()))
+          || (values != null && !values.contains(label.getValue()))
           || forbidden.getOrDefault(name, Set.of()).contains(label.getValue())) {
         return false;
       }

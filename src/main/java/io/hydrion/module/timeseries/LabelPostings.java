@@ -62,7 +62,8 @@ public final class LabelPostings {
     if (labelsByKey.getOrDefault(key, Labels.NONE).equals(labels)) {
       return;
     }
-    if (labelsByKey.remove(key) instanceof Labels old) {
+    Labels old = labelsByKey.remove(key);
+    if (old != null) {
       bytes -= change(key, old, postings::remove);
     }
     if (!labels.isEmpty()) {
@@ -112,7 +113,8 @@ public final class LabelPostings {
 
     boolean advance() {
       while (true) {
-        if (rest.hasNext() && rest.next() instanceof Posting next && next.term == terms[at]) {
+        Posting next = rest.hasNext() ? rest.next() : null;
+        if (next != null && next.term == terms[at]) {
           found.add(next.key);
           return true;
         } else if (++at == terms.length) {

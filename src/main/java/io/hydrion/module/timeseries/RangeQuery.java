@@ -344,8 +344,10 @@ public final class RangeQuery {
       Sample next = upcoming();
       return switch (aggregator.kind()) {
         case SUM, COUNT, COUNTNAN, COUNTALL -> 0;
-        case LAST ->
-            (swapsEnds ? next : previous) instanceof Sample last ? last.value() : Double.NaN;
+        case LAST -> {
+          Sample last = (swapsEnds ? next : previous);
+          yield last != null ? last.value() : Double.NaN;
+        }
         case TWA ->
             previous == null || next == null
                 ? Double.NaN

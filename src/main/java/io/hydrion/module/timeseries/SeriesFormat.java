@@ -177,7 +177,8 @@ final class SeriesFormat {
       ByteKey destination = key(in);
       require(series.rule(destination) == null, "the destination of a rule");
       CompactionRule rule = CompactionRule.load(destination, in);
-      if (TimeSeries.checkLimits(series.rules(), rule.aggregator()) instanceof String error) {
+      String error = TimeSeries.checkLimits(series.rules(), rule.aggregator());
+      if (error != null) {
         throw new IOException(error);
       }
       series.addRule(rule);

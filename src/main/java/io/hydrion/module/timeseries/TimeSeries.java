@@ -289,8 +289,11 @@ public final class TimeSeries implements ObjectValue {
     }
     if (to == null) {
       rules = rules.stream().filter(rule -> !rule.destination().equals(from)).toList();
-    } else if (rule(from) instanceof CompactionRule rule) {
-      rule.setDestination(to);
+    } else {
+      CompactionRule rule = rule(from);
+      if (rule != null) {
+        rule.setDestination(to);
+      }
     }
   }
 

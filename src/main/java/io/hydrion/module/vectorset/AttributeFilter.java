@@ -89,11 +89,14 @@ public final class AttributeFilter {
         parser.nextToken();
         if (field == null || values[field] != null) {
           parser.skipChildren();
-        } else if (valueAt(parser) instanceof Object value) {
-          values[field] = value;
-          missing--;
         } else {
-          return false;
+          Object value = valueAt(parser);
+          if (value != null) {
+            values[field] = value;
+            missing--;
+          } else {
+            return false;
+          }
         }
       }
       return missing == 0;

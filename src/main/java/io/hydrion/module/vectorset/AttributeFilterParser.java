@@ -37,7 +37,8 @@ final class AttributeFilterParser {
   /** Operands with operators of at least some precedence between them. */
   private Term expression(int precedenceMin) {
     Term left = operand();
-    while (operator(precedenceMin) instanceof FilterOperator operator) {
+    for (FilterOperator next; (next = operator(precedenceMin)) != null; ) {
+      FilterOperator operator = next;
       Term first = left;
       Term second = expression(operator.precedence + (operator == FilterOperator.POWER ? 0 : 1));
       left = values -> operator.apply(first.evaluate(values), second.evaluate(values));
@@ -73,7 +74,9 @@ final class AttributeFilterParser {
         throw errorNear(0);
       }
       return inner;
-    } else if (match(FIELD) instanceof String field) {
+    }
+    String field = match(FIELD);
+    if (field != null) {
       fields.putIfAbsent(field.substring(1), fields.size());
       int index = fields.getOrDefault(field.substring(1), 0);
       return values -> values[index];
@@ -100,7 +103,8 @@ final class AttributeFilterParser {
   }
 
   private @Nullable Object scalar() {
-    if (match(NUMBER) instanceof String number) {
+    String number = match(NUMBER);
+    if (number != null) {
       return Double.valueOf(number);
     }
     return skip("\"") ? string('"') : skip("'") ? string('\'') : null;

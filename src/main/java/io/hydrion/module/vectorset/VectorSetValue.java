@@ -187,7 +187,7 @@ public final class VectorSetValue implements ObjectValue {
   public long bytes() {
     return nodes.bytes()
         + elementBytes
-        + (shape.projection() instanceof VectorProjection projection ? projection.bytes() : 0);
+        + (shape.projection() != null ? shape.projection().bytes() : 0);
   }
 
   /** The set as it is now, in constant time. The view must be closed. */

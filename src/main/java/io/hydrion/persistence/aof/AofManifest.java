@@ -170,7 +170,8 @@ record AofManifest(@Nullable Part base, List<Part> increments, List<Part> histor
       if (line.startsWith("#")) {
         continue;
       }
-      if (parts.add(line.strip()) instanceof String refusal) {
+      String refusal = parts.add(line.strip());
+      if (refusal != null) {
         throw damage(file, number, line.strip(), refusal);
       }
     }

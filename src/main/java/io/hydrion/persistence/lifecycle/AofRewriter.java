@@ -331,7 +331,8 @@ public final class AofRewriter {
     if (log == null || scheduled) {
       return true;
     }
-    if (log.failure() instanceof LogFailure why) {
+    LogFailure why = log.failure();
+    if (why != null) {
       return !why.heals() && !log.isRestarting();
     }
     long growth = growth(log.directory());

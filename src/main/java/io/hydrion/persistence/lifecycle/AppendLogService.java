@@ -208,7 +208,8 @@ public final class AppendLogService implements AutoCloseable {
           }
         };
     if (!whenAcknowledged(position, waiter)) {
-      if (told.join() instanceof LogFailure why) {
+      LogFailure why = told.join();
+      if (why != null) {
         throw failed(why);
       }
     }
@@ -328,7 +329,8 @@ public final class AppendLogService implements AutoCloseable {
   /** Delays each write to the log by this many microseconds, for tests. */
   public void delayWrites(long micros) {
     writeDelayMicros = micros;
-    if (log() instanceof AppendLog current) {
+    AppendLog current = log();
+    if (current != null) {
       current.delayWrites(micros);
     }
   }
@@ -393,7 +395,8 @@ public final class AppendLogService implements AutoCloseable {
    * resume there after a crash. Only for the thread that applies the primary's changes.
    */
   public void recordPosition() {
-    if (log() instanceof AppendLog current) {
+    AppendLog current = log();
+    if (current != null) {
       journal.appendMarker(offsetMarker());
       boolean unused = current.write();
     }
@@ -486,13 +489,15 @@ public final class AppendLogService implements AutoCloseable {
 
   /** Applies the fsync policy, which may be relaxed during a rewrite. */
   void updatePolicy() {
-    if (log() instanceof AppendLog current) {
+    AppendLog current = log();
+    if (current != null) {
       current.policy(policy());
     }
   }
 
   private void updateDirectory() {
-    if (log() instanceof AppendLog current) {
+    AppendLog current = log();
+    if (current != null) {
       current.timestamps(settings.get(AOF_TIMESTAMP_ENABLED));
       current.directory().configure(settings);
     }

@@ -140,7 +140,8 @@ public final class DatasetLoader {
       shard.lock();
       try {
         for (int database = 0; database < keyspace.databases(); database++) {
-          if (shard.partition(database) instanceof Partition partition) {
+          Partition partition = shard.partition(database);
+          if (partition != null) {
             task.run(i, database, partition);
           }
         }

@@ -329,7 +329,8 @@ final class FullSyncSnapshot {
       while (!isWhole && diskError == null && (!marksEnd || written == 0)) {
         pause(to);
       }
-      if (!marksEnd && diskError instanceof IOException why) {
+      IOException why = diskError;
+      if (!marksEnd && why != null) {
         throw new IOException("it needs the length first, and so a file: " + why.getMessage(), why);
       }
       begins.run();
@@ -383,7 +384,8 @@ final class FullSyncSnapshot {
     }
 
     private void requireUnbroken() throws IOException {
-      if (failure instanceof IOException why) {
+      IOException why = failure;
+      if (why != null) {
         throw new IOException("the copy has failed: " + why.getMessage(), why);
       } else if (isDropped) {
         throw new IOException("it is too slow for a copy that the disk has no space for");

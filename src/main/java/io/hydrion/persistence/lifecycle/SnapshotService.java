@@ -473,14 +473,14 @@ public final class SnapshotService {
     while (true) {
       synchronized (copies) {
         FullSyncSnapshot current = shared.get(to.purpose());
-        if (current != null
-            && to.wantsKeys()
-            && to.wantsRest() == current.hasRest()
-            && current.join(to.findsEnd()) instanceof FullSyncSnapshot.Reader reader) {
-          if (to.accepts(current.replicationOffset(), current.isWhole())) {
-            return reader;
+        if (current != null && to.wantsKeys() && to.wantsRest() == current.hasRest()) {
+          FullSyncSnapshot.Reader reader = current.join(to.findsEnd());
+          if (reader != null) {
+            if (to.accepts(current.replicationOffset(), current.isWhole())) {
+              return reader;
+            }
+            reader.close();
           }
-          reader.close();
         }
         if (copies.tryAcquire()) {
           return beginCopy(to);
@@ -683,14 +683,16 @@ public final class SnapshotService {
 
   /** Makes the current snapshot fail, if there is one. */
   public void abort() {
-    if (running instanceof Snapshot snapshot) {
+    Snapshot snapshot = running;
+    if (snapshot != null) {
       snapshot.abort();
     }
   }
 
   /** Makes the current background snapshot fail, if there is one, and waits for its end. */
   void stopBackground() {
-    if (background instanceof Thread thread) {
+    Thread thread = background;
+    if (thread != null) {
       abort();
       try {
         thread.join(CLOSE_MILLIS_MAX);

@@ -366,7 +366,8 @@ public final class Journal {
     lock.lock();
     try {
       drain();
-      if (log instanceof AppendLog current && command.length > 0) {
+      AppendLog current = log;
+      if (current != null && command.length > 0) {
         long unused = current.add(command, 0, command.length, -1, -1);
       }
     } finally {

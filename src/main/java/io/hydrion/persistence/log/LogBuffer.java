@@ -378,7 +378,8 @@ final class LogBuffer {
   /** Drops a batch that will not be written, and its cut. */
   void forget(LogBatch batch) {
     batch.releaseInserts();
-    if (batch.cut instanceof LogRotation cut) {
+    LogRotation cut = batch.cut;
+    if (cut != null) {
       cut.failure = new IOException("the append log has failed");
       done(cut);
     }

@@ -387,7 +387,8 @@ public final class KeyspaceLoader
       }
       loaded++;
       unlock();
-      if (keyspace.stores().of(database) instanceof NamedStore store && store.isTiered()) {
+      NamedStore store = keyspace.stores().of(database);
+      if (store != null && store.isTiered()) {
         demote(store);
       }
       delay(delayNanos);
@@ -403,9 +404,8 @@ public final class KeyspaceLoader
     // A replica keeps its own keys meanwhile.
     long limit = store.options().maxmemory() / (firstDatabase > 0 ? 8 : 1);
     long unused = store.demote(limit, accessMillis, true);
-    if (firstDatabase > 0
-        && store.hasOutrunDisk()
-        && store.tierFailure() instanceof TierException failure) {
+    TierException failure = firstDatabase > 0 && store.hasOutrunDisk() ? store.tierFailure() : null;
+    if (failure != null) {
       throw failure;
     }
   }
@@ -498,7 +498,8 @@ public final class KeyspaceLoader
   }
 
   private void unlock() {
-    if (shard instanceof Shard held) {
+    Shard held = shard;
+    if (held != null) {
       shard = null;
       partition = null;
       held.unlock();

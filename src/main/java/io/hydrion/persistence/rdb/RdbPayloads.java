@@ -235,7 +235,8 @@ public final class RdbPayloads {
 
     @Override
     public void endKey() {
-      if (key instanceof Key whole) {
+      Key whole = key;
+      if (whole != null) {
         if (plainHash != null) {
           plainHash.writeTo(whole.payload);
         } else {

@@ -86,7 +86,8 @@ public final class RdbWriter {
 
   private void begin(int type) {
     out.u8(type);
-    if (named instanceof Entry entry) {
+    Entry entry = named;
+    if (entry != null) {
       out.string(entry.keyBytes(), entry.keyOffset(), entry.keyLength());
     }
   }

@@ -178,7 +178,8 @@ final class LargeRecords {
     for (DeferredKey record : left) {
       wantedKey = record.key;
       capture(record);
-      if (current instanceof BeforeImage image) {
+      BeforeImage image = current;
+      if (image != null) {
         write(image);
         capture(record);
         current = null;
@@ -215,7 +216,8 @@ final class LargeRecords {
   void close() {
     copied.addAll(taken);
     copied.forEach(BeforeImage::close);
-    if (current instanceof BeforeImage unfinished) {
+    BeforeImage unfinished = current;
+    if (unfinished != null) {
       unfinished.close();
     }
     if (mayImage) {

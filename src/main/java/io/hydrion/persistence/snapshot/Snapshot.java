@@ -205,7 +205,8 @@ public final class Snapshot {
           size += keys;
           expiringOf[db] += partition.expiring();
           needed = Math.max(needed, RdbWriter.versionFor(partition));
-          if (partition.cold() instanceof ColdKeys cold && cold.onDisk() > 0) {
+          ColdKeys cold = partition.cold();
+          if (cold != null && cold.onDisk() > 0) {
             coldParts.add(new ColdPart(part.shard, db, cold, cold.onDisk()));
           }
         }
@@ -387,7 +388,8 @@ public final class Snapshot {
     queue.end();
     Uninterruptibles.run(writer::join);
     queue.release();
-    if (failure instanceof Throwable failed) {
+    Throwable failed = failure;
+    if (failed != null) {
       throw new IOException("the snapshot failed: " + failed.getMessage(), failed);
     }
   }

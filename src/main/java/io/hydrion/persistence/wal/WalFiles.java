@@ -225,7 +225,8 @@ final class WalFiles {
 
   void createDirectory() throws IOException {
     disk.createDirectory(directory);
-    if (directory.getParent() instanceof Path parent) {
+    Path parent = directory.getParent();
+    if (parent != null) {
       disk.syncDirectory(parent);
     }
   }

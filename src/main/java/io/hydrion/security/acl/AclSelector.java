@@ -266,7 +266,9 @@ final class AclSelector {
   @Nullable Denial check(CommandSpec command, Arguments arguments, int database) {
     if (!hasAllCommands && !command.has(CommandFlags.NO_AUTH) && !allows(command, arguments)) {
       return Denial.COMMAND;
-    } else if (databases.check(command, arguments, database) instanceof Denial elsewhere) {
+    }
+    Denial elsewhere = databases.check(command, arguments, database);
+    if (elsewhere != null) {
       return elsewhere;
     }
     Denial[] denial = {null};

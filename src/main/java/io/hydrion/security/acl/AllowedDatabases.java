@@ -88,8 +88,10 @@ record AllowedDatabases(
     return switch (command.fullName()) {
       case "select", "store.info", "store.filter", "store.alter", "store.drop" ->
           checkArgument(arguments, 1);
-      case "swapdb" ->
-          checkArgument(arguments, 1) instanceof Denial first ? first : checkArgument(arguments, 2);
+      case "swapdb" -> {
+        Denial first = checkArgument(arguments, 1);
+        yield first != null ? first : checkArgument(arguments, 2);
+      }
       case "move" -> has(selected) ? checkArgument(arguments, 2) : Denial.DATABASE;
       case "copy" -> has(selected) ? checkCopy(arguments) : Denial.DATABASE;
       case "publish" -> checkChannels(arguments, 2);
@@ -130,7 +132,8 @@ record AllowedDatabases(
 
   private @Nullable Denial checkCopy(Arguments arguments) {
     for (int i = 3; i < arguments.argc(); i++) {
-      if (arguments.is(i, "db") && checkArgument(arguments, ++i) instanceof Denial denial) {
+      Denial denial = arguments.is(i, "db") ? checkArgument(arguments, ++i) : null;
+      if (denial != null) {
         return denial;
       }
     }

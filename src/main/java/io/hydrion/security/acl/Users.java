@@ -111,7 +111,8 @@ public final class Users {
         throw ACLFILE.error(
             "Users are defined both in the configuration and in an ACL file: use only one of them");
       }
-      if (load() instanceof String errors) {
+      String errors = load();
+      if (errors != null) {
         throw ACLFILE.error("Aborting startup because of ACL errors: " + errors);
       }
     }
@@ -272,7 +273,8 @@ public final class Users {
    */
   public @Nullable User loginByCertificate(List<String> names, String address) {
     for (String name : names) {
-      if (byName.get(name) instanceof User user && user.rules().isEnabled()) {
+      User user = byName.get(name);
+      if (user != null && user.rules().isEnabled()) {
         return user;
       }
     }

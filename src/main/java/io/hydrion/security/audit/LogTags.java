@@ -41,7 +41,8 @@ public final class LogTags {
 
   /** Passes on the fields of this thread's client, if it has one. */
   public static void describe(BiConsumer<String, String> out) {
-    if (CURRENT.get() instanceof Source client) {
+    Source client = CURRENT.get();
+    if (client != null) {
       client.actor().describe(out);
     }
   }

@@ -188,7 +188,8 @@ public final class PeerVerifier implements X509TrustManager {
     if (purpose == Purpose.CLIENT && leaf.getPublicKey() instanceof EdECKey key) {
       require(key.getParams().getName().equals("Ed25519"), leaf, "has a key of Ed448");
     }
-    if (leaf.getExtensionValue(NETSCAPE_TYPE) instanceof byte[] type) {
+    byte[] type = leaf.getExtensionValue(NETSCAPE_TYPE);
+    if (type != null) {
       byte[] bits = Der.unwrap(Der.unwrap(type));
       require(bits.length > 1 && (bits[1] & purpose.netscapeBit) != 0, leaf, "has another type");
     }
@@ -206,7 +207,8 @@ public final class PeerVerifier implements X509TrustManager {
       require(anchor.getBasicConstraints() >= 0, anchor, "is no authority");
       require(anchor.getBasicConstraints() >= below.size() - 1, anchor, "allows no such long path");
     }
-    if (anchor.getExtensionValue(NAME_CONSTRAINTS) instanceof byte[] constraints) {
+    byte[] constraints = anchor.getExtensionValue(NAME_CONSTRAINTS);
+    if (constraints != null) {
       X509CertSelector permitted = new X509CertSelector();
       try {
         permitted.setNameConstraints(Der.unwrap(constraints));

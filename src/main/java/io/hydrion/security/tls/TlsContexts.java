@@ -143,7 +143,7 @@ final class TlsContexts {
               .formatted(
                   file(settings, TLS_CERT_FILE),
                   e.getMessage(),
-                  e.getCause() instanceof Throwable cause ? ": " + cause.getMessage() : ""));
+                  e.getCause() != null ? ": " + e.getCause().getMessage() : ""));
     }
   }
 

@@ -145,7 +145,8 @@ final class BodyReader implements BodySink {
   }
 
   private void releaseParked() {
-    if (parked instanceof ByteBuf released) {
+    ByteBuf released = parked;
+    if (released != null) {
       parked = null;
       int capacity = released.capacity();
       released.release();

@@ -267,7 +267,8 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
 
   /** A request for a public path has come, as from a probe that keeps its connection. */
   void renewDeadline() {
-    if (account.pendingLogin() instanceof PendingLogins.Login login) {
+    PendingLogins.Login login = account.pendingLogin();
+    if (login != null) {
       login.renew();
     }
   }

@@ -46,7 +46,8 @@ public final class HttpAuthenticator {
     HttpClientConnection connection = HttpClientConnection.of(context.request());
     connection.begin(context.request().version());
     context.addEndHandler(any -> connection.end(context.request()));
-    if (context.request().query() instanceof String query) {
+    String query = context.request().query();
+    if (query != null) {
       var unused = PathCommand.decode(query, true); // refuses malformed escapes
     }
     if (browsers.answers(context)) {

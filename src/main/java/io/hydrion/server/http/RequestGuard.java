@@ -204,12 +204,14 @@ public final class RequestGuard {
 
   /** The handler that follows the authenticator. */
   void admit(RoutingContext context) {
-    if (HttpAuthenticator.findUser(context) instanceof User user) {
+    User user = HttpAuthenticator.findUser(context);
+    if (user != null) {
       HttpClientConnection connection = context.get(CONNECTION);
       noteLogin(context, connection);
       RateLimiter limiter = server.rateLimiter();
       if (limiter.isOn() && !isMonitoring(context.request())) {
-        if (limiter.tryAcquire(connection.ip(), user, 1) instanceof RateLimiter.Refusal refusal) {
+        RateLimiter.Refusal refusal = limiter.tryAcquire(connection.ip(), user, 1);
+        if (refusal != null) {
           limiter.report(actorOf(context), null);
           retryAfter(context.response(), refusal.retryMillis());
           throw new HttpException(429, refusal.error());
@@ -221,7 +223,8 @@ public final class RequestGuard {
 
   /** Every request has the credentials; a connection logs in when they are new to it. */
   private void noteLogin(RoutingContext context, HttpClientConnection connection) {
-    if (HttpAuthenticator.credentialsOf(context) instanceof Credentials given) {
+    Credentials given = HttpAuthenticator.credentialsOf(context);
+    if (given != null) {
       long fingerprint = fingerprint(given);
       if (fingerprint != connection.loginFingerprint) {
         connection.loginFingerprint = fingerprint;

@@ -209,10 +209,11 @@ final class Connection extends ChannelInboundHandlerAdapter {
 
   /** Whether the rest of the input waits for forwarded commands that will end by themselves. */
   private boolean awaitsOtherNode() {
+    ClusterState.Forwarding forwarding = session.cluster().forwarding();
     return (session.halt() == Session.Halt.BLOCKED || session.halt() == Session.Halt.POSTPONED)
         && session.waiter() == null
         && !session.isServedInBackground()
-        && session.cluster().forwarding() instanceof ClusterState.Forwarding forwarding
+        && forwarding != null
         && !forwarding.isBlocked();
   }
 

@@ -156,7 +156,8 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     if (messages.peek() != null) {
       scheduleMessages();
     }
-    if (onDrained instanceof Runnable task) {
+    Runnable task = onDrained;
+    if (task != null) {
       onDrained = null;
       execute(task);
     }
@@ -279,7 +280,8 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   }
 
   private void confirm(long offset, boolean isConfirmed) {
-    if (order instanceof ReplyQueue current && channel.isActive()) {
+    ReplyQueue current = order;
+    if (current != null && channel.isActive()) {
       if (current.confirm(offset, isConfirmed, this::writeNow)) {
         loop.sendLater(this, channel.eventLoop());
         connection.resumeStalled();
@@ -351,7 +353,8 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   /** Sends a reply that has come from another node, and those that had to wait for it. */
   private void fill(ReplyQueue.Item item, OwnedBytes reply) {
-    if (order instanceof ReplyQueue current && channel.isActive()) {
+    ReplyQueue current = order;
+    if (current != null && channel.isActive()) {
       current.fill(item, wrap(reply), this::writeNow);
       loop.sendLater(this, channel.eventLoop());
       if (current.isEmpty()) {
@@ -574,8 +577,9 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
             continue;
           }
           return;
-        } else if (channel.isWritable()
-            && messages.takePiece(channel.alloc()) instanceof ByteBuf piece) {
+        }
+        ByteBuf piece = channel.isWritable() ? messages.takePiece(channel.alloc()) : null;
+        if (piece != null) {
           write(piece, channel.voidPromise());
           continue;
         }
@@ -626,7 +630,8 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   @Override
   public void moveToReplicationLoop() {
-    if (loop.replication instanceof LoopContext next) {
+    LoopContext next = loop.replication;
+    if (next != null) {
       // A scheduled task runs in the loop's next round, when this one's replies have been sent.
       var unused =
           channel.eventLoop().schedule(() -> connection.moveTo(next), 0, TimeUnit.NANOSECONDS);

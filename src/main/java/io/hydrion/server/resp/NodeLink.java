@@ -402,7 +402,8 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
 
   /** Passes a reply on; false if nobody has asked, or there is no memory. */
   private boolean take(int from, int to) {
-    if (input[from] == '>' && pushes instanceof Consumer<byte[]> consumer) {
+    Consumer<byte[]> consumer = pushes;
+    if (input[from] == '>' && consumer != null) {
       // The successor of a closed link may get the same.
       OwnedBytes push = isClosed || !accepted.isDone() ? null : copy(from, to, false);
       if (push != null) {

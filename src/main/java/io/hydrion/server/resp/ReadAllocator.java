@@ -70,7 +70,8 @@ final class ReadAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
 
       @Override
       public ByteBuf allocate(ByteBufAllocator allocator) {
-        return input.lendArgument() instanceof ByteBuf span ? span : super.allocate(allocator);
+        ByteBuf span = input.lendArgument();
+        return span != null ? span : super.allocate(allocator);
       }
 
       @Override

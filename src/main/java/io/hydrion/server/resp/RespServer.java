@@ -195,7 +195,8 @@ public final class RespServer implements AutoCloseable {
   /** Accepts connections on all configured addresses, the ports and the Unix socket. */
   public void listen() throws IOException {
     listenTcp(settings.isEphemeral(PORT));
-    if (settings.getOrNull(UNIXSOCKET) instanceof String path && !path.isEmpty()) {
+    String path = settings.getOrNull(UNIXSOCKET);
+    if (path != null && !path.isEmpty()) {
       listenUnix(settings.resolveExternal(path));
     }
     if (port != 0) { // without addresses, the configured port waits for CONFIG SET bind

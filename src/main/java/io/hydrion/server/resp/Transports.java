@@ -34,7 +34,8 @@ enum Transports {
           case NIO -> NIO;
           case AUTO -> Epoll.isAvailable() ? EPOLL : NIO;
         };
-    if (transport.unavailability() instanceof Throwable obstacle) {
+    Throwable obstacle = transport.unavailability();
+    if (obstacle != null) {
       String name = Bytes.lower(wanted.name());
       throw TRANSPORT.error("transport " + name + " is not available: " + obstacle);
     }

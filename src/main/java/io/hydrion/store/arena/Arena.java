@@ -217,8 +217,8 @@ public final class Arena {
 
   /** Whether this many bytes of a block may change: they exist, and no reply refers to them. */
   public boolean isWritable(int address, int bytes) {
-    return bytes < SHARED_MIN
-        || !(spanOf(address) instanceof Span span)
+    Span span = bytes < SHARED_MIN ? null : spanOf(address);
+    return span == null
         || (!span.isShared() && offset(address) + bytes <= span.offset() + span.length());
   }
 

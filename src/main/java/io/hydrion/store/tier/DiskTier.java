@@ -208,7 +208,8 @@ public final class DiskTier {
 
   /** Stores some bytes followed by others. After a failure, the key has no value. */
   public void put(byte[] key, byte[] head, byte[] rest, int off, int len) {
-    if (writeFailure() instanceof TierException failure) {
+    TierException failure = writeFailure();
+    if (failure != null) {
       throw failure;
     }
     int length = head.length + len;
@@ -339,7 +340,8 @@ public final class DiskTier {
 
   private void requireCaughtUp() throws IOException {
     catchUp();
-    if (writeFailure instanceof TierException failure) {
+    TierException failure = writeFailure;
+    if (failure != null) {
       throw new IOException(failure.getMessage(), failure);
     }
   }

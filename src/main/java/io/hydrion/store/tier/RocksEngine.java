@@ -165,10 +165,10 @@ final class RocksEngine implements StorageEngine {
       run(step);
     } catch (IOException e) {
       if (e.getCause() instanceof RocksDBException cause
-          && cause.getStatus() instanceof Status status
-          && status.getSubCode() != Status.SubCode.NoSpace
-          && (status.getCode() == Status.Code.Corruption
-              || status.getCode() == Status.Code.IOError)) {
+          && cause.getStatus() != null
+          && cause.getStatus().getSubCode() != Status.SubCode.NoSpace
+          && (cause.getStatus().getCode() == Status.Code.Corruption
+              || cause.getStatus().getCode() == Status.Code.IOError)) {
         isBroken = true;
       }
       throw e;

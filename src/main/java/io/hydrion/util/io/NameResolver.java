@@ -119,7 +119,8 @@ public final class NameResolver {
   }
 
   private synchronized Lookup lookUp(String host) {
-    if (lookups.get(host) instanceof Lookup running) {
+    Lookup running = lookups.get(host);
+    if (running != null) {
       return running;
     }
     CompletableFuture<List<InetAddress>> answer = new CompletableFuture<>();

@@ -303,11 +303,10 @@ public final class SimulatedRaft {
 
   private void campaign(Predicate<SimulatedRaft> isWilling) {
     Predicate<String> votes =
-        each ->
-            group.latest.get(each) instanceof SimulatedRaft voter
-                && reaches(voter)
-                && !voter.isFrozen()
-                && isWilling.test(voter);
+        each -> {
+          SimulatedRaft voter = group.latest.get(each);
+          return voter != null && reaches(voter) && !voter.isFrozen() && isWilling.test(voter);
+        };
     if (link.mayLead().getAsBoolean()
         && group.voters.contains(id)
         && votes.test(id)

@@ -52,7 +52,8 @@ public final class FaultyEngine implements StorageEngine {
     public byte @Nullable [] get(byte[] key) throws IOException {
       of.readers.add(Thread.currentThread().getName());
       byte[] value = reader.get(key);
-      if (of.afterRead.getAndSet(null) instanceof Runnable step) {
+      Runnable step = of.afterRead.getAndSet(null);
+      if (step != null) {
         step.run();
       }
       return value == null ? null : damaged(value);

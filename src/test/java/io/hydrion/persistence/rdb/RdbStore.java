@@ -93,7 +93,8 @@ final class RdbStore implements RdbFileSink {
     try {
       int version = RdbWriter.VERSION;
       for (int db = 0; db < DATABASES; db++) {
-        if (shard.partition(db) instanceof Partition partition) {
+        Partition partition = shard.partition(db);
+        if (partition != null) {
           version = Math.max(version, RdbWriter.versionFor(partition));
         }
       }

@@ -66,7 +66,8 @@ public final class EventOptions {
       if (name.isEmpty() || (!isAlone && ++i == request.argc())) {
         throw new CommandError(Errors.SYNTAX);
       }
-      if (options.set(request, name, i) instanceof String error) {
+      String error = options.set(request, name, i);
+      if (error != null) {
         throw new CommandError(error);
       }
     }

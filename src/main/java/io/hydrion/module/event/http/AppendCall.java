@@ -170,7 +170,8 @@ final class AppendCall {
 
   private static Proto.AppendResult refused(Throwable thrown) {
     EventFailure failure = EventFailure.of(thrown);
-    if (failure.refusal() instanceof AppendException refusal) {
+    AppendException refusal = failure.refusal();
+    if (refusal != null) {
       return refused(refusal.reason().name(), failure.text(), refusal.currentVersion());
     }
     GrpcStatus status = failure.grpcStatus();

@@ -161,7 +161,8 @@ public final class EventIndex {
   public long nextVersion(Digest stream) throws IOException {
     List<IndexPart> all = parts;
     for (int i = all.size() - 1; i >= 0; i--) {
-      if (all.get(i).find(stream) instanceof IndexPart.Versions found) {
+      IndexPart.Versions found = all.get(i).find(stream);
+      if (found != null) {
         return found.first() + found.count();
       }
     }
@@ -198,7 +199,8 @@ public final class EventIndex {
     List<IndexPart> all = parts;
     ArrayDeque<IndexPart.Versions> found = new ArrayDeque<>();
     for (int i = all.size() - 1; i >= 0; i--) {
-      if (all.get(i).find(stream) instanceof IndexPart.Versions versions) {
+      IndexPart.Versions versions = all.get(i).find(stream);
+      if (versions != null) {
         found.push(versions);
         if (versions.first() <= from) {
           break;

@@ -253,7 +253,8 @@ public final class EventSegments {
   public long open() throws IOException {
     List<EventSegment> found = new ArrayList<>();
     for (String name : disk.list(directory)) {
-      if (EventSegment.of(directory, name) instanceof EventSegment segment) {
+      EventSegment segment = EventSegment.of(directory, name);
+      if (segment != null) {
         found.add(segment);
       }
     }

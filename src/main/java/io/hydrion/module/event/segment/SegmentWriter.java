@@ -225,7 +225,8 @@ public final class SegmentWriter {
 
   /** After a failed sync, the kernel may report success without having saved the earlier bytes. */
   private void checkNotFailed() throws IOException {
-    if (failure instanceof IOException before) {
+    IOException before = failure;
+    if (before != null) {
       throw new IOException(before.getMessage(), before);
     }
   }

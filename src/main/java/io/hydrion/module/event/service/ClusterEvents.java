@@ -58,7 +58,8 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
   }
 
   public void poll() {
-    if (events.ifOpen() instanceof EventStore store) {
+    EventStore store = events.ifOpen();
+    if (store != null) {
       new StoreReplication(store).poll();
     }
   }
@@ -157,7 +158,8 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
 
   @Override
   public void awaitAppends() {
-    if (events.ifOpen() instanceof EventStore store) {
+    EventStore store = events.ifOpen();
+    if (store != null) {
       new StoreReplication(store).awaitEnd();
     }
   }

@@ -162,8 +162,9 @@ public final class EventReplication implements ReplicatedState {
 
   @Override
   public @Nullable String copyError() {
-    return events.ifOpen() instanceof EventStore store
-            && new StoreReplication(store).loss() instanceof IOException loss
+    EventStore store = events.ifOpen();
+    IOException loss = store != null ? new StoreReplication(store).loss() : null;
+    return loss != null
         ? "IOERR %s. %s"
             .formatted(
                 Printable.withoutDirectories(String.valueOf(loss.getMessage())), DiskHealth.REMEDY)
@@ -275,7 +276,8 @@ public final class EventReplication implements ReplicatedState {
   @Override
   public void drop() {
     hasNotes = false;
-    if (copy instanceof EventStore made) {
+    EventStore made = copy;
+    if (made != null) {
       copy = null;
       try {
         made.close();

@@ -202,7 +202,8 @@ public final class EventService implements AutoCloseable {
 
   /** A number for the appends that are being written; 0: none. Takes no lock. */
   public long currentTurn() {
-    return ifOpen() instanceof EventStore open ? new StoreReplication(open).currentTurn() : 0;
+    EventStore open = ifOpen();
+    return open != null ? new StoreReplication(open).currentTurn() : 0;
   }
 
   private EventStore open() throws IOException {
@@ -226,7 +227,8 @@ public final class EventService implements AutoCloseable {
         throw e;
       }
       replication.opened(open);
-      if (peers instanceof StorePeers others) {
+      StorePeers others = peers;
+      if (others != null) {
         new StoreReplication(open).join(others);
       }
       LOG.info("The event store is open, with {} positions", open.end());
@@ -376,7 +378,8 @@ public final class EventService implements AutoCloseable {
     lock.lock();
     try {
       isClosed = true;
-      if (store instanceof EventStore open) {
+      EventStore open = store;
+      if (open != null) {
         open.close();
       }
     } catch (IOException e) {

@@ -456,7 +456,8 @@ final class Appender {
         applyRecords(request, request.original);
         return;
       }
-      if (refusal.get() instanceof AppendException no) {
+      AppendException no = refusal.get();
+      if (no != null) {
         throw no;
       }
       if (request.original != null) {
@@ -464,7 +465,8 @@ final class Appender {
         return;
       }
       if (request.idDigest != null) {
-        if (find(request, request.idDigest) instanceof AppendResult before) {
+        AppendResult before = find(request, request.idDigest);
+        if (before != null) {
           request.where = new AppendResult(before.position(), before.version(), true);
           return;
         }
@@ -679,7 +681,8 @@ final class Appender {
     EventSegment segment = writer.segment();
     for (AppendRequest request : batch) {
       for (AppendRequest part = request; part != null; part = part.following) {
-        if (part.where instanceof AppendResult where && !where.isDuplicate()) {
+        AppendResult where = part.where;
+        if (where != null && !where.isDuplicate()) {
           int position = (int) (where.position() - segment.first());
           segment.offsets().add(position, first + part.offset);
         }
@@ -704,7 +707,8 @@ final class Appender {
   }
 
   private int write() throws IOException {
-    if (writer.failure() instanceof IOException failure) {
+    IOException failure = writer.failure();
+    if (failure != null) {
       throw failure; // the first attempt could not be undone
     }
     return writer.write(buffer, SegmentWriter.HEADROOM, to);

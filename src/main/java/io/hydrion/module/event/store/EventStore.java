@@ -575,7 +575,8 @@ public final class EventStore implements Closeable {
       return;
     }
     isClosed = true;
-    if (thread instanceof Thread running) {
+    Thread running = thread;
+    if (running != null) {
       appender.stop();
       Uninterruptibles.run(running::join);
     }

@@ -222,7 +222,8 @@ final class Scavenger {
   /** The position after a segment. */
   private long end(EventSegment segment) {
     long end = appender.end(); // first: the segment may be closed meanwhile
-    return segments.after(segment) instanceof EventSegment following ? following.first() : end;
+    EventSegment following = segments.after(segment);
+    return following != null ? following.first() : end;
   }
 
   /** Says something about a record. */
@@ -260,7 +261,8 @@ final class Scavenger {
             && record.version() < expiry.first(record)
             && !reader.isBelowFloor(record)
             && !reader.isDeleted(record)) {
-          if (appender.currentRefusal() instanceof AppendException refusal) {
+          AppendException refusal = appender.currentRefusal();
+          if (refusal != null) {
             throw refusal; // also on a cluster's replica, which serves no stream
           } else if (!appender.serves(name)) {
             continue; // a hidden copy

@@ -297,7 +297,8 @@ final class StreamRouter {
     questions.acquireUninterruptibly();
     try {
       for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-        if (result(peers.askOwner(stream, question)) instanceof ByteBuffer answer) {
+        ByteBuffer answer = result(peers.askOwner(stream, question));
+        if (answer != null) {
           return answer;
         }
         LockSupport.parkNanos(RETRY_NANOS);

@@ -226,7 +226,8 @@ public final class Stress extends Tool {
     row("append", appends, length);
     row("read", pages, length);
     print("Latencies are in ms.%n");
-    if (firstFailure.get() instanceof String first) {
+    String first = firstFailure.get();
+    if (first != null) {
       print("%,d clients gave up, the first: %s%n", failures.get(), first);
     }
   }

@@ -183,7 +183,9 @@ final class PathParser {
     Operand left = operand();
     if (token("!=")) {
       return Relation.comparing(order -> order == 0).between(left, operand()).negate();
-    } else if (relation() instanceof Relation relation) {
+    }
+    Relation relation = relation();
+    if (relation != null) {
       return relation.between(left, operand());
     }
     return (current, search) ->

@@ -148,7 +148,9 @@ final class JsonCall {
       return JsonPath.LEGACY_ROOT;
     } else if (request.length(i) > JsonPath.LENGTH_MAX) {
       throw new JsonException("the path is longer than " + JsonPath.LENGTH_MAX + " bytes");
-    } else if (request.utf8(i) instanceof String text) {
+    }
+    String text = request.utf8(i);
+    if (text != null) {
       return JsonPath.parse(text);
     }
     throw new JsonException("invalid path: it is not UTF-8");
@@ -175,7 +177,8 @@ final class JsonCall {
   }
 
   Json existingDocument(Entry entry) {
-    if (document(entry) instanceof Json document) {
+    Json document = document(entry);
+    if (document != null) {
       return document;
     }
     throw new CommandError(NO_KEY);
@@ -208,7 +211,8 @@ final class JsonCall {
 
   /** Gives a key a document, and signals that. Its expiry stays. */
   void store(Entry entry, Json document) {
-    if (request.db().object(entry, JsonValue.class) instanceof JsonValue value) {
+    JsonValue value = request.db().object(entry, JsonValue.class);
+    if (value != null) {
       value.setDocument(document);
       request.db().changedObject(entry);
     } else {
@@ -313,7 +317,8 @@ final class JsonCall {
             (match, value) -> {
               Updated updated =
                   wanted.accepts(value) ? change.apply(value) : new Updated(value, null);
-              if (updated.reply() instanceof Json reply) {
+              Json reply = updated.reply();
+              if (reply != null) {
                 replies.put(match, reply);
               }
               return updated.value();

@@ -242,12 +242,13 @@ public final class JsonReadCommands {
     Json document = path.isLegacy() ? call.document(entry) : call.existingDocument(entry);
     if (document == null || isMissing(call, document, path)) {
       call.out.nil();
-    } else if (path.isLegacy()
-        && call.first(document, path) instanceof Json value
-        && !Wanted.OBJECT.accepts(value)) {
-      throw JsonCall.noMatch(path.modern(), Wanted.OBJECT);
     } else {
-      call.reply(call.query(document, path, Wanted.OBJECT, object -> names(object, call.budget)));
+      Json value = path.isLegacy() ? call.first(document, path) : null;
+      if (value != null && !Wanted.OBJECT.accepts(value)) {
+        throw JsonCall.noMatch(path.modern(), Wanted.OBJECT);
+      } else {
+        call.reply(call.query(document, path, Wanted.OBJECT, object -> names(object, call.budget)));
+      }
     }
   }
 
@@ -277,7 +278,8 @@ public final class JsonReadCommands {
 
   private static void memory(JsonCall call) {
     JsonPath path = call.path(3);
-    if (call.document(call.request.readKey(2)) instanceof Json document) {
+    Json document = call.document(call.request.readKey(2));
+    if (document != null) {
       call.reply(call.query(document, path, Wanted.ANY, value -> Json.of(value.bytes())));
     } else {
       call.reply(path.isLegacy() ? Json.of(0) : JsonOperations.empty(JsonKind.ARRAY));

@@ -148,7 +148,8 @@ public final class JsonValue implements ObjectValue {
     }
 
     private @Nullable ByteBuffer current() {
-      if (pieces.peek() instanceof ByteBuffer piece && !piece.hasRemaining()) {
+      ByteBuffer piece = pieces.peek();
+      if (piece != null && !piece.hasRemaining()) {
         budget.release(pieces.remove().capacity());
       }
       return pieces.peek();
@@ -156,12 +157,14 @@ public final class JsonValue implements ObjectValue {
 
     @Override
     public int read() {
-      return current() instanceof ByteBuffer piece ? piece.get() & 0xff : -1;
+      ByteBuffer piece = current();
+      return piece != null ? piece.get() & 0xff : -1;
     }
 
     @Override
     public int read(byte[] into, int off, int len) {
-      if (!(current() instanceof ByteBuffer piece)) {
+      ByteBuffer piece = current();
+      if (piece == null) {
         return len == 0 ? 0 : -1;
       }
       int count = Math.min(len, piece.remaining());

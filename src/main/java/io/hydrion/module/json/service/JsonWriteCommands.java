@@ -202,8 +202,9 @@ public final class JsonWriteCommands {
         && path.hasPlaceIn(original, call.budget)) {
       Json unused = call.value(argument + 1); // it must be valid all the same
       return current;
-    } else if (with(call, current, argument, Condition.ALWAYS, (old, value) -> value)
-        instanceof Json successor) {
+    }
+    Json successor = with(call, current, argument, Condition.ALWAYS, (old, value) -> value);
+    if (successor != null) {
       return successor;
     } else if (current != null && call.request.isReplaying()) {
       return current;

@@ -71,7 +71,8 @@ final class DocumentRows implements RowSource {
       @Override
       public Datum @Nullable [] row(int row) {
         context.beginRow();
-        return batches.row(row) instanceof Datum[] values ? toSlots(values) : null;
+        Datum[] values = batches.row(row);
+        return values != null ? toSlots(values) : null;
       }
     };
   }

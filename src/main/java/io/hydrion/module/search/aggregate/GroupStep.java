@@ -190,7 +190,8 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
     public Datum @Nullable [] next() {
       if (!hasRead) {
         hasRead = true;
-        if (input.batches() instanceof RowBatches batches) {
+        RowBatches batches = input.batches();
+        if (batches != null) {
           addAll(batches);
         } else {
           for (Datum[] row; (row = input.next()) != null; ) {
@@ -233,14 +234,19 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
     private void addBatch(RowBatches batches, int size, GroupCache<Group> cache, Feed[] feeds) {
       for (int row = 0; row < size; row++) {
         boolean hasCells = batches.hasCells(row);
-        if (hasCells && cache.get(row) instanceof Group group) {
+        Group cached = hasCells ? cache.get(row) : null;
+        if (cached != null) {
           for (int i = 0; i < feeds.length; i++) {
-            group.bytes += feeds[i].add(row, group.states[i]);
+            cached.bytes += feeds[i].add(row, cached.states[i]);
           }
-        } else if (batches.row(row) instanceof Datum[] values
-            && add(values) instanceof Group group
-            && hasCells) {
-          cache.put(row, group);
+        } else {
+          Datum[] values = batches.row(row);
+          if (values != null) {
+            Group group = add(values);
+            if (group != null && hasCells) {
+              cache.put(row, group);
+            }
+          }
         }
       }
     }

@@ -53,8 +53,8 @@ public final class AttributeReader {
 
   /** The value of a single document; null if it has to be read from the key. */
   public static @Nullable Datum valueOf(IndexSegment segment, IndexField field, int document) {
-    if (segment.sortKeys(field.column()) instanceof DictionaryColumn texts
-        && texts.code(document) != DictionaryColumn.MISSING) {
+    DictionaryColumn texts = segment.sortKeys(field.column());
+    if (texts != null && texts.code(document) != DictionaryColumn.MISSING) {
       return copy(texts, texts.code(document));
     }
     return field.type() == IndexField.Type.NUMERIC
@@ -87,7 +87,8 @@ public final class AttributeReader {
 
   /** The value of a document; null if it has to be read from the key. */
   public @Nullable Datum read(int document) {
-    if (texts instanceof DictionaryColumn from) {
+    DictionaryColumn from = texts;
+    if (from != null) {
       int own = from.code(document);
       if (own != DictionaryColumn.MISSING) {
         int code = sharedCode(from, own);
@@ -106,15 +107,17 @@ public final class AttributeReader {
    * have none.
    */
   public void readCells(int[] documents, int count, long[] cells, boolean[] lacksCell) {
-    if (numbers instanceof NumberColumn from) {
+    NumberColumn numberColumn = numbers;
+    if (numberColumn != null) {
       for (int i = 0, at = 0; i < count; i++) {
-        at = from.seek(documents[i], at);
-        cells[i] = Double.doubleToRawLongBits(from.first(documents[i], at));
+        at = numberColumn.seek(documents[i], at);
+        cells[i] = Double.doubleToRawLongBits(numberColumn.first(documents[i], at));
       }
     } else {
       Arrays.fill(cells, 0, count, isNumeric ? Double.doubleToRawLongBits(Double.NaN) : NONE);
     }
-    if (texts instanceof DictionaryColumn from) {
+    DictionaryColumn from = texts;
+    if (from != null) {
       for (int i = 0; i < count; i++) {
         int own = from.code(documents[i]);
         if (own != DictionaryColumn.MISSING) {

@@ -53,8 +53,8 @@ public final class IndexSegment {
     weight = liveWeight;
     long columnBytes = 8L * numbers.length;
     for (int i = 0; i < numbers.length; i++) {
-      columnBytes += numbers[i] instanceof NumberColumn column ? column.bytes() : 0;
-      columnBytes += sortKeys[i] instanceof DictionaryColumn column ? column.bytes() : 0;
+      columnBytes += numbers[i] != null ? numbers[i].bytes() : 0;
+      columnBytes += sortKeys[i] != null ? sortKeys[i].bytes() : 0;
     }
     long ownBytes = 10L * ByteColumn.HEADER_BYTES + (long) Integer.BYTES * deletedAs.length;
     size =
@@ -90,12 +90,14 @@ public final class IndexSegment {
 
   /** A document's first number in a column; NaN if it has none. */
   public double number(int column, int document) {
-    return numbers(column) instanceof NumberColumn values ? values.first(document) : Double.NaN;
+    NumberColumn values = numbers(column);
+    return values != null ? values.first(document) : Double.NaN;
   }
 
   /** A copy of a document's sort key or payload; null if it has none. */
   public byte @Nullable [] sortKey(int column, int document) {
-    return sortKeys(column) instanceof DictionaryColumn keys && keys.code(document) >= 0
+    DictionaryColumn keys = sortKeys(column);
+    return keys != null && keys.code(document) >= 0
         ? keys.values().copy(keys.code(document))
         : null;
   }

@@ -119,7 +119,8 @@ public final class SearchIndex {
       IndexDefinition definition, Map<Integer, VectorIndex> present) {
     Map<Integer, VectorIndex> vectors = new HashMap<>(present);
     for (IndexField field : definition.fields()) {
-      if (field.vector() instanceof IndexField.VectorOptions options) {
+      IndexField.VectorOptions options = field.vector();
+      if (options != null) {
         vectors.computeIfAbsent(
             field.number(),
             number ->
@@ -229,7 +230,8 @@ public final class SearchIndex {
 
   @GuardedBy("this")
   private void remove(long label, Location before) {
-    if (buffer.remove(label) instanceof DocumentAnalysis old) {
+    DocumentAnalysis old = buffer.remove(label);
+    if (old != null) {
       bufferedBytes -= old.bytes();
       return;
     }
@@ -320,9 +322,9 @@ public final class SearchIndex {
   public IndexSnapshot snapshotOf(byte[] key, DocumentContent content) {
     Schema current = schema;
     List<SegmentView> one = List.of();
-    if (contains(key)
-        && DocumentAnalysis.read(current.definition, key, content, () -> 1)
-            instanceof DocumentAnalysis document) {
+    DocumentAnalysis document =
+        contains(key) ? DocumentAnalysis.read(current.definition, key, content, () -> 1) : null;
+    if (document != null) {
       document.analyze();
       one = List.of(SegmentBuilder.seal(List.of(document), current.definition).view());
     }

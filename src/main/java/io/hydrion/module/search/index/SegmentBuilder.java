@@ -95,7 +95,8 @@ final class SegmentBuilder {
   private static @Nullable NumberColumn numbers(List<DocumentAnalysis> documents, int column) {
     NumberColumn.Builder builder = null;
     for (int number = 0; number < documents.size(); number++) {
-      if (documents.get(number).numbers(column) instanceof double[] values) {
+      double[] values = documents.get(number).numbers(column);
+      if (values != null) {
         builder = builder == null ? new NumberColumn.Builder() : builder;
         for (double value : values) {
           builder.add(number, value);
@@ -108,7 +109,8 @@ final class SegmentBuilder {
   private static @Nullable DictionaryColumn sortKeys(List<DocumentAnalysis> documents, int column) {
     DictionaryColumn.Builder builder = new DictionaryColumn.Builder();
     for (int number = 0; number < documents.size(); number++) {
-      if (documents.get(number).sortKey(column) instanceof byte[] key) {
+      byte[] key = documents.get(number).sortKey(column);
+      if (key != null) {
         builder.add(number, key);
       } else if (documents.get(number).isOmitted(column)) {
         builder.omit(number);

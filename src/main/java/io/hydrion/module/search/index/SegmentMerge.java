@@ -96,7 +96,8 @@ final class SegmentMerge {
     for (int column = 0; column < columns; column++) {
       NumberColumn.Builder builder = new NumberColumn.Builder();
       for (int i = 0; i < sources.size(); i++) {
-        if (source(i).numbers(column) instanceof NumberColumn from) {
+        NumberColumn from = source(i).numbers(column);
+        if (from != null) {
           builder.addAll(from, newNumbers[i]);
         }
       }
@@ -177,7 +178,8 @@ final class SegmentMerge {
   private @Nullable DictionaryColumn sortKeys(int column, int documentCount) {
     DictionaryColumn.Builder builder = new DictionaryColumn.Builder();
     for (int i = 0; i < sources.size(); i++) {
-      if (source(i).sortKeys(column) instanceof DictionaryColumn from) {
+      DictionaryColumn from = source(i).sortKeys(column);
+      if (from != null) {
         builder.addAll(from, newNumbers[i]);
       }
     }

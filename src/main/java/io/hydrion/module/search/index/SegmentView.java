@@ -42,7 +42,8 @@ public record SegmentView(IndexSegment segment, int deletions, double length, in
 
   /** Adds the keys of the documents that expire up to a time, until the list has so many. */
   void addExpired(long now, List<byte[]> keys, int countMax) {
-    if (segment.numbers(DocumentAnalysis.EXPIRY_COLUMN) instanceof NumberColumn times) {
+    NumberColumn times = segment.numbers(DocumentAnalysis.EXPIRY_COLUMN);
+    if (times != null) {
       for (int rank = expiryRank;
           rank < times.size() && times.valueAt(rank) <= (double) now && keys.size() < countMax;
           rank++) {

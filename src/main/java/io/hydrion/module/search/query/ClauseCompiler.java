@@ -85,8 +85,10 @@ final class ClauseCompiler {
           or(List.of(compile(maybe.clause(), needsPositions), not(segment -> null)));
       case Clause.Boost boost -> {
         Source inner = compile(boost.clause(), needsPositions);
-        yield segment ->
-            inner.open(segment) instanceof ClauseMatcher found ? found.times(boost.weight()) : null;
+        yield segment -> {
+          ClauseMatcher found = inner.open(segment);
+          return found != null ? found.times(boost.weight()) : null;
+        };
       }
       case Clause.Range range ->
           numbers(range.field(), (column, size) -> range(range, column, size));
@@ -132,7 +134,8 @@ final class ClauseCompiler {
       budget.spend(sources.size());
       List<ClauseMatcher> parts = new ArrayList<>();
       for (Source source : sources) {
-        if (source.open(segment) instanceof ClauseMatcher part) {
+        ClauseMatcher part = source.open(segment);
+        if (part != null) {
           parts.add(part);
         }
       }
@@ -306,12 +309,13 @@ final class ClauseCompiler {
 
   private Source numbers(
       IndexField field, BiFunction<NumberColumn, Integer, ClauseMatcher> matcher) {
-    return segment ->
-        !field.has(IndexField.Flag.NOINDEX)
-                && views.get(segment).segment().numbers(field.column())
-                    instanceof NumberColumn column
-            ? matcher.apply(column, views.get(segment).size())
-            : null;
+    return segment -> {
+      NumberColumn column =
+          !field.has(IndexField.Flag.NOINDEX)
+              ? views.get(segment).segment().numbers(field.column())
+              : null;
+      return column != null ? matcher.apply(column, views.get(segment).size()) : null;
+    };
   }
 
   private ClauseMatcher range(Clause.Range range, NumberColumn column, int size) {

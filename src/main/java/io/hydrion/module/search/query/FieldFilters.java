@@ -67,21 +67,20 @@ final class FieldFilters {
       }
     }
     if (words.size() == 4) {
-      return field.apply(Type.GEO) instanceof IndexField geo
-          ? Clause.Circle.of(geo, words)
-          : Clause.Constant.NOTHING;
+      IndexField geo = field.apply(Type.GEO);
+      return geo != null ? Clause.Circle.of(geo, words) : Clause.Constant.NOTHING;
     } else if (words.size() != 2 && (words.size() != 1 || words.getFirst().startsWith("("))) {
       throw in.syntaxError();
     }
     Bound min = bound(words.getFirst());
     Bound max = bound(words.getLast());
-    return field.apply(Type.NUMERIC) instanceof IndexField numeric
-        ? new Clause.Range(numeric, min, max)
-        : Clause.Constant.NOTHING;
+    IndexField numeric = field.apply(Type.NUMERIC);
+    return numeric != null ? new Clause.Range(numeric, min, max) : Clause.Constant.NOTHING;
   }
 
   private Bound bound(String text) {
-    if (Bound.of(text) instanceof Bound bound) {
+    Bound bound = Bound.of(text);
+    if (bound != null) {
       return bound;
     }
     throw in.syntaxError();

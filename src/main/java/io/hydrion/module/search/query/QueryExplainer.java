@@ -24,7 +24,8 @@ public final class QueryExplainer {
   /** A line for each clause, each with its line break. */
   public static String explain(SearchQuery query, IndexDefinition definition, Budget budget) {
     QueryExplainer explainer = new QueryExplainer(definition, budget);
-    if (query.nearest() instanceof VectorQuery nearest) {
+    VectorQuery nearest = query.nearest();
+    if (nearest != null) {
       explainer.group(
           "VECTOR",
           List.of(query.filter()),

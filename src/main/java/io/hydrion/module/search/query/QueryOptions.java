@@ -103,7 +103,8 @@ public final class QueryOptions {
    * @throws CommandError if there is none
    */
   String parameter(String name) {
-    if (parameters.get(name) instanceof String value) {
+    String value = parameters.get(name);
+    if (value != null) {
       return value;
     }
     throw new CommandError("No such parameter " + StepArguments.quote(name));

@@ -76,7 +76,8 @@ public final class QueryParser {
     for (IndexField field : definition.fields()) {
       unstemmed.set(field.number(), field.has(Flag.NOSTEM));
     }
-    if (options.inFields instanceof List<String> names && !names.isEmpty()) {
+    List<String> names = options.inFields;
+    if (names != null && !names.isEmpty()) {
       fields =
           numbers(
               names.stream().flatMap(name -> Stream.ofNullable(definition.field(name))).toList());
@@ -190,9 +191,11 @@ public final class QueryParser {
     }
     Clause clause;
     if (in.peekOperator() == '-' && in.numberLength() == 0 && in.accept("-")) {
-      clause = unary() instanceof Clause operand ? new Clause.Not(operand) : null;
+      Clause operand = unary();
+      clause = operand != null ? new Clause.Not(operand) : null;
     } else if (in.accept("~")) {
-      clause = unary() instanceof Clause operand ? new Clause.Maybe(operand) : null;
+      Clause operand = unary();
+      clause = operand != null ? new Clause.Maybe(operand) : null;
     } else {
       clause = atom();
       Map<String, String> attributes = attributes();
@@ -497,9 +500,8 @@ public final class QueryParser {
     if (!isLegacy) {
       return require(offset, name, type);
     }
-    return definition.field(name) instanceof IndexField field && field.type() == type
-        ? field
-        : null;
+    IndexField field = definition.field(name);
+    return field != null && field.type() == type ? field : null;
   }
 
   private IndexField require(int offset, String name, @Nullable Type type) {

@@ -101,7 +101,8 @@ public final class Searcher {
 
   /** The distance that a vector query with a name has found for a label. */
   public Datum distance(String name, long label) {
-    return distances.get(name) instanceof Long2LongOpenHashMap found && found.containsKey(label)
+    Long2LongOpenHashMap found = distances.get(name);
+    return found != null && found.containsKey(label)
         ? Datum.of(Double.longBitsToDouble(found.get(label)))
         : Datum.None.MISSING;
   }

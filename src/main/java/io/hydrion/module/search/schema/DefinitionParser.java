@@ -161,10 +161,13 @@ final class DefinitionParser {
         throw new CommandError("PHONETIC matching is not supported");
       } else if (type == Type.TAG && in.accept("SEPARATOR")) {
         separator = separator(in.next("SEPARATOR"));
-      } else if (flag(in, type) instanceof Flag flag) {
-        flags.add(flag);
       } else {
-        break;
+        Flag flag = flag(in, type);
+        if (flag != null) {
+          flags.add(flag);
+        } else {
+          break;
+        }
       }
     }
     if (flags.contains(Flag.NOINDEX) && flags.contains(Flag.INDEXMISSING)) {
@@ -190,7 +193,9 @@ final class DefinitionParser {
       throw new CommandError("Field " + StepArguments.quote(name) + " does not have a type");
     } else if (in.accept("GEOSHAPE")) {
       throw new CommandError("GEOSHAPE fields are not supported");
-    } else if (oneOf(in, List.of(Type.values())) instanceof Type type) {
+    }
+    Type type = oneOf(in, List.of(Type.values()));
+    if (type != null) {
       return type;
     }
     throw new CommandError("Invalid field type for field " + StepArguments.quote(name));

@@ -128,8 +128,8 @@ public final class DocumentAnalysis {
 
     DocumentAnalysis document = new DocumentAnalysis(definition, key, indexCount);
     document.take(key.length);
-    if (definition.options().filter() instanceof Formula filter
-        && !document.passes(filter, content)) {
+    Formula filter = definition.options().filter();
+    if (filter != null && !document.passes(filter, content)) {
       return null;
     }
     for (IndexField field : definition.fields()) {
@@ -229,9 +229,11 @@ public final class DocumentAnalysis {
 
   private void readOptions(DocumentContent content) {
     IndexOptions options = definition.options();
-    if (option(options.languageField(), content) instanceof Datum.Text name
-        && StemLanguage.find(name.toString()) instanceof StemLanguage own) {
-      language = own;
+    if (option(options.languageField(), content) instanceof Datum.Text name) {
+      StemLanguage own = StemLanguage.find(name.toString());
+      if (own != null) {
+        language = own;
+      }
     }
     double score = option(options.scoreField(), content).toNumber();
     if (Double.isFinite(score)) {
@@ -297,9 +299,11 @@ public final class DocumentAnalysis {
       if (all.isEmpty() && field.has(Flag.INDEXMISSING)) {
         addTerm(IndexTerms.missing(field), NO_FIELD);
       }
-      bytes += sortKeys[field.column()] instanceof byte[] sortKey ? TERM_BYTES + sortKey.length : 0;
+      byte[] sortKey = sortKeys[field.column()];
+      bytes += sortKey != null ? TERM_BYTES + sortKey.length : 0;
     }
-    bytes += sortKeys[PAYLOAD_COLUMN] instanceof byte[] payload ? payload.length : 0;
+    byte[] payload = sortKeys[PAYLOAD_COLUMN];
+    bytes += payload != null ? payload.length : 0;
     bytes += 4L * TERM_BYTES + key.length + (long) Long.BYTES * numbers.length;
     values = List.of();
   }

@@ -84,7 +84,8 @@ public final class IndexDefinition {
 
   /** The path of the attribute with a name. Any other name is a path itself. */
   public String pathOf(String name) {
-    return field(name) instanceof IndexField field ? field.path() : name;
+    IndexField field = field(name);
+    return field != null ? field.path() : name;
   }
 
   /** The groups that each word is in. */

@@ -114,7 +114,8 @@ final class AggregateJob implements QueryJob {
   }
 
   static AggregatePlan.@Nullable Attribute attribute(IndexDefinition definition, String name) {
-    return definition.field(name) instanceof IndexField field
+    IndexField field = definition.field(name);
+    return field != null
         ? new AggregatePlan.Attribute(
             field.type() == IndexField.Type.NUMERIC,
             field.has(IndexField.Flag.SORTABLE),

@@ -96,9 +96,10 @@ final class GraphFiles {
   private Map<Path, VectorIndex> graphs(LiveIndex live) {
     Map<Path, VectorIndex> graphs = new HashMap<>();
     for (IndexField field : live.definition().fields()) {
-      if (field.vector() instanceof IndexField.VectorOptions options
-          && options.hasGraph()
-          && live.index().vectors().get(field.number()) instanceof VectorIndex graph) {
+      IndexField.VectorOptions options = field.vector();
+      VectorIndex graph =
+          options != null && options.hasGraph() ? live.index().vectors().get(field.number()) : null;
+      if (graph != null) {
         byte[] name = Bytes.of(live.name());
         long hash = MurmurHash2.hash64(ByteBuffer.wrap(name), 0, name.length, 0);
         String file = "%d-%016x-%d.graph".formatted(live.database(), hash, field.number());

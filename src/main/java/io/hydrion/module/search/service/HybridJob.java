@@ -101,7 +101,8 @@ final class HybridJob implements QueryJob {
 
   private IndexField vectorField(StepArguments in) {
     String name = StepArguments.property(in.next("VSIM"));
-    if (call.definition.field(name) instanceof IndexField found && found.vector() != null) {
+    IndexField found = call.definition.field(name);
+    if (found != null && found.vector() != null) {
       return found;
     }
     throw new CommandError("Expected a VECTOR field " + StepArguments.quote(name));

@@ -277,11 +277,12 @@ public final class IndexCommands {
   }
 
   private void scan(Request request, LiveIndex live, long workMax) {
-    for (long work = 0;
-        work < workMax
-            && IndexUpkeep.mayGrow(context.server())
-            && live.scan() instanceof IndexScan scan
-            && scan.nextShard() instanceof Shard shard; ) {
+    for (long work = 0; work < workMax && IndexUpkeep.mayGrow(context.server()); ) {
+      IndexScan scan = live.scan();
+      Shard shard = scan == null ? null : scan.nextShard();
+      if (scan == null || shard == null) {
+        return;
+      }
       work += scan.step(shard, request.now());
     }
   }
@@ -306,7 +307,9 @@ public final class IndexCommands {
     if (found == null || !deletes) {
       drop.handle(request, out);
       return;
-    } else if (!request.isReplaying() && context.cluster() instanceof Cluster cluster) {
+    }
+    Cluster cluster = context.cluster();
+    if (!request.isReplaying() && cluster != null) {
       DocumentRemoval.startInCluster(
           request, context.queries(), cluster, found.require().name(), drop);
       return;

@@ -238,21 +238,24 @@ final class IndexInfoJob implements QueryJob {
       pairs.put("WEIGHT", field.weight());
     } else if (field.type() == IndexField.Type.TAG) {
       pairs.put("SEPARATOR", field.separator() == 0 ? "" : String.valueOf(field.separator()));
-    } else if (field.vector() instanceof IndexField.VectorOptions vector) {
-      VectorSpace space = vector.space();
-      pairs.putAll(
-          map(
-              "algorithm",
-              vector.hasGraph() ? "HNSW" : "FLAT",
-              "data_type",
-              space.type(),
-              "dim",
-              (long) space.dimensions(),
-              "distance_metric",
-              space.metric()));
-      if (vector.hasGraph()) {
+    } else {
+      IndexField.VectorOptions vector = field.vector();
+      if (vector != null) {
+        VectorSpace space = vector.space();
         pairs.putAll(
-            map("M", (long) vector.m(), "ef_construction", (long) vector.efConstruction()));
+            map(
+                "algorithm",
+                vector.hasGraph() ? "HNSW" : "FLAT",
+                "data_type",
+                space.type(),
+                "dim",
+                (long) space.dimensions(),
+                "distance_metric",
+                space.metric()));
+        if (vector.hasGraph()) {
+          pairs.putAll(
+              map("M", (long) vector.m(), "ef_construction", (long) vector.efConstruction()));
+        }
       }
     }
     if (isResp3) {

@@ -63,7 +63,8 @@ final class IndexQueries {
   /** The index that the first argument names, if the user may read it. */
   LiveIndex index(Request request) {
     String name = request.text(1);
-    if (indexes.find(request, name, false) instanceof Indexes.Registration found) {
+    Indexes.Registration found = indexes.find(request, name, false);
+    if (found != null) {
       return found.require();
     }
     // Frameworks look for either Redis 8's wording or the older one, so the text contains both.

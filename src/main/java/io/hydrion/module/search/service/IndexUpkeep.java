@@ -75,7 +75,8 @@ final class IndexUpkeep {
     synchronized (this) {
       isClosed = true;
     }
-    if (thread instanceof Thread running) {
+    Thread running = thread;
+    if (running != null) {
       LockSupport.unpark(running);
       Uninterruptibles.run(running::join);
       graphs.close();
@@ -120,7 +121,8 @@ final class IndexUpkeep {
       return false;
     }
     SearchIndex index = live.index();
-    if (live.scan() instanceof IndexScan scan) {
+    IndexScan scan = live.scan();
+    if (scan != null) {
       state.isLinked = false;
       index.allowBacklog();
       boolean hasBuilt = build(live, scan, began);

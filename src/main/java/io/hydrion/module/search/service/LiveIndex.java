@@ -124,7 +124,8 @@ final class LiveIndex {
   void extend(IndexDefinition next, boolean rescans) {
     index.extend(next);
     if (rescans) {
-      rescan(scan() instanceof IndexScan current ? current.readyFields() : scannedFields);
+      IndexScan current = scan();
+      rescan(current != null ? current.readyFields() : scannedFields);
       scannedFields = next.fields().size();
     }
     definition = next;
@@ -132,7 +133,8 @@ final class LiveIndex {
 
   /** The scan that is under way; null if the index has all keys. */
   @Nullable IndexScan scan() {
-    return scan instanceof IndexScan current && current.progress() < 1 ? current : null;
+    IndexScan current = scan;
+    return current != null && current.progress() < 1 ? current : null;
   }
 
   /** From 0 to 1. Queries can run before that, once only vectors are left to link. */
@@ -140,7 +142,8 @@ final class LiveIndex {
     long vectors = index.vectors().values().stream().mapToLong(VectorIndex::size).sum();
     boolean isLinking = scan() != null || !upkeep.isLinked;
     double linked = isLinking ? Math.max(0, 1 - index.backlog() / (vectors + 1.0)) : 1;
-    return (scan() instanceof IndexScan current ? current.progress() : 1) * (1 + linked) / 2;
+    IndexScan current = scan();
+    return (current != null ? current.progress() : 1) * (1 + linked) / 2;
   }
 
   /**

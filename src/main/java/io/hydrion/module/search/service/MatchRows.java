@@ -50,7 +50,8 @@ final class MatchRows implements RowSource {
     immediate = IntStream.range(0, readers.length).filter(isDeferred.negate()).toArray();
     deferred = IntStream.range(0, readers.length).filter(isDeferred).toArray();
     for (int i : immediate) {
-      if (retrieval.columnField(retrieval.loads.get(i)) instanceof IndexField field) {
+      IndexField field = retrieval.columnField(retrieval.loads.get(i));
+      if (field != null) {
         readers[i] = new AttributeReader(field, call.budget, SHARED_BYTES_MAX / immediate.length);
       }
     }
@@ -59,7 +60,8 @@ final class MatchRows implements RowSource {
   @Override
   public Datum @Nullable [] next() {
     while (advance()) {
-      if (read(matches.document()) instanceof Datum[] row) {
+      Datum[] row = read(matches.document());
+      if (row != null) {
         return row;
       }
     }
@@ -94,8 +96,9 @@ final class MatchRows implements RowSource {
     Datum[] values = new Datum[readers.length];
     int bytes = 0;
     for (int i : immediate) {
+      AttributeReader reader = readers[i];
       Datum value =
-          readers[i] instanceof AttributeReader reader
+          reader != null
               ? reader.read(document)
               : retrieval.indexedValue(
                   searcher, matches.segment(), document, retrieval.loads.get(i));

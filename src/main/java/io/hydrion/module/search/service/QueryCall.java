@@ -272,7 +272,11 @@ final class QueryCall {
    * it does the rest of the work.
    */
   private void awaitBuild() {
-    while (live.scan() instanceof IndexScan scan && lastField >= scan.readyFields()) {
+    while (true) {
+      IndexScan scan = live.scan();
+      if (scan == null || lastField < scan.readyFields()) {
+        return;
+      }
       requireOpen();
       if (place() == Place.EVENT_LOOP) {
         throw wouldWait();
@@ -280,8 +284,11 @@ final class QueryCall {
         LockSupport.parkNanos(WAIT_NANOS);
       } else if (!IndexUpkeep.mayGrow(server)) {
         throw NoMemoryException.forData(0);
-      } else if (scan.nextShard() instanceof Shard shard) {
-        underLock(shard.firstSlot(), locked -> scan.step(locked, now));
+      } else {
+        Shard shard = scan.nextShard();
+        if (shard != null) {
+          underLock(shard.firstSlot(), locked -> scan.step(locked, now));
+        }
       }
       budget.check();
     }

@@ -240,10 +240,13 @@ final class QueryCommands {
           out);
     } else if (!request.is(1, "set") || request.argc() != 4) {
       throw new CommandError(Errors.SYNTAX);
-    } else if (OPTIONS.get(name) instanceof Directive<?> directive) {
-      out.okOr(request.settings().set(directive.name(), request.text(3)));
     } else {
-      throw new CommandError("Invalid option");
+      Directive<?> directive = OPTIONS.get(name);
+      if (directive != null) {
+        out.okOr(request.settings().set(directive.name(), request.text(3)));
+      } else {
+        throw new CommandError("Invalid option");
+      }
     }
   }
 }

@@ -28,7 +28,8 @@ record ResultOrder(Kind kind, String property, boolean isDescending) {
 
   /** The nearest first for a KNN query, and else another order. */
   static ResultOrder of(SearchQuery query, ResultOrder otherwise) {
-    return query.nearest() instanceof VectorQuery nearest ? by(nearest.name(), false) : otherwise;
+    VectorQuery nearest = query.nearest();
+    return nearest != null ? by(nearest.name(), false) : otherwise;
   }
 
   /** Compares two matches by their scores and sort keys. One without a sort key comes last. */

@@ -105,7 +105,8 @@ final class Retrieval {
   }
 
   private void use(String name) {
-    if (call.definition.field(name) instanceof IndexField field) {
+    IndexField field = call.definition.field(name);
+    if (field != null) {
       call.use(field.number());
     }
   }
@@ -121,11 +122,8 @@ final class Retrieval {
   /** The attribute with a name, if a {@link Shortlist} by it can replace all matches; else null. */
   private @Nullable IndexField shortlistField(String name) {
     boolean needsAll = needsScores || query.nearest() != null || call.hasSharedSlots();
-    return !needsAll
-            && call.definition.field(name) instanceof IndexField field
-            && field.type() == IndexField.Type.NUMERIC
-        ? field
-        : null;
+    IndexField field = !needsAll ? call.definition.field(name) : null;
+    return field != null && field.type() == IndexField.Type.NUMERIC ? field : null;
   }
 
   private boolean includes(DocumentTable documents, int document) {
@@ -143,7 +141,8 @@ final class Retrieval {
     if (!call.isPart()) {
       return page(offset, count);
     }
-    return page(0, query.nearest() instanceof VectorQuery nearest ? nearest.k() : offset + count);
+    VectorQuery nearest = query.nearest();
+    return page(0, nearest != null ? nearest.k() : offset + count);
   }
 
   /**
@@ -160,7 +159,8 @@ final class Retrieval {
     }
     List<Datum[]> rows = all.rows();
     long total = all.total();
-    if (query.nearest() instanceof VectorQuery nearest && total > nearest.k()) {
+    VectorQuery nearest = query.nearest();
+    if (nearest != null && total > nearest.k()) {
       total = nearest.k();
       rows.sort(Comparator.comparingDouble(row -> row[DISTANCE].toNumber()));
       rows = rows.subList(0, Math.min(rows.size(), nearest.k()));
@@ -188,7 +188,8 @@ final class Retrieval {
       List<Datum[]> rows = new ArrayList<>();
       for (long i = offset; i < hits.size() && rows.size() < count; i++) {
         Hit hit = hits.get((int) i);
-        if (row(searcher, hit, loads, false) instanceof Datum[] row) {
+        Datum[] row = row(searcher, hit, loads, false);
+        if (row != null) {
           rows.add(row);
         } else {
           dropped.add(hit.segment.documents().label(hit.document));
@@ -284,7 +285,8 @@ final class Retrieval {
 
   /** Null if it has to be loaded, and the document no longer matches. */
   private @Nullable Datum sortKey(Searcher searcher, IndexSegment segment, int document) {
-    if (indexedSortKey(searcher, segment, document) instanceof Datum key) {
+    Datum key = indexedSortKey(searcher, segment, document);
+    if (key != null) {
       return key;
     }
     long held = budget.bytes();
@@ -335,11 +337,11 @@ final class Retrieval {
   private RowSource stream(
       Searcher searcher, AggregatePlan.@Nullable LeadingSort sort, IntPredicate isDeferred) {
     IndexSnapshot snapshot = call.snapshot();
-    if (sort != null
-        && sort.count() < snapshot.count() / 2
-        && columnField(loads.get(sort.load())) instanceof IndexField field
-        && shortlistField(field.name()) != null
-        && !snapshot.omitsNumbers(field)) {
+    IndexField field =
+        sort != null && sort.count() < snapshot.count() / 2
+            ? columnField(loads.get(sort.load()))
+            : null;
+    if (field != null && shortlistField(field.name()) != null && !snapshot.omitsNumbers(field)) {
       Shortlist list =
           new Shortlist(
               searcher,
@@ -471,8 +473,9 @@ final class Retrieval {
     @Nullable Datum[] row = new Datum[VALUES + wanted.size()];
     row[KEY] = new Datum.Text(documents.keys().copy(document));
     row[SCORE] = Datum.of(score);
+    VectorQuery nearest = query.nearest();
     row[DISTANCE] =
-        query.nearest() instanceof VectorQuery nearest
+        nearest != null
             ? searcher.distance(nearest.name(), documents.label(document))
             : Datum.None.MISSING;
     row[SORT_KEY] = indexedSortKey(searcher, segment, document);
@@ -489,10 +492,10 @@ final class Retrieval {
     return switch (load.kind()) {
       case KEY -> new Datum.Text(segment.documents().keys().copy(document));
       case YIELD -> searcher.distance(load.name(), segment.documents().label(document));
-      case FIELD ->
-          columnField(load) instanceof IndexField field
-              ? AttributeReader.valueOf(segment, field, document)
-              : null;
+      case FIELD -> {
+        IndexField field = columnField(load);
+        yield field != null ? AttributeReader.valueOf(segment, field, document) : null;
+      }
       case ALL, TERMS -> null;
     };
   }

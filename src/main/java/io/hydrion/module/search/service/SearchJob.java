@@ -158,7 +158,8 @@ final class SearchJob implements QueryJob {
 
   private IndexField field(StepArguments in, IndexField.Type type) {
     String name = in.next("FILTER");
-    if (definition.field(name) instanceof IndexField field && field.type() == type) {
+    IndexField field = definition.field(name);
+    if (field != null && field.type() == type) {
       return field;
     }
     throw new CommandError("Unknown " + type + " field " + StepArguments.quote(name));
@@ -166,7 +167,8 @@ final class SearchJob implements QueryJob {
 
   private static Clause.Bound bound(StepArguments in, String which) {
     String text = in.next("FILTER");
-    if (Clause.Bound.of(text) instanceof Clause.Bound bound) {
+    Clause.Bound bound = Clause.Bound.of(text);
+    if (bound != null) {
       return bound;
     }
     throw new CommandError("Bad " + which + " range: " + Printable.abbreviate(text, 100));
@@ -300,7 +302,8 @@ final class SearchJob implements QueryJob {
     Set<String> shown = new HashSet<>();
     int column = ResultPage.VALUES;
     for (String name : names) {
-      if (row[column++] instanceof Datum value && value != Datum.None.MISSING) {
+      Datum value = row[column++];
+      if (value != null && value != Datum.None.MISSING) {
         shown.add(name);
         add(Datum.of(name), normalize(name, value), content);
       }
@@ -324,9 +327,9 @@ final class SearchJob implements QueryJob {
    * digits.
    */
   private Datum normalize(String name, Datum value) {
-    if (returned != null
-        && definition.field(returned.getOrDefault(name, name)) instanceof IndexField field
-        && field.type() == IndexField.Type.NUMERIC) {
+    IndexField field =
+        returned != null ? definition.field(returned.getOrDefault(name, name)) : null;
+    if (field != null && field.type() == IndexField.Type.NUMERIC) {
       double number = value.toNumber();
       Datum shown = new Datum.Text(Datum.of(number).toBytes());
       return Math.abs(number) < 0x1p53 && shown.toNumber() == number ? shown : value;

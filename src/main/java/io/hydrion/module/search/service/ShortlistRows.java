@@ -44,9 +44,12 @@ final class ShortlistRows implements RowSource {
           && !sort.hasMoreKeys()
           && list.isLast(matches.segment(), matches.document())) {
         skipped++; // the earlier rows win a tie
-      } else if (best.read(matches.document()) instanceof Datum[] row) {
-        admitted += list.admits(row[sort.load()].toNumber()) ? 1 : 0;
-        return row;
+      } else {
+        Datum[] row = best.read(matches.document());
+        if (row != null) {
+          admitted += list.admits(row[sort.load()].toNumber()) ? 1 : 0;
+          return row;
+        }
       }
     }
     return hasEnough() ? null : rest.next();

@@ -66,7 +66,8 @@ public enum StemLanguage {
    * @throws CommandError if there is none
    */
   public static StemLanguage of(String name) {
-    if (find(name) instanceof StemLanguage language) {
+    StemLanguage language = find(name);
+    if (language != null) {
       return language;
     }
     throw new CommandError(
@@ -84,7 +85,8 @@ public enum StemLanguage {
       return word;
     }
     int place = HashCommon.mix(word.hashCode()) & (RECENT.length - 1);
-    if (RECENT[place] instanceof Stem known && known.language == this && known.word.equals(word)) {
+    Stem known = RECENT[place];
+    if (known != null && known.language == this && known.word.equals(word)) {
       return known.stem;
     }
     SnowballStemmer stemmer = newStemmer();

@@ -105,7 +105,8 @@ public final class CpuEngine {
 
   /** Computes a plan's rows and passes them to the stages of the participating threads. */
   private void run(Plan plan, Stage.Factory to, MorselScheduler.Demand demand) {
-    if (shared.get(plan) instanceof DataChunk rows) {
+    DataChunk rows = shared.get(plan);
+    if (rows != null) {
       MorselScheduler.run(query, new ChunkSource(rows.vectors(), rows.size()), to, demand);
       return;
     }

@@ -55,7 +55,8 @@ final class ScanSource implements PipelineSource {
         ColumnBuilder values = new ColumnBuilder(input.type(), Budget.NONE);
         wanted.forEach(one -> values.appendValue(one.value()));
         Column column = scan.schema().columns().get(input.column());
-        if (scan.table().find(column, values.view()) instanceof TableSnapshot found) {
+        TableSnapshot found = scan.table().find(column, values.view());
+        if (found != null) {
           return found;
         }
       }

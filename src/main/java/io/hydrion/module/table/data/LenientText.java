@@ -53,8 +53,10 @@ final class LenientText {
           switch (type.kind()) {
             case BOOL -> text.length() == len ? truth(text) : null;
             case I32, I64 -> integer(text);
-            case DECIMAL ->
-                number(text) instanceof String n ? Decimals.of(new BigDecimal(n), type) : null;
+            case DECIMAL -> {
+              String n = number(text);
+              yield n != null ? Decimals.of(new BigDecimal(n), type) : null;
+            }
             case DATE, TIMESTAMP -> time(text, type);
             case F32, F64, TEXT, BYTES -> throw new IllegalArgumentException(type.toString());
           };
@@ -70,7 +72,8 @@ final class LenientText {
   /** A number that is too large is infinite. */
   static double parseDouble(Type type, StringPool pool, int entry) {
     String text = stripped(type, pool.bytes(), pool.start(entry), pool.length(entry));
-    if (number(text) instanceof String number) {
+    String number = number(text);
+    if (number != null) {
       return type.equals(Type.F32) ? Float.parseFloat(number) : Double.parseDouble(number);
     }
     Matcher special = NOT_FINITE.matcher(text);
@@ -111,7 +114,8 @@ final class LenientText {
 
   /** Rounds halves away from zero. */
   private static @Nullable Long integer(String text) {
-    if (number(text) instanceof String number) {
+    String number = number(text);
+    if (number != null) {
       BigDecimal value = new BigDecimal(number);
       // 1e999999999 must not be expanded.
       long wholeDigits = (long) value.precision() - value.scale();

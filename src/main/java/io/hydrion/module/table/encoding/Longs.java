@@ -64,7 +64,8 @@ public sealed interface Longs
       return runs(values, n, runs);
     }
     if (bits > 16) {
-      if (indexed(values, n) instanceof Longs indexed) {
+      Longs indexed = indexed(values, n);
+      if (indexed != null) {
         return indexed;
       }
     }

@@ -131,7 +131,8 @@ final class ArrowBatch {
   }
 
   private static Values integers(ArrowColumn column, ByteBuffer valid, ByteBuffer from) {
-    if (column.wide() instanceof WideNumbers wide) {
+    WideNumbers wide = column.wide();
+    if (wide != null) {
       byte[] number = new byte[column.bytes()];
       return byRow(
           valid,

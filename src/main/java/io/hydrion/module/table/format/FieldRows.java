@@ -65,7 +65,8 @@ public final class FieldRows {
       values[keyPosition] = record.getFirst();
     }
     for (int i = 1; i < record.size(); i += 2) {
-      if (positions.get(new ByteKey(record.get(i))) instanceof Integer position) {
+      Integer position = positions.get(new ByteKey(record.get(i)));
+      if (position != null) {
         values[position] = record.get(i + 1);
       }
     }

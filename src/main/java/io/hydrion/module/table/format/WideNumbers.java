@@ -49,7 +49,8 @@ record WideNumbers(int scale, boolean isUnsigned) {
   static Schema narrow(TableFile file, Schema read, List<@Nullable WideNumbers> wide) {
     List<Profile> profiles = new ArrayList<>();
     for (int i = 0; i < wide.size(); i++) {
-      if (wide.get(i) instanceof WideNumbers numbers) {
+      WideNumbers numbers = wide.get(i);
+      if (numbers != null) {
         profiles.add(new Profile(i, numbers));
       }
     }

@@ -115,7 +115,8 @@ final class Pass {
         to[at + 3] = address(addresses, layout.data());
         to[at + 4] = address(addresses, layout.more());
         to[at + 5] = address(addresses, layout.nulls());
-        if (column.lookup() instanceof Lookup lookup) {
+        Lookup lookup = column.lookup();
+        if (lookup != null) {
           to[at + 6] = addresses(lookup)[Math.min(i, lookup.tables().size() - 1)];
           to[at + 7] = lookup.low();
           to[at + 8] = lookup.ofNull();

@@ -196,7 +196,8 @@ final class Pipeline implements Program.Sources {
     List<Expression> both = new ArrayList<>(left);
     for (int i = 0; i < right.fields().size() && hasRight; i++) {
       Type type = right.fields().get(i).type();
-      if (Layout.of(Segment.encode(rows.get(i))) instanceof Layout layout) {
+      Layout layout = Layout.of(Segment.encode(rows.get(i)));
+      if (layout != null) {
         known.put(
             sources, ColumnSource.of(type, number, List.of(layout), join.kind() == JoinKind.LEFT));
       }

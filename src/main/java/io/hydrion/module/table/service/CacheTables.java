@@ -219,7 +219,8 @@ final class CacheTables {
           nodes != null && slot <= scan.walk.lastSlot();
           slot++) {
         Topology topology = nodes.view().topology();
-        if (!(topology.owner(slot) instanceof Node owner) || owner.hasFailed()) {
+        Node owner = topology.owner(slot);
+        if (owner == null || owner.hasFailed()) {
           throw new CommandError(Cluster.DOWN);
         } else if (topology.target(slot) != null) {
           throw new CommandError(KeyWalk.MOVING);

@@ -69,7 +69,7 @@ final class DocumentFields {
 
   private boolean isAnyWantedBelow(byte[] name) {
     String prefix = Bytes.string(name) + '.';
-    return wanted.isEmpty()
-        || (wanted.ceiling(prefix) instanceof String next && next.startsWith(prefix));
+    String next = wanted.ceiling(prefix);
+    return wanted.isEmpty() || (next != null && next.startsWith(prefix));
   }
 }

@@ -95,7 +95,8 @@ final class Converter extends SqlToRelConverter {
       ImmutableList<ImmutableBitSet> sets,
       List<AggregateCall> calls) {
     RelNode aggregate = super.createAggregate(board, keys, sets, calls);
-    if (groupings.peek() instanceof Grouping grouping && grouping.board == board) {
+    Grouping grouping = groupings.peek();
+    if (grouping != null && grouping.board == board) {
       grouping.aggregate = aggregate;
     }
     return aggregate;

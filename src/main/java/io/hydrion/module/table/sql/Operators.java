@@ -314,7 +314,8 @@ final class Operators implements SqlOperatorTable {
       }
     } else if (call.getKind() == SqlKind.CAST && call.operand(1) instanceof SqlDataTypeSpec type) {
       SupportedSyntax.checkCast(call);
-      if (standardName(type.getTypeNameSpec()) instanceof SqlTypeNameSpec name) {
+      SqlTypeNameSpec name = standardName(type.getTypeNameSpec());
+      if (name != null) {
         call.setOperand(1, new SqlDataTypeSpec(name, type.getParserPosition()));
       }
     }

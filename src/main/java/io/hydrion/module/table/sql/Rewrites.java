@@ -59,7 +59,8 @@ final class Rewrites {
   /** Null if a node stays as it is. */
   private static @Nullable SqlNode rewrite(SqlNode node, SqlNode parent) {
     SqlParserPos position = node.getParserPosition();
-    if (Interval.of(node) instanceof Interval interval) {
+    Interval interval = Interval.of(node);
+    if (interval != null) {
       if (parent.getKind() != SqlKind.PRECEDING && parent.getKind() != SqlKind.FOLLOWING) {
         throw TimeFunctions.misplacedInterval();
       }
@@ -183,7 +184,8 @@ final class Rewrites {
   }
 
   private static @Nullable SqlNode shift(SqlBasicCall sum) {
-    if (Interval.signed(sum) instanceof Interval right) {
+    Interval right = Interval.signed(sum);
+    if (right != null) {
       return right.addTo(sum.operand(0), sum.getParserPosition());
     }
     Interval left = sum.getKind() == SqlKind.PLUS ? Interval.of(sum.operand(0)) : null;
@@ -201,7 +203,8 @@ final class Rewrites {
   }
 
   private static SqlNode length(SqlNode node) {
-    if (Interval.of(node) instanceof Interval interval) {
+    Interval interval = Interval.of(node);
+    if (interval != null) {
       return interval.length();
     }
     if (!isDifference(node)) {

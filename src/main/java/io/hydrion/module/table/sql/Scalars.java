@@ -215,7 +215,8 @@ final class Scalars {
   /** Functions that Calcite knows by name only. */
   private Expression named(RexCall call, List<Expression> a) {
     String name = Bytes.upper(call.getOperator().getName());
-    if (ScalarFunctions.find(name) instanceof ScalarFunctions.Translation function) {
+    ScalarFunctions.Translation function = ScalarFunctions.find(name);
+    if (function != null) {
       return function.of(a);
     }
     return switch (name) {

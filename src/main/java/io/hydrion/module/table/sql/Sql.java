@@ -136,7 +136,8 @@ public final class Sql {
   }
 
   private static Statement statement(Key key, Map<String, Scan> tables, Runnable check) {
-    if (STATEMENTS.getIfPresent(key) instanceof Statement known) {
+    Statement known = STATEMENTS.getIfPresent(key);
+    if (known != null) {
       return known;
     }
     Statement planned = prepare(key.text, tables, check);

@@ -251,7 +251,8 @@ final class Tokens {
         kindsBehind.put(closers[i + 1], SqlBabelParserImpl.RPAREN);
       }
       all.add(token);
-      if (kindsBehind.get(i) instanceof Integer kind) {
+      Integer kind = kindsBehind.get(i);
+      if (kind != null) {
         all.add(token(kind, token));
       }
     }

@@ -208,7 +208,8 @@ final class Validator extends SqlValidatorImpl {
   @Override
   protected void validateOrderList(SqlSelect select) {
     Shorthands.orderByAll(select);
-    if (select.getOrderList() instanceof SqlNodeList keys) {
+    SqlNodeList keys = select.getOrderList();
+    if (keys != null) {
       select.setOrderBy(
           new SqlNodeList(
               keys.stream().map(names(select)::sortKey).toList(), keys.getParserPosition()));

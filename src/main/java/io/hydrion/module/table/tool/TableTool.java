@@ -134,7 +134,8 @@ public final class TableTool extends Tool {
         out.printf("%-30s %s%n", Printable.line(column.name()), column.type());
       }
       out.println(upload.rows() + " rows loaded into " + name);
-      if (upload.note() instanceof String note) {
+      String note = upload.note();
+      if (note != null) {
         out.println(Printable.line(note));
       }
       return 0;

@@ -102,9 +102,9 @@ public final class LabelIndex implements KeyListener {
 
   @Override
   public void keyChanged(KeyChange change, ChangeOrigin origin) {
-    if (OF_SAMPLES.contains(change.event())
-        || !(change.shard().partition(change.database()) instanceof Partition partition)
-        || !partition.mayHave(TimeSeries.TYPE)) {
+    Partition partition =
+        OF_SAMPLES.contains(change.event()) ? null : change.shard().partition(change.database());
+    if (partition == null || !partition.mayHave(TimeSeries.TYPE)) {
       return;
     }
     Indexed indexed = byPartition.computeIfAbsent(partition, any -> new Indexed());

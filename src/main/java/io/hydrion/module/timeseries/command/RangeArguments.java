@@ -168,9 +168,8 @@ final class RangeArguments {
     filter = filter(request, at + 1, end);
     if (end < argc) {
       requireArity(request, end + 4 == argc && is(end + 2, "reduce"));
-      if (!(Aggregator.named(request.text(end + 3, SeriesArguments.WORD_MAX))
-              instanceof Aggregator reducer
-          && reducer.isReducer())) {
+      Aggregator reducer = Aggregator.named(request.text(end + 3, SeriesArguments.WORD_MAX));
+      if (!(reducer != null && reducer.isReducer())) {
         throw error("Invalid reducer type");
       }
       grouping = new Grouping(request.text(end + 1), reducer);

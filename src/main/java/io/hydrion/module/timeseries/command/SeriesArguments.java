@@ -133,8 +133,9 @@ final class SeriesArguments {
   }
 
   static DuplicatePolicy policy(Request request, int i) {
-    if (DuplicatePolicy.named(word(request, i, "Couldn't parse DUPLICATE_POLICY"))
-        instanceof DuplicatePolicy policy) {
+    DuplicatePolicy policy =
+        DuplicatePolicy.named(word(request, i, "Couldn't parse DUPLICATE_POLICY"));
+    if (policy != null) {
       return policy;
     }
     throw error("Unknown DUPLICATE_POLICY");
@@ -148,7 +149,8 @@ final class SeriesArguments {
     List<Aggregator> aggregators = new ArrayList<>();
     for (String name : request.text(i, WORD_MAX).split(",", -1)) {
       require(aggregators.size() < AGGREGATORS_MAX, "Too many aggregation types");
-      if (!(Aggregator.named(name) instanceof Aggregator aggregator)) {
+      Aggregator aggregator = Aggregator.named(name);
+      if (aggregator == null) {
         throw error("Unknown aggregation type");
       }
       aggregators.add(aggregator);

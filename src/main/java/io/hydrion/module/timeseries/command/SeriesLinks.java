@@ -46,7 +46,8 @@ final class SeriesLinks implements TimeSeries.Destinations {
 
   /** The series at a key that has been looked up, and that must exist. */
   static TimeSeries existing(Request request, Entry entry) {
-    if (request.db().object(entry, TimeSeries.class) instanceof TimeSeries series) {
+    TimeSeries series = request.db().object(entry, TimeSeries.class);
+    if (series != null) {
       return series;
     }
     throw SeriesArguments.error("the key does not exist");
@@ -72,9 +73,10 @@ final class SeriesLinks implements TimeSeries.Destinations {
 
   private @Nullable TimeSeries lookUp(ByteKey name) {
     Entry entry = request.linkedKey(name);
+    Cluster cluster = context.cluster();
     if (!request.db().peek(entry)
         && !request.isReplaying()
-        && context.cluster() instanceof Cluster cluster
+        && cluster != null
         && cluster.view().topology().target(entry.slot()) != null) {
       throw new CommandError("TRYAGAIN Multiple keys request during rehashing of slot");
     }
@@ -84,11 +86,8 @@ final class SeriesLinks implements TimeSeries.Destinations {
   /** The destination of one of its rules; null if that is gone. */
   @Nullable TimeSeries destination(CompactionRule rule) {
     ByteKey key = key();
-    return !rule.destination().equals(key)
-            && lookUp(rule.destination()) instanceof TimeSeries series
-            && key.equals(series.source())
-        ? series
-        : null;
+    TimeSeries series = !rule.destination().equals(key) ? lookUp(rule.destination()) : null;
+    return series != null && key.equals(series.source()) ? series : null;
   }
 
   /** Its rules whose destinations are there. */
@@ -98,18 +97,15 @@ final class SeriesLinks implements TimeSeries.Destinations {
 
   /** The series that has a rule for it; null if there is none. */
   @Nullable TimeSeries source(TimeSeries series) {
-    return series.source() instanceof ByteKey name
-            && lookUp(name) instanceof TimeSeries source
-            && source.rule(key()) != null
-        ? source
-        : null;
+    ByteKey name = series.source();
+    TimeSeries source = name != null ? lookUp(name) : null;
+    return source != null && source.rule(key()) != null ? source : null;
   }
 
   /** The value of its source's open bucket, if it is a compaction. */
   @Nullable Sample latest(TimeSeries series) {
-    return source(series) instanceof TimeSeries source
-        ? requireNonNull(source.rule(key())).latest(source)
-        : null;
+    TimeSeries source = source(series);
+    return source != null ? requireNonNull(source.rule(key())).latest(source) : null;
   }
 
   /** The links of a series that lead nowhere any more. */
@@ -120,7 +116,8 @@ final class SeriesLinks implements TimeSeries.Destinations {
         broken.add(rule.destination());
       }
     }
-    if (series.source() instanceof ByteKey name && source(series) == null) {
+    ByteKey name = series.source();
+    if (name != null && source(series) == null) {
       broken.add(name);
     }
     return broken;

@@ -76,7 +76,8 @@ final class SeriesReplies {
       if (i % 2 == 0 && !out.isResp3()) {
         out.array(2);
       }
-      if (words.get(i) instanceof String word) {
+      String word = words.get(i);
+      if (word != null) {
         out.bulk(word);
       } else {
         out.nil();

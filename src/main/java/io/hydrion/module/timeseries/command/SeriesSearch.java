@@ -112,10 +112,9 @@ public final class SeriesSearch {
     long now = request.now();
     clock = request.isNested() ? () -> now : request.clock()::millis;
     this.permission = permission;
+    Cluster cluster = index.context.cluster();
     fanOut =
-        part == null
-                && index.context.cluster() instanceof Cluster cluster
-                && !FanOut.isNeedless(request, cluster)
+        part == null && cluster != null && !FanOut.isNeedless(request, cluster)
             ? new FanOut(cluster, request)
             : null;
     this.command = fanOut == null ? List.of() : command.get();
@@ -214,7 +213,8 @@ public final class SeriesSearch {
     keyspace.underLocks(
         1L << shard.index(),
         () -> {
-          if (shard.partition(database) instanceof Partition partition) {
+          Partition partition = shard.partition(database);
+          if (partition != null) {
             keys.addAll(index.candidates(partition, terms));
           }
         });
@@ -244,12 +244,17 @@ public final class SeriesSearch {
   /** Lends the series of a key, if it has one that this search is to see. Its lock is held. */
   private void lend(ByteKey key, Consumer<TimeSeries> to) {
     Entry entry = new Entry().key(key.bytes(), 0, key.bytes().length, keyspace.seed());
-    if ((part == null || part.contains(entry.slot()))
-        && keyspace.shardOfSlot(entry.slot()).partition(database) instanceof Partition partition
-        && partition.peek(entry) instanceof Entry found
-        && (!found.hasExpiry() || found.expireAt() > clock.getAsLong())
-        && SeriesLinks.isSeries(found)) {
-      partition.withValue(found, (in, whole) -> to.accept((TimeSeries) in.object(whole)));
+    Partition partition =
+        (part == null || part.contains(entry.slot()))
+            ? keyspace.shardOfSlot(entry.slot()).partition(database)
+            : null;
+    if (partition != null) {
+      Entry found = partition.peek(entry);
+      if (found != null
+          && (!found.hasExpiry() || found.expireAt() > clock.getAsLong())
+          && SeriesLinks.isSeries(found)) {
+        partition.withValue(found, (in, whole) -> to.accept((TimeSeries) in.object(whole)));
+      }
     }
   }
 
@@ -273,15 +278,17 @@ public final class SeriesSearch {
         throw new CommandError(DENIED);
       }
       @Nullable Sample[] latest = {null};
-      if (reading.wantsLatest() && series.source() instanceof ByteKey name) {
+      ByteKey name = series.source();
+      if (reading.wantsLatest() && name != null) {
         int slot = Slots.of(name.bytes(), 0, name.bytes().length);
         missing |= (1L << keyspace.shardIndexOfSlot(slot)) & ~shards;
         if (missing == 0) {
           lend(
               name,
-              source ->
-                  latest[0] =
-                      source.rule(key) instanceof CompactionRule rule ? rule.latest(source) : null);
+              source -> {
+                CompactionRule rule = source.rule(key);
+                latest[0] = rule != null ? rule.latest(source) : null;
+              });
         }
       }
       captured.add(new Captured(key, series.labels(), reading.capture(series, latest[0])));

@@ -79,8 +79,8 @@ final class SeriesSearchCommands {
 
     Call(Request request) {
       this.request = request;
-      part =
-          index.context.cluster() instanceof Cluster cluster ? FanOut.part(request, cluster) : null;
+      Cluster cluster = index.context.cluster();
+      part = cluster != null ? FanOut.part(request, cluster) : null;
       argc = part == null ? request.argc() : part.argc();
       SeriesArguments.requireArity(request, request.command().accepts(argc));
     }
@@ -169,7 +169,8 @@ final class SeriesSearchCommands {
         reading(
             arguments, (series, latest) -> SeriesSearch.capture(arguments.query, series, latest)),
         (matches, budget, to) -> {
-          if (arguments.grouping instanceof RangeArguments.Grouping grouping) {
+          RangeArguments.Grouping grouping = arguments.grouping;
+          if (grouping != null) {
             List<Group> groups = group(matches, arguments.query, grouping, budget);
             writeGroups(groups, arguments, grouping.reducer(), to);
           } else {
@@ -204,7 +205,8 @@ final class SeriesSearchCommands {
       Budget budget) {
     SortedMap<String, List<Match>> byValue = new TreeMap<>();
     for (Match match : matches) {
-      if (match.labels().get(grouping.label()) instanceof String value) {
+      String value = match.labels().get(grouping.label());
+      if (value != null) {
         byValue.computeIfAbsent(value, any -> new ArrayList<>()).add(match);
       }
     }

@@ -139,7 +139,8 @@ final class SeriesWriteCommands {
   }
 
   private static TimeSeries series(Request request, Entry entry) {
-    if (SeriesLinks.at(request, entry) instanceof TimeSeries series) {
+    TimeSeries series = SeriesLinks.at(request, entry);
+    if (series != null) {
       return series;
     }
     throw error(NOT_A_SERIES);
@@ -214,7 +215,8 @@ final class SeriesWriteCommands {
     TimeSeries source = SeriesLinks.existing(request, request.writeKey(1));
     SeriesLinks ofSource = new SeriesLinks(context, request, 1);
     require(ofSource.source(source) == null, "the source key already has a source rule");
-    if (TimeSeries.checkLimits(ofSource.rules(source), aggregator) instanceof String excess) {
+    String excess = TimeSeries.checkLimits(ofSource.rules(source), aggregator);
+    if (excess != null) {
       throw error(excess);
     }
     TimeSeries destination = SeriesLinks.existing(request, request.writeKey(2));

@@ -86,7 +86,8 @@ final class SimilaritySearch {
 
   /** It is normalized again, which makes up for a part of the quantization's error. */
   private byte[] vectorOf(byte[] name) {
-    if (set.get(name) instanceof VectorElement element) {
+    VectorElement element = set.get(name);
+    if (element != null) {
       Quantization quantization = set.shape().quantization();
       return quantization
           .encode(quantization.decode(element.embedding(), set.shape().dimensions()))
@@ -99,7 +100,8 @@ final class SimilaritySearch {
   private byte[] encode(float[] given) {
     VectorSetShape shape = set.shape();
     float[] vector = given;
-    if (shape.projection() instanceof VectorProjection projection
+    VectorProjection projection = shape.projection();
+    if (projection != null
         && (given.length == projection.inputs() || given.length != shape.dimensions())) {
       vector = VectorArguments.project(projection, given);
     }

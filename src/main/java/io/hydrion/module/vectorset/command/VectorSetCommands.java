@@ -186,7 +186,8 @@ final class VectorSetCommands {
 
   private static void similar(QueryRunner queries, Request request, RespWriter out) {
     requireArity(request, request.argc() >= 4);
-    if (read(request) instanceof VectorSetValue set) {
+    VectorSetValue set = read(request);
+    if (set != null) {
       new SimilaritySearch(request, set).run(queries, request, out);
     } else {
       out.array(0);
@@ -195,7 +196,8 @@ final class VectorSetCommands {
 
   private static void dimensions(Request request, RespWriter out) {
     requireArity(request, request.argc() == 2);
-    if (!(read(request) instanceof VectorSetValue set)) {
+    VectorSetValue set = read(request);
+    if (set == null) {
       throw new CommandError("ERR key does not exist");
     }
     out.integer(set.shape().dimensions());
@@ -203,12 +205,14 @@ final class VectorSetCommands {
 
   private static void size(Request request, RespWriter out) {
     requireArity(request, request.argc() == 2);
-    out.integer(read(request) instanceof VectorSetValue set ? set.size() : 0);
+    VectorSetValue set = read(request);
+    out.integer(set != null ? set.size() : 0);
   }
 
   private static void info(Request request, RespWriter out) {
     requireArity(request, request.argc() == 2);
-    if (!(read(request) instanceof VectorSetValue set)) {
+    VectorSetValue set = read(request);
+    if (set == null) {
       out.nilArray();
       return;
     }
@@ -249,7 +253,8 @@ final class VectorSetCommands {
       require(request.is(i, "raw"), "ERR invalid option");
     }
     VectorSetValue set = read(request);
-    if (set == null || !(element(request, set) instanceof VectorElement element)) {
+    VectorElement element = set == null ? null : element(request, set);
+    if (element == null) {
       out.nil();
       return;
     }
@@ -275,7 +280,8 @@ final class VectorSetCommands {
     boolean withScores = request.argc() == 4 && request.is(3, "withscores");
     requireArity(request, request.argc() == 3 || withScores);
     VectorSetValue set = read(request);
-    if (set == null || !(element(request, set) instanceof VectorElement element)) {
+    VectorElement element = set == null ? null : element(request, set);
+    if (element == null) {
       out.nil();
       return;
     }
@@ -330,8 +336,9 @@ final class VectorSetCommands {
     require(
         !request.is(2, "+") && !request.is(3, "-"),
         "ERR '-' can only be used as first argument, '+' only as second");
+    VectorSetValue set = read(request);
     List<byte[]> names =
-        read(request) instanceof VectorSetValue set
+        set != null
             ? set.names().range(min, max, count < 0 ? Long.MAX_VALUE : count, request.budget())
             : List.of();
     out.array(names.size());

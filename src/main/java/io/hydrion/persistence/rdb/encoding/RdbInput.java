@@ -455,7 +455,8 @@ public final class RdbInput {
     if (expanded < 0 || expanded > n * Lzf.RATIO_MAX || expanded > Integer.MAX_VALUE - 64) {
       throw new RdbFormatException("invalid LZF compressed string");
     }
-    if (placeFor(n, expanded, place) instanceof ByteBuffer to) {
+    ByteBuffer to = placeFor(n, expanded, place);
+    if (to != null) {
       expandInPieces(n, to);
       return false;
     }

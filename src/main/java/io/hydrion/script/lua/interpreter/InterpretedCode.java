@@ -125,7 +125,8 @@ public final class InterpretedCode extends Code {
     if (function.isVararg) {
       @Nullable Object[] extra = extra(args, parameters);
       slots[b.slots - 1] = extra;
-      if (function.arg instanceof Variable arg) {
+      Variable arg = function.arg;
+      if (arg != null) {
         Object table = function.usesDots ? null : closure.state.argumentTable(extra);
         slots[arg.slot] = arg.captured ? new Cell(table) : table;
       }

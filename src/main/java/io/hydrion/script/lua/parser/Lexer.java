@@ -355,7 +355,8 @@ final class Lexer {
       at++;
     }
     LuaString word = intern(source, start, at - start);
-    if (RESERVED.get(word) instanceof Integer reserved) {
+    Integer reserved = RESERVED.get(word);
+    if (reserved != null) {
       return reserved;
     }
     value = word;

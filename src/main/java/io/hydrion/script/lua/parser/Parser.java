@@ -516,7 +516,8 @@ final class Parser {
   }
 
   private Expression variable(LuaString name) {
-    if (scope.find(name) instanceof Variable local) {
+    Variable local = scope.find(name);
+    if (local != null) {
       return new Local(local);
     }
     int upvalue = scope.upvalue(name);

@@ -158,7 +158,8 @@ public final class BaseLibrary {
     if (args.length < 2 || (metatable != null && !(metatable instanceof LuaTable))) {
       throw LuaError.argument(2, "nil or table expected");
     }
-    if (table.metatable() instanceof LuaTable old && old.metamethod(Metamethod.METATABLE) != null) {
+    LuaTable old = table.metatable();
+    if (old != null && old.metamethod(Metamethod.METATABLE) != null) {
       throw new LuaError("cannot change a protected metatable");
     }
     table.setMetatable((LuaTable) metatable);

@@ -100,7 +100,8 @@ public final class ClusterRoutes implements Routes {
   private static JsonArray moves(Topology topology) {
     Map<List<String>, Integer> counts = new LinkedHashMap<>();
     for (Map.Entry<Integer, String> move : topology.moves().entrySet()) {
-      if (topology.owner(move.getKey()) instanceof Node owner) {
+      Node owner = topology.owner(move.getKey());
+      if (owner != null) {
         counts.merge(List.of(owner.id(), move.getValue()), 1, Integer::sum);
       }
     }

@@ -74,7 +74,7 @@ public final class ConfigRoutes implements Routes {
       if (in.nextToken() != JsonToken.START_OBJECT) {
         throw new HttpException(400, "ERR a configuration is a JSON object");
       }
-      while (in.nextFieldName() instanceof String name) {
+      for (String name; (name = in.nextFieldName()) != null; ) {
         if (name.equals("ClusterName") || name.equals("Nodes")) {
           return true;
         }

@@ -41,7 +41,8 @@ public final class StatusRoutes implements Routes {
   }
 
   private void ready(RoutingContext context) {
-    if (backend.unavailable().get() instanceof String error) {
+    String error = backend.unavailable().get();
+    if (error != null) {
       HttpErrors.send(context.response(), 503, error);
     } else {
       respond(context, "{\"status\":\"ready\"}");

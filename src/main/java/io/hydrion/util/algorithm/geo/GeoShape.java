@@ -98,7 +98,8 @@ public final class GeoShape {
     longitudeRadians = longitude * RADIANS;
     latitudeRadians = latitude * RADIANS;
     latitudeCosine = Math.cos(latitudeRadians);
-    if (polygon instanceof GeoPolygon area) {
+    GeoPolygon area = polygon;
+    if (area != null) {
       cover(area.west(), area.south(), area.east(), area.north());
       setRows(area.south() - WIDER_DEGREES, area.north() + WIDER_DEGREES);
       setColumns(area.west() - WIDER_DEGREES, area.east() + WIDER_DEGREES);
@@ -294,7 +295,8 @@ public final class GeoShape {
     }
     double x = GeoHash.longitude(place);
     double y = GeoHash.latitude(place);
-    if (polygon instanceof GeoPolygon area) {
+    GeoPolygon area = polygon;
+    if (area != null) {
       distance = distanceTo(x, y);
       return area.contains(x, y);
     }

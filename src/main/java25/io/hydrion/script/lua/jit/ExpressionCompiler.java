@@ -332,7 +332,8 @@ class ExpressionCompiler extends Assembler {
     code.loadConstant(upvalues.size()).anewarray(desc(Cell.class));
     for (int i = 0; i < upvalues.size(); i++) {
       code.dup().loadConstant(i);
-      if (upvalues.get(i).local() instanceof Variable local) {
+      Variable local = upvalues.get(i).local();
+      if (local != null) {
         code.aload(local(local));
       } else {
         upvalue(upvalues.get(i).index());
