@@ -227,10 +227,10 @@ public final class HydrionClient implements AutoCloseable {
   /** Ends a transaction that has been left open, and returns to database 0. */
   void reset() {
     if (!closed && connection.session().isInTransaction()) {
-      var unused = call("DISCARD");
+      call("DISCARD");
     }
     if (!closed && connection.session().database() != 0) {
-      var unused = call("SELECT", "0");
+      call("SELECT", "0");
     }
   }
 

@@ -562,7 +562,7 @@ public final class LocalDeployment implements AutoCloseable {
   }
 
   private void change(TopologyChange change) {
-    var unused = requireNonNull(quorum).propose(change).join();
+    requireNonNull(quorum).propose(change).join();
   }
 
   private static String id(Hydrion node) {

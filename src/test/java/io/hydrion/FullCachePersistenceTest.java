@@ -169,7 +169,7 @@ class FullCachePersistenceTest extends FullCacheFixture {
           "redis.call('dbsize') redis.set_repl(redis.REPL_NONE)"
               + " redis.call('setrange', 'unlogged', 1e7, 'x') redis.call('del', 'unlogged')");
       client.configSet("maxmemory-policy", "noeviction");
-      String unused = awaitSameKeys(replica);
+      awaitSameKeys(replica);
     }
   }
 
@@ -213,14 +213,13 @@ class FullCachePersistenceTest extends FullCacheFixture {
     write(180 * MB, 4000);
     for (int i = 0; i < count; i++) {
       String value = "x".repeat(kilobytes * 1000);
-      Object unused =
-          switch (type) {
-            case "string" -> client.set("large" + i, value);
-            case "stream" ->
-                client.xadd("large" + i / 4, StreamEntryID.NEW_ENTRY, Map.of("f", value));
-            default ->
-                client.sendCommand(() -> Bytes.of("CF.RESERVE"), "large" + i, "" + value.length());
-          };
+      switch (type) {
+        case "string" -> client.set("large" + i, value);
+        case "stream" -> client.xadd("large" + i / 4, StreamEntryID.NEW_ENTRY, Map.of("f", value));
+        default ->
+            client.sendCommand(() -> Bytes.of("CF.RESERVE"), "large" + i, "" + value.length());
+      }
+      ;
     }
     client.set("last", "write");
     restart(options + " --maxmemory-policy noeviction");
@@ -366,7 +365,11 @@ class FullCachePersistenceTest extends FullCacheFixture {
     boolean isSet = command.startsWith("'spop'");
     for (int i = 1; i <= 100; i++) {
       String element = i + "x".repeat(900_000);
-      long unused = isSet ? client.sadd("s", element) : client.hset("h", "" + i, element);
+      if (isSet) {
+        client.sadd("s", element);
+      } else {
+        client.hset("h", "" + i, element);
+      }
     }
     write(70 * MB, 100_000);
     String script = "local f = {} for i = 1, 100 do f[i] = i end redis.call(" + command + ")";

@@ -130,7 +130,11 @@ class FullCacheTest extends FullCacheFixture {
         () -> {
           for (int i = 0; i < 250; i++) {
             String script = "return " + i + " --" + "x".repeat(200_000);
-            Object unused = isLoaded ? client.scriptLoad(script) : client.eval(script);
+            if (isLoaded) {
+              client.scriptLoad(script);
+            } else {
+              client.eval(script);
+            }
           }
         };
     if (isLoaded) {
@@ -547,7 +551,7 @@ class FullCacheTest extends FullCacheFixture {
     }
     fill();
 
-    Throwable unused = catchThrowable(() -> call(command.toString())); // refused, or closed
+    catchThrowable(() -> call(command.toString())); // refused, or closed
 
     assertThat(reconnect().set("b", "c")).isEqualTo("OK");
   }

@@ -336,7 +336,7 @@ class HostilePeersTest extends HostilePeersFixture {
   private void awaitFirstBytes() throws IOException {
     for (Socket socket : sockets) {
       try {
-        int unused = socket.getInputStream().read();
+        socket.getInputStream().read();
       } catch (SocketException closedByTheServer) {
         socket.close();
       }

@@ -282,7 +282,7 @@ class LocalDeploymentTest {
             .replicas(command.startsWith("REPLICAOF") ? 0 : 1)
             .directives("requirepass a")
             .start()) {
-      var unused = deployment.primary().client().call(command.split(" "));
+      deployment.primary().client().call(command.split(" "));
       deployment.reset();
       deployment.primary().client().set("a", "1");
       assertThat(deployment.primary().store().get(new byte[] {'a'})).containsExactly('1');

@@ -82,7 +82,7 @@ final class DemoShop {
     to.call("AUTH", "reports", "any");
     to.send("HGETALL", "user:1");
     to.flush();
-    var unused = to.receive();
+    to.receive();
   }
 
   private void users(RespConnection to) throws IOException {

@@ -163,8 +163,7 @@ final class Training {
               .set("cluster-secret", folder.toString())
               .set("cluster-seeds", "127.0.0.1:" + port + "@" + busPort)
               .build();
-      var unused =
-          Server.start(config, Clock.system(), Server.randomGenerator(), new FileDisk(), null);
+      Server.start(config, Clock.system(), Server.randomGenerator(), new FileDisk(), null);
     }
     await(
         port,

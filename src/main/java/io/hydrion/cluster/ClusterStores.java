@@ -155,7 +155,7 @@ public final class ClusterStores {
   private static void requirePolicy(StoreOptions options) {
     String name = NamedStore.policyName(options);
     if (!name.equals(StoreOptions.AUTOMATIC)) {
-      var unused = EvictionPolicies.create(name);
+      EvictionPolicies.create(name);
     }
   }
 
@@ -364,7 +364,7 @@ public final class ClusterStores {
   private void put(Worker worker, StoreDefinition store) {
     NamedStore old = stores.find(store.name());
     boolean isKnown = old != null && old.definition().id() == store.id();
-    NamedStore unused = stores.put(store, true);
+    stores.put(store, true);
     log(worker, isKnown ? store.alteration() : store.command());
   }
 

@@ -233,7 +233,7 @@ public final class FanOut {
         } else if (!error.equals(SlotInterceptor.SLOTS_MOVING)) {
           throw new CommandError(error);
         }
-        var unused = cluster.learn(nodes.get(i).id());
+        cluster.learn(nodes.get(i).id());
         isComplete = false;
       }
       budget.reserve(
@@ -259,7 +259,7 @@ public final class FanOut {
     Topology topology = cluster.view().topology();
     long epoch = request.integer(mark + 1);
     if (epoch > topology.epoch()) {
-      var unused = cluster.learn(request.text(mark + 3));
+      cluster.learn(request.text(mark + 3));
     }
     BitSet slots = new BitSet();
     if (request.integer(mark + 2) == 0) {

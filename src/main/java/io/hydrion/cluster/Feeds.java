@@ -142,7 +142,7 @@ final class Feeds {
     if (!isActive) {
       isActive = true;
       refresh();
-      var unused = timers.after(TICK_MILLIS, this::tick);
+      timers.after(TICK_MILLIS, this::tick);
     }
     return feeds.values().stream()
         .allMatch(feed -> feed.isSettled || now - feed.sinceMillis > WAIT_MILLIS_MAX);
@@ -157,7 +157,7 @@ final class Feeds {
       isActive = now() - wantedMillis < LINGER_MILLIS;
       if (isActive) {
         refresh();
-        var unused = timers.after(TICK_MILLIS, this::tick);
+        timers.after(TICK_MILLIS, this::tick);
       } else {
         feeds.values().forEach(Feed::close);
         feeds = Map.of();

@@ -307,7 +307,7 @@ final class Forwarder implements ClusterState.Forwarding {
   /** Sends the parts of one command, which may run in any order. */
   void send(List<Call> parts, Topology topology, boolean asks) {
     for (Call call : parts) {
-      boolean unused = hold(call.bytes());
+      hold(call.bytes());
     }
     long order;
     synchronized (this) {
@@ -446,7 +446,7 @@ final class Forwarder implements ClusterState.Forwarding {
       return false;
     } else if (!retries.isEmpty()) {
       long delay = isHeld ? FailoverWait.POLL_MILLIS : Math.min(attempts++, RETRY_MILLIS);
-      var unused = timers.after(delay, () -> sendAgain(isHeld));
+      timers.after(delay, () -> sendAgain(isHeld));
       return false;
     }
     isRetrying = false;
@@ -605,15 +605,14 @@ final class Forwarder implements ClusterState.Forwarding {
     Call call = blocked;
     if (call != null && !isClosed && hasOldRules(call)) {
       ownUnblocks.incrementAndGet();
-      var unused =
-          unblock(true)
-              .thenAccept(
-                  reply -> {
-                    if (!Arrays.equals(reply, UNBLOCKED)) {
-                      takeOwnUnblock();
-                    }
-                    var unusedTimer = timers.after(RETRY_MILLIS, this::checkPermissions);
-                  });
+      unblock(true)
+          .thenAccept(
+              reply -> {
+                if (!Arrays.equals(reply, UNBLOCKED)) {
+                  takeOwnUnblock();
+                }
+                timers.after(RETRY_MILLIS, this::checkPermissions);
+              });
     }
   }
 

@@ -160,7 +160,7 @@ public final class InSyncReplicas {
       member.reachedNanos = now;
     }
     if (acknowledged < offset) {
-      var unused = timers.after(0, () -> replicas.askFor(offset)); // it may wait for the disk
+      timers.after(0, () -> replicas.askFor(offset)); // it may wait for the disk
     }
     boolean isLate = now - member.reachedNanos > TimeUnit.MILLISECONDS.toNanos(SILENCE_MILLIS_MAX);
     return member.isWhole && !isLate;

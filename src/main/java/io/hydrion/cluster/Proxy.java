@@ -159,7 +159,7 @@ final class Proxy {
   /** Runs a client's current command again in a moment. */
   void postponeBy(long millis, Session session) {
     session.setHalt(Session.Halt.POSTPONED);
-    var unused = timers.after(millis, session.output()::resume);
+    timers.after(millis, session.output()::resume);
   }
 
   /** Begins the wait of a command for a failover; null for a client that routes by itself. */
@@ -530,7 +530,7 @@ final class Proxy {
       return false;
     }
     session.setHalt(Session.Halt.POSTPONED);
-    var unused = withTimeout(delivered).thenRun(session.output()::resume);
+    withTimeout(delivered).thenRun(session.output()::resume);
     return true;
   }
 }

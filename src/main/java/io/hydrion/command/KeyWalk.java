@@ -67,7 +67,7 @@ public final class KeyWalk {
     keyspace = request.keyspace();
     database = request.db().index();
     clock = request.clock();
-    var unused = Authorization.keysOf(request, "scan");
+    Authorization.keysOf(request, "scan");
     permission = Authorization.keysOf(request, command);
     mark = (SeededHash.of(Bytes.EMPTY, 0, 0, keyspace.seed()) >>> (MARK_SHIFT + 1)) | 1;
   }

@@ -36,7 +36,7 @@ public final class Offload {
         .await(
             () -> {
               try {
-                var unused = reply.get();
+                reply.get();
               } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 reply.complete(Bytes.of("-" + Errors.INTERRUPTED + "\r\n"));

@@ -38,7 +38,7 @@ final class DeclaredStores {
         worker.effects().begin();
         try {
           if (declared.options().engine() != StoreOptions.Engine.MEMORY) {
-            Stores.Tier unused = context.keyspace().stores().openTier();
+            context.keyspace().stores().openTier();
           }
           List<String> command = apply(context, declared);
           if (!command.isEmpty()) {
@@ -63,7 +63,7 @@ final class DeclaredStores {
     for (StoreDefinition declared : context.settings().declaredStores()) {
       try {
         if (declared.number() == 0) {
-          NamedStore unused = context.keyspace().stores().define(declared, false);
+          context.keyspace().stores().define(declared, false);
         }
       } catch (IllegalArgumentException e) {
         throw unusable(declared, e);
@@ -141,7 +141,7 @@ final class DeclaredStores {
       try {
         String policy = NamedStore.policyName(store.options());
         if (!policy.equals(StoreOptions.AUTOMATIC)) {
-          var unused = EvictionPolicies.create(policy);
+          EvictionPolicies.create(policy);
         }
         String other = store.number() > 0 ? names.put(store.number(), store.name()) : null;
         if (other != null) {

@@ -293,7 +293,7 @@ public final class Server implements AutoCloseable {
     engine.persistence.loading().onBegin(announcement);
     if (isProcess) {
       engine.replication.onRole(ServerLog::setReplica);
-      var unused = engine.backend().timers().after(HTTP_DELAY_MILLIS, this::startGatewayEarly);
+      engine.backend().timers().after(HTTP_DELAY_MILLIS, this::startGatewayEarly);
     }
     try {
       if (isProcess || settings.isExplicit(DIR) || settings.isExplicit(APPENDONLY)) {

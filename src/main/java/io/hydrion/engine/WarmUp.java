@@ -175,7 +175,7 @@ final class WarmUp implements AutoCloseable {
       if (!isBusy()) {
         return true;
       }
-      boolean unused = rest(PERIOD_MILLIS);
+      rest(PERIOD_MILLIS);
     }
     return false;
   }

@@ -128,7 +128,7 @@ final class WarmUpTraffic implements Closeable {
       send(socket, commands.get(number % steps()));
     }
     for (Socket socket : sockets) {
-      int unused = read(socket.getInputStream(), 0); // what is left of it comes with the next
+      read(socket.getInputStream(), 0); // what is left of it comes with the next
     }
     for (Socket socket : sockets.subList(0, CONNECTIONS / 2)) {
       send(socket, pipelines.get(number % steps()));

@@ -179,7 +179,7 @@ public final class BackgroundWork {
     for (Thread thread : running) {
       long left = Math.max(1, end - System.nanoTime());
       try {
-        boolean unused = thread.join(Duration.ofNanos(left));
+        thread.join(Duration.ofNanos(left));
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
         return;

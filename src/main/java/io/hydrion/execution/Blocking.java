@@ -199,7 +199,7 @@ public final class Blocking {
   public void timeOut(Session session) {
     BlockedClient waiter = session.waiter();
     if (waiter != null) {
-      boolean unused = end(waiter, waiter.timeoutReply);
+      end(waiter, waiter.timeoutReply);
     }
   }
 

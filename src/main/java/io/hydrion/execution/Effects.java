@@ -325,10 +325,9 @@ public final class Effects {
       prepare(request);
       int before = targets;
       setTargets(before & Journal.READERS);
-      Effects unused =
-          begin(request.effectDatabase(), request.argc())
-              .name(request)
-              .arguments(request, 1, request.argc());
+      begin(request.effectDatabase(), request.argc())
+          .name(request)
+          .arguments(request, 1, request.argc());
       setTargets(before);
     } else {
       RespWriter command = new RespWriter();
@@ -356,7 +355,9 @@ public final class Effects {
     select(inDatabase);
     commands++;
     missing = argc;
-    boolean unused = reserve(NUMBER_MAX); // there is always space for so little
+    if (!reserve(NUMBER_MAX)) {
+      throw new AssertionError("even the buffer of a lost record has space for a header");
+    }
     commandStart = length;
     putCount('*', argc);
   }

@@ -27,7 +27,7 @@ final class KeyspaceNotifier {
         case PostCommandTasks.Event event -> publish(worker, event);
         case PostCommandTasks.AfterReplyTask sequel -> sequel.task().run();
         case PostCommandTasks.Message message -> {
-          int unused = pubSub.publish(worker, message.kind(), message.channel(), message.payload());
+          pubSub.publish(worker, message.kind(), message.channel(), message.payload());
           BufferPool.release(message.payload().array());
         }
       }

@@ -30,15 +30,14 @@ public final class LocalExpiries {
   void track(Request request) {
     Entry entry = new Entry();
     int database = request.db().index();
-    boolean unused =
-        request.keys(
-            (i, flags) -> {
-              Partition partition =
-                  keyspace.shardOfSlot(request.key(i, entry).slot()).partition(database);
-              if (partition != null && partition.find(entry) && entry.hasExpiry()) {
-                keys.add(new DatabaseKey(database, new ByteKey(request.copy(i))));
-              }
-            });
+    request.keys(
+        (i, flags) -> {
+          Partition partition =
+              keyspace.shardOfSlot(request.key(i, entry).slot()).partition(database);
+          if (partition != null && partition.find(entry) && entry.hasExpiry()) {
+            keys.add(new DatabaseKey(database, new ByteKey(request.copy(i))));
+          }
+        });
   }
 
   /** The next key to look at; null at the end of each round. */

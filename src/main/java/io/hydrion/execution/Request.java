@@ -319,7 +319,7 @@ public final class Request extends RequestArguments {
    * @param lazily whether its value is freed in the background
    */
   public void deletionEffect(int key, boolean lazily) {
-    Effects unused = effect(2).word(lazily ? "UNLINK" : "DEL").argument(this, key);
+    effect(2).word(lazily ? "UNLINK" : "DEL").argument(this, key);
   }
 
   /** Logs the command as it was sent, even if it has changed nothing here. */
@@ -329,7 +329,7 @@ public final class Request extends RequestArguments {
 
   /** Logs only the named effects of the command, whatever else it changes. */
   public void logOnlyNamed() {
-    Effects unused = worker.effects().named();
+    worker.effects().named();
   }
 
   /** Runs the command on replicas too, although it changes no key. */
@@ -579,7 +579,7 @@ public final class Request extends RequestArguments {
   public void route(Route to) {
     Transaction transaction = session.transaction();
     if (transaction == null || !command.has(CommandFlags.LOCKS_QUEUED)) {
-      boolean unused = command.route(this, (i, keyFlags) -> to.add(this, i));
+      command.route(this, (i, keyFlags) -> to.add(this, i));
     } else {
       forEachCommand(queued -> queued.route(to));
     }

@@ -108,7 +108,7 @@ public final class RequestMemory {
     }
     if (request.byteCount()
         > UNRESERVED_MAX) { // its keys are copied for watchers, events and the like
-      boolean unused = request.keys((i, flags) -> checkName(request.length(i)));
+      request.keys((i, flags) -> checkName(request.length(i)));
       if (request.command().has(CommandFlags.DENYOOM)
           && COLLECTIONS.contains(request.command().group())) {
         checkElements();

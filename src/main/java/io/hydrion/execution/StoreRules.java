@@ -152,14 +152,13 @@ public final class StoreRules {
       throw failure;
     } else if (!request.command().hasOneKey()) {
       // A key that came into the index later would move the others under the handler.
-      boolean unused =
-          request.keys(
-              (i, flags) -> {
-                Partition in = partitionOf(request, i);
-                if (in != null && in.cold() != null) {
-                  in.find(entry);
-                }
-              });
+      request.keys(
+          (i, flags) -> {
+            Partition in = partitionOf(request, i);
+            if (in != null && in.cold() != null) {
+              in.find(entry);
+            }
+          });
       entry.clear();
     }
   }
@@ -249,7 +248,7 @@ public final class StoreRules {
 
   /** Adds the keys of a later command of the pipeline to those that are wanted. */
   public void wantAhead(Request request) {
-    boolean unused = request.keys((i, flags) -> want(request, i, true));
+    request.keys((i, flags) -> want(request, i, true));
   }
 
   /** Removes and returns the keys that are wanted. */
@@ -332,7 +331,7 @@ public final class StoreRules {
   void demote(NamedStore store, boolean mayTakeLong) {
     Stores.Tier tier = stores.tier();
     if (store.isTiered() && (mayTakeLong || !(tier != null && tier.disk().isBehind()))) {
-      long unused = store.demote(store.options().maxmemory(), worker.nowMillis(), mayTakeLong);
+      store.demote(store.options().maxmemory(), worker.nowMillis(), mayTakeLong);
     }
   }
 
@@ -341,15 +340,14 @@ public final class StoreRules {
       for (int database = 0; database < keyspace.databases(); database++) {
         Partition partition = keyspace.shard(Long.numberOfTrailingZeros(rest)).partition(database);
         if (partition != null) {
-          boolean unused =
-              stores.demoteAll(
-                  partition,
-                  new ColdKeys.Demotion(
-                      stores.forcedEngine(),
-                      StoreOptions.Compression.LZ4,
-                      stores.policy(database),
-                      worker.nowMillis(),
-                      true));
+          stores.demoteAll(
+              partition,
+              new ColdKeys.Demotion(
+                  stores.forcedEngine(),
+                  StoreOptions.Compression.LZ4,
+                  stores.policy(database),
+                  worker.nowMillis(),
+                  true));
         }
       }
     }
@@ -417,13 +415,12 @@ public final class StoreRules {
       partition.setExpiry(entry, at);
     }
     if (entry.expireAt() == at) {
-      Effects unused =
-          worker
-              .effects()
-              .begin(key.database(), 3)
-              .word("PEXPIREAT")
-              .bytes(key.key().bytes())
-              .number(at);
+      worker
+          .effects()
+          .begin(key.database(), 3)
+          .word("PEXPIREAT")
+          .bytes(key.key().bytes())
+          .number(at);
     }
   }
 }

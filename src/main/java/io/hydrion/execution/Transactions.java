@@ -188,7 +188,7 @@ public final class Transactions {
       } else {
         watches.unwatchAll(session);
         if (request.isWrite() && transaction.memory() > LARGE) { // at once, not by doubling
-          boolean unused = request.worker().effects().tryReserve(transaction.memory());
+          request.worker().effects().tryReserve(transaction.memory());
         }
         run(request.worker(), session, transaction, out);
       }

@@ -100,7 +100,7 @@ public final class BufferPool {
   }
 
   private static void drop(int length) {
-    byte[] unused = poll(length, length);
+    poll(length, length);
   }
 
   private static synchronized byte @Nullable [] poll(int length, long lengthMax) {

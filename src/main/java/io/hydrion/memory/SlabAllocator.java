@@ -254,7 +254,7 @@ public final class SlabAllocator {
 
   /** Gives back the pages that have been free for a while; to be called ten times a second. */
   public void decay() {
-    boolean unused = checkFull(); // objects change the limit
+    checkFull(); // objects change the limit
     if (pages != null) {
       pages.decay();
     }

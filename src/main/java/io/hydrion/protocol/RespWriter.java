@@ -272,7 +272,7 @@ public final class RespWriter {
    * @throws ReplyTooLargeException when there is none
    */
   public void reserve(long bytes) {
-    boolean unused = ensure(bytes);
+    ensure(bytes);
   }
 
   /** How many bytes a bulk string of this length takes. */

@@ -500,7 +500,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     dropReader(Long.MAX_VALUE);
     trim();
     for (long number : List.copyOf(blocks.keySet())) {
-      byte[] unused = arrayOf(number); // no span is kept
+      arrayOf(number); // no span is kept
     }
     notifyAll();
   }

@@ -120,7 +120,7 @@ public final class Failover {
       replication.failOverTo(next.address(), next.port());
     } catch (RuntimeException | Error e) {
       LOG.error("Failover has failed", e);
-      boolean unused = abort();
+      abort();
     }
   }
 
@@ -164,7 +164,7 @@ public final class Failover {
   /** Waits for commands that began before the pause: their changes are not in the stream yet. */
   private void awaitRunningCommands() {
     Keyspace keyspace = replication.context().keyspace();
-    boolean unused = keyspace.locks().beginUndeclaredAccess(Long.MAX_VALUE);
+    keyspace.locks().beginUndeclaredAccess(Long.MAX_VALUE);
     keyspace.locks().lock(keyspace.allShards());
     keyspace.locks().unlock(keyspace.allShards());
     keyspace.locks().endUndeclaredAccess();

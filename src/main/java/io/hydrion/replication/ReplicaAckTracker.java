@@ -161,7 +161,7 @@ public final class ReplicaAckTracker {
   private void planCheck() {
     if (!waits.isEmpty() && !isCheckPlanned.getAndSet(true)) {
       long millis = Math.min(CHECK_MILLIS_MAX, settings.get(MIN_REPLICAS_SYNC_TIMEOUT));
-      var unused = timers.after(millis, this::endLate);
+      timers.after(millis, this::endLate);
     }
   }
 

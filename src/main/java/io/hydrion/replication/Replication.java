@@ -311,7 +311,7 @@ public final class Replication implements AutoCloseable {
    */
   public synchronized void replicaOfNode(NodePair ids, String host, int port) {
     nodes = ids;
-    boolean unused = replicaOf(host, port);
+    replicaOf(host, port);
   }
 
   /**
@@ -375,7 +375,7 @@ public final class Replication implements AutoCloseable {
 
   /** Becomes the replica of a replica, which is told to take over. */
   void failOverTo(String host, int port) {
-    boolean unused = replicaOf(host, port, true);
+    replicaOf(host, port, true);
   }
 
   private synchronized boolean replicaOf(String host, int port, boolean handsOver) {
@@ -546,7 +546,7 @@ public final class Replication implements AutoCloseable {
     ReplicatedState.Surplus surplus =
         quarantine.isOn() && !hasOnlyCopies() ? replicatedState.surplus(isAborted) : null;
     if (hasOwnData || surplus != null) {
-      Path unused = save(hasOwnData ? null : new BitSet(), surplus, isAborted);
+      save(hasOwnData ? null : new BitSet(), surplus, isAborted);
     }
   }
 

@@ -287,7 +287,7 @@ public final class ReplicationHistory {
       ids = new Ids(id, old.id, journal.offset());
     }
     restored = null;
-    Backlog unused = open(false);
+    open(false);
   }
 
   /** Stops adding this server's own changes to the stream. No command may be running. */

@@ -92,7 +92,7 @@ final class FunctionLoader {
     lookFor(whileLoading);
     Future<?> limit = isLimited ? timers.after(LOAD_MILLIS_MAX, () -> end(functions)) : null;
     try {
-      Object unused = lua.run(main);
+      lua.run(main);
     } catch (LuaError e) {
       String text =
           e.value() instanceof LuaTable table ? ScriptErrors.text(table) : "ERR " + e.getMessage();

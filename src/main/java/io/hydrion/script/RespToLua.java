@@ -141,7 +141,7 @@ final class RespToLua {
   /** Scripts do not see attributes, only the reply that they belong to. */
   private @Nullable Object attributed(int count) {
     for (int i = 0; i < 2 * count; i++) {
-      Object unused = value();
+      value();
     }
     return value();
   }

@@ -11,7 +11,6 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
@@ -69,7 +68,7 @@ final class RunningScripts {
 
   private void scheduleWatchdog() {
     if (!isWatched.get() && isWatched.compareAndSet(false, true)) {
-      Future<?> unused = timers.after(LOOK_MILLIS, this::runWatchdog);
+      timers.after(LOOK_MILLIS, this::runWatchdog);
     }
   }
 

@@ -75,7 +75,7 @@ final class ScriptRun {
 
   private static int firstSlot(Request caller) {
     int[] slot = {ClusterState.NEXT_SLOT};
-    boolean unused = caller.keys((i, keyFlags) -> slot[0] = caller.slot(i));
+    caller.keys((i, keyFlags) -> slot[0] = caller.slot(i));
     return slot[0];
   }
 

@@ -482,7 +482,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       if (served.size() > 1
           && needed > call.replies.length
           && needed <= (repliesMax == 0 ? ARRAY_MAX : repliesMax)) {
-        boolean unused = resize(call, (int) needed); // at once, not by doubling
+        resize(call, (int) needed); // at once, not by doubling
       }
       servedBytes = 0;
       call.hasChanged = true; // or may have: another thread has run the command

@@ -548,7 +548,7 @@ public final class ColdKeys {
         partition.delete(entry);
         countAbsent(stub, 1);
       }
-      int unused = unmarkClean(element, stub.keyLength);
+      unmarkClean(element, stub.keyLength);
     } finally {
       isMoving = false;
     }

@@ -105,7 +105,7 @@ public final class ShardLocks {
 
   /** Locks a set of shards, some or all of which the caller may already hold. */
   public void lock(long set) {
-    boolean unused = lock(set, Long.MAX_VALUE);
+    lock(set, Long.MAX_VALUE);
   }
 
   /** Unlocks what {@link #lock} has locked. */

@@ -18,12 +18,11 @@ public final class Uninterruptibles {
 
   /** Waits, starting over when interrupted. */
   public static void run(Wait wait) {
-    Object unused =
-        get(
-            () -> {
-              wait.run();
-              return wait;
-            });
+    get(
+        () -> {
+          wait.run();
+          return wait;
+        });
   }
 
   /** Waits for a result, starting over when interrupted. */

@@ -64,7 +64,7 @@ class ClusterTlsPortsTest extends TwoNodes {
 
   @Test
   void nodeWithoutPlainPort_replicates_andIsShown() throws Exception {
-    Hydrion unused = join(Map.of("port", "0"));
+    join(Map.of("port", "0"));
     call(second, "SET a 1");
     try (Jedis replica = ours.connect(tlsPorts.getLast())) {
       replica.clusterReplicate(id(second));

@@ -27,7 +27,7 @@ class ForeignDirectivesTest {
   private void accept(String name, String value) {
     assertThat(Directive.find(name)).as(name).isNotNull();
     if (!value.isEmpty()) {
-      Config unused = Config.builder().baseDirectory(directory).set(name, value).build();
+      Config.builder().baseDirectory(directory).set(name, value).build();
     }
   }
 

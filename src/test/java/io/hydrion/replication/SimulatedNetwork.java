@@ -224,7 +224,7 @@ final class SimulatedNetwork implements Network, Clock, AutoCloseable {
           return;
         }
       }
-      var unused = primary.call(Bytes.copy(a, off, len)).thenAccept(this::send);
+      primary.call(Bytes.copy(a, off, len)).thenAccept(this::send);
     }
 
     @Override

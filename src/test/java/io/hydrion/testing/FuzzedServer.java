@@ -53,7 +53,7 @@ public final class FuzzedServer implements AutoCloseable {
   }
 
   public void check(Peer peer) throws IOException {
-    var unused = BugDetectors.allowNetworkConnections();
+    BugDetectors.allowNetworkConnections();
     boolean isKept = false;
     try {
       Hydrion current = server();

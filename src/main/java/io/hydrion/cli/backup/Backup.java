@@ -72,7 +72,7 @@ public final class Backup {
     if (!disk.list(folder).isEmpty()) {
       throw new TransferException(folder + " is not empty");
     }
-    ShardMap unused = source.map(); // a wrong address is not worth another attempt
+    source.map(); // a wrong address is not worth another attempt
     disk.createDirectory(folder);
     for (int attempt = 1; ; attempt++) {
       try (MovePause pause = new MovePause(source, progress)) {
@@ -149,7 +149,7 @@ public final class Backup {
       sync.flush();
     }
     for (NodeClient sync : syncs) {
-      String unused = sync.syncReply();
+      sync.syncReply();
     }
     if (!epochs(control).equals(before)) {
       throw new IOException("the cluster has changed while the snapshots began");

@@ -249,7 +249,7 @@ final class CommandRouter implements Closeable {
         .removeIf(
             client -> {
               try {
-                var unused = client.attempt("PING");
+                client.attempt("PING");
                 return false;
               } catch (IOException e) {
                 client.close();

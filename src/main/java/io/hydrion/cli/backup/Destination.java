@@ -85,8 +85,7 @@ final class Destination {
         deployment,
         map,
         client -> {
-          var unused =
-              client.attempt("REPLCONF", "restoring", 1); // if refused, the usual limits apply
+          client.attempt("REPLCONF", "restoring", 1); // if refused, the usual limits apply
           onConnect.accept(client);
         });
   }

@@ -79,15 +79,14 @@ public final class LiveImport implements Closeable {
         Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().factory());
     try {
       map.slots().forEach(slots -> follow(slots, destination));
-      var unused =
-          timer.scheduleWithFixedDelay(
-              () -> followers.forEach(ShardFollower::acknowledge),
-              0,
-              TICK_MILLIS,
-              TimeUnit.MILLISECONDS);
+      timer.scheduleWithFixedDelay(
+          () -> followers.forEach(ShardFollower::acknowledge),
+          0,
+          TICK_MILLIS,
+          TimeUnit.MILLISECONDS);
       compared = watch(destination, idleSeconds * 1000L);
       try (CommandRouter to = destination.newRouter(client -> {})) {
-        var unusedNames = destination.stores.finish(to);
+        destination.stores.finish(to);
       }
     } catch (IOException e) {
       followers.forEach(ShardFollower::close);

@@ -165,7 +165,7 @@ public final class Restore {
         BitSet slots = ShardMap.parse(shard.slots());
         send(shard, key -> slots.get(ShardMap.slot(key)));
       }
-      long unused = checkEviction();
+      checkEviction();
       for (ShardContent shard : shards) {
         for (byte[] code : shard.functions) {
           destination.addFunctions(router, code);
@@ -214,7 +214,7 @@ public final class Restore {
       destination.add(router, key);
       uncheckedBytes += key.name().length + key.payload().size();
       if (uncheckedBytes > CHECK_BYTES) {
-        long unused = checkEviction();
+        checkEviction();
       }
       progress.update(() -> "Restored " + destination.keys() + " of " + keys() + " keys");
     }
@@ -238,7 +238,7 @@ public final class Restore {
           value,
           record -> {
             byte[] copy = new byte[record.size()];
-            int unused = record.put(copy, 0);
+            record.put(copy, 0);
             records.add(new Entry(ShardMap.slot(record.streamBytes()), copy));
             events += record.kind() == EventRecord.Kind.EVENT ? 1 : 0;
           });

@@ -147,7 +147,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     }
     ShardMap.of(primary, node.host(), node.port()).requireOwn(node);
     primary.call("REPLCONF", "capa", "eof", "capa", "psync2");
-    var unused = primary.attempt("REPLCONF", "version", SnapshotTransfer.VALKEY_VERSION);
+    primary.attempt("REPLCONF", "version", SnapshotTransfer.VALKEY_VERSION);
     primary.send("PSYNC", replicationId, offset < 0 ? -1 : offset + 1);
     primary.flush();
     return primary.syncReply().split(" ", -1);

@@ -275,7 +275,7 @@ final class TargetStores {
       return;
     }
     try (CommandRouter router = new CommandRouter(target, target.map())) {
-      List<String> unused = finish(router);
+      finish(router);
     } catch (IOException e) {
       progress.say("The stores " + suspended.keySet() + " lack their options: " + e.getMessage());
     }

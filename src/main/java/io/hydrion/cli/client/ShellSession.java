@@ -1,6 +1,5 @@
 package io.hydrion.cli.client;
 
-import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Network;
@@ -115,7 +114,6 @@ public final class ShellSession implements AutoCloseable {
   }
 
   /** Returns the connection. If there is none, it connects, logs in and selects the database. */
-  @CanIgnoreReturnValue
   public RespConnection connect() throws IOException {
     if (connection != null && !connection.isOpen()) {
       boolean hadTransaction = isInMulti || isWatching;

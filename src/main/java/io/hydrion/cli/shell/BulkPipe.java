@@ -52,7 +52,7 @@ public final class BulkPipe {
     try {
       Object reply = connection.receive();
       while (!(reply instanceof byte[] bytes && Arrays.equals(bytes, last))) {
-        boolean unused = progress.offer(true);
+        progress.offer(true);
         replies++;
         if (reply instanceof ReplyError error) {
           errors++;

@@ -86,7 +86,7 @@ public final class Prompt {
     terminal.handle(Terminal.Signal.INT, signal -> thread.interrupt());
     loadDocs();
     while (true) {
-      var unused = Thread.interrupted();
+      Thread.interrupted();
       try {
         // Pasted text may have several lines. In a prompt, % begins a directive.
         String text = reader.readLine(shell.session.prompt().replace("%", "%%"));

@@ -613,7 +613,7 @@ public final class ClusterAgent implements AutoCloseable {
     } catch (IOException | RuntimeException e) {
       LOG.error("This node's part in the cluster failed; trying again", e);
     } finally {
-      var unused = loop.schedule(this::tick, tickMillis(), TimeUnit.MILLISECONDS);
+      loop.schedule(this::tick, tickMillis(), TimeUnit.MILLISECONDS);
     }
   }
 
@@ -964,7 +964,7 @@ public final class ClusterAgent implements AutoCloseable {
     if (self == null ? topology.left().contains(id) : self.info().equals(info)) {
       result.complete(topology);
     } else if (phase != AgentPhase.CLOSED) {
-      var unused = loop.schedule(() -> awaitSelf(result), RETRY_MILLIS, TimeUnit.MILLISECONDS);
+      loop.schedule(() -> awaitSelf(result), RETRY_MILLIS, TimeUnit.MILLISECONDS);
     }
   }
 

@@ -179,14 +179,13 @@ final class QuorumRecovery {
     all.addAll(seeds);
     CompletableFuture<?>[] answers =
         all.stream().map(this::probe).toArray(CompletableFuture<?>[]::new);
-    var unused =
-        CompletableFuture.allOf(answers)
-            .whenCompleteAsync(
-                (done, silence) -> {
-                  isClearing = false;
-                  clearedNanos = clock.nanos();
-                },
-                loop);
+    CompletableFuture.allOf(answers)
+        .whenCompleteAsync(
+            (done, silence) -> {
+              isClearing = false;
+              clearedNanos = clock.nanos();
+            },
+            loop);
   }
 
   /** Looks for a later cluster. Without a leader, it also asks nodes that gossip has lost. */
@@ -197,7 +196,7 @@ final class QuorumRecovery {
       probedNanos = now;
       List<String> all = List.copyOf(addresses());
       if (!all.isEmpty()) {
-        var unused = probe(all.get(random.nextInt(all.size())));
+        probe(all.get(random.nextInt(all.size())));
       }
     }
   }

@@ -51,7 +51,7 @@ public final class RaftQuorum implements MetadataQuorum {
     this.port = first.port();
     first.onChange(this::tell);
     first.awaitOwnCluster();
-    var unused = first.rejected().thenRunAsync(() -> restart(first), Thread::startVirtualThread);
+    first.rejected().thenRunAsync(() -> restart(first), Thread::startVirtualThread);
   }
 
   private synchronized void restart(ClusterAgent rejected) {

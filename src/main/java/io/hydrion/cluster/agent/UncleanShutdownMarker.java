@@ -1,6 +1,5 @@
 package io.hydrion.cluster.agent;
 
-import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.hydrion.cluster.bus.JsonFile;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
@@ -86,7 +85,6 @@ public final class UncleanShutdownMarker {
    *
    * @return what {@link #mayHaveLostWrites} said until now
    */
-  @CanIgnoreReturnValue
   public boolean dismiss() {
     boolean before = mayHaveLostWrites;
     mayHaveLostWrites = false;

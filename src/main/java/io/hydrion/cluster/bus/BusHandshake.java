@@ -106,10 +106,7 @@ final class BusHandshake extends ByteToMessageDecoder {
     if (millis == 0) {
       send.run();
     } else {
-      var unused =
-          context
-              .executor()
-              .schedule(send, Math.min(millis, DELAY_MILLIS_MAX), TimeUnit.MILLISECONDS);
+      context.executor().schedule(send, Math.min(millis, DELAY_MILLIS_MAX), TimeUnit.MILLISECONDS);
     }
   }
 

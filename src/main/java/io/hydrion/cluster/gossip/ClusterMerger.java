@@ -147,9 +147,7 @@ public final class ClusterMerger {
           if (includes(theirs, id) && includes(home.get(), other)) {
             united.complete(true);
           } else if (!united.isDone()) {
-            var unused =
-                loop.schedule(
-                    () -> poll(other, address, united), POLL_MILLIS, TimeUnit.MILLISECONDS);
+            loop.schedule(() -> poll(other, address, united), POLL_MILLIS, TimeUnit.MILLISECONDS);
           }
         });
   }
@@ -160,10 +158,9 @@ public final class ClusterMerger {
 
   /** A node that does not answer counts as one without a cluster. */
   private void ask(String address, Consumer<Home> then) {
-    var unused =
-        bus.ask(address, Kind.HOME, new byte[0], ANSWER_MILLIS)
-            .thenApply(json -> ClusterJson.readUnchecked(json, Home.class))
-            .exceptionally(failure -> new Home(null, Topology.EMPTY, false, Stage.EMPTY))
-            .thenAcceptAsync(then, loop);
+    bus.ask(address, Kind.HOME, new byte[0], ANSWER_MILLIS)
+        .thenApply(json -> ClusterJson.readUnchecked(json, Home.class))
+        .exceptionally(failure -> new Home(null, Topology.EMPTY, false, Stage.EMPTY))
+        .thenAcceptAsync(then, loop);
   }
 }

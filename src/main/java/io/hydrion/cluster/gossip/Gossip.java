@@ -120,7 +120,7 @@ public final class Gossip implements AutoCloseable {
 
   public void start() {
     try {
-      InetAddress unused = InetAddress.getLocalHost(); // the library insists on it
+      InetAddress.getLocalHost(); // the library insists on it
     } catch (UnknownHostException e) {
       LOG.error(
           "The name of this machine has no address, so there is no gossip: this node finds only its"

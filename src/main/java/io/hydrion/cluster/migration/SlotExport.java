@@ -141,13 +141,9 @@ public final class SlotExport {
         opened.close();
       }
       if (!worked) {
-        var unused =
-            server
-                .quorum()
-                .ask(
-                    to,
-                    new MigrationMessage(Kind.DROP, number, new byte[0]).toBytes(),
-                    ANSWER_MILLIS);
+        server
+            .quorum()
+            .ask(to, new MigrationMessage(Kind.DROP, number, new byte[0]).toBytes(), ANSWER_MILLIS);
       }
     }
     state = State.CLEANING;

@@ -280,7 +280,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     CompletableFuture<Void> answers =
         CompletableFuture.allOf(others.toArray(CompletableFuture<?>[]::new));
     try {
-      String unused = cluster.stores().awaitInStep();
+      cluster.stores().awaitInStep();
     } catch (IOException e) {
       LOG.warn("This node has yet to apply a change of the stores");
     }
@@ -620,7 +620,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
    * @return false while the last move has not ended
    */
   public synchronized boolean pause(Session client) {
-    boolean unused = isPaused(); // forgets those that are gone
+    isPaused(); // forgets those that are gone
     pausing.putIfAbsent(client, now());
     return thread == null;
   }
@@ -852,7 +852,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       settings.update(CLUSTER_WEIGHT, Integer.toString(weight)); // it may be added again
       return cluster.awaitRelease();
     } else if (weight > 0) {
-      String unused = cluster.setWeight(weight); // it stays
+      cluster.setWeight(weight); // it stays
     }
     return error;
   }

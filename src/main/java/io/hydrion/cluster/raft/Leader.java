@@ -222,7 +222,7 @@ public final class Leader {
     } else if (now - progressNanos > STALL_NANOS) {
       // Ratis checks a voter's progress when the voter acknowledges a new entry.
       progressNanos = now;
-      var unused = voter.appendNothing();
+      voter.appendNothing();
     }
     if (isHandingOver) {
       if (!isChanging && !isChangingVoters) {
@@ -317,11 +317,10 @@ public final class Leader {
       return CompletableFuture.failedFuture(new IOException("the primary still serves"));
     }
     CompletableFuture<Topology> later = new CompletableFuture<>();
-    var unused =
-        loop.schedule(
-            () -> pass(put(change, true, waitedMillis + RETRY_MILLIS), later),
-            RETRY_MILLIS,
-            TimeUnit.MILLISECONDS);
+    loop.schedule(
+        () -> pass(put(change, true, waitedMillis + RETRY_MILLIS), later),
+        RETRY_MILLIS,
+        TimeUnit.MILLISECONDS);
     return later;
   }
 

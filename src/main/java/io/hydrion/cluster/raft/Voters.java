@@ -343,7 +343,7 @@ public final class Voters {
 
       @Override
       public void end(String node) {
-        var unused = send(node, new Ballot(leader.cluster(), false, leader.votersIndex()));
+        send(node, new Ballot(leader.cluster(), false, leader.votersIndex()));
       }
     };
   }

@@ -467,12 +467,12 @@ public final class Topology {
         }
       }
       try {
-        var unused = new StoreCatalog(change.values());
+        new StoreCatalog(change.values());
       } catch (IllegalArgumentException e) {
         throw new ChangeRefusedException("ERR Not a store: " + e.getMessage());
       }
       try {
-        var unused = SharedCatalog.of(change.values());
+        SharedCatalog.of(change.values());
       } catch (IllegalArgumentException e) {
         throw new ChangeRefusedException("ERR Not a definition: " + e.getMessage());
       }

@@ -21,7 +21,6 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Databases;
-import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
@@ -834,7 +833,7 @@ public final class ClusterCommands {
         Databases.flush(db, false);
       }
       db.select(selected);
-      Effects unused = request.effect(1).word("FLUSHALL");
+      request.effect(1).word("FLUSHALL");
     }
     out.ok();
   }

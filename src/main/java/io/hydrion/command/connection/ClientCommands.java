@@ -453,6 +453,6 @@ public final class ClientCommands {
 
   private static void replyLater(Session session, CompletableFuture<byte[]> reply) {
     session.setHalt(Session.Halt.BLOCKED);
-    var unused = reply.thenAccept(bytes -> Blocking.release(session, bytes, 0, null));
+    reply.thenAccept(bytes -> Blocking.release(session, bytes, 0, null));
   }
 }

@@ -129,7 +129,7 @@ public final class WaitCommands {
     }
     replicas.await(request.session(), isReached);
     if (log != null && local > 0 && log.policy() != FsyncPolicy.NO) {
-      boolean unused = log.whenSynced(position, new Notice(replicas));
+      log.whenSynced(position, new Notice(replicas));
     }
     request.suspension().block(1, 0, timeoutMillis, reply); // for time only, not for keys
   }

@@ -234,7 +234,7 @@ public final class DebugCommands {
       if (found) {
         ColdKeys cold = entry.isCold() && partition != null ? partition.cold() : null;
         if (cold != null) {
-          long unused = cold.load(entry);
+          cold.load(entry);
         }
         if (entry.isCompressed()) {
           ColdRecord.pointAtDecompressed(entry);

@@ -96,7 +96,7 @@ public final class ServerCommands {
     if (!isFlushMode(request)) {
       throw new CommandError(Errors.SYNTAX);
     }
-    boolean unused = rdbSaver.drop();
+    rdbSaver.drop();
     Database db = request.db();
     int current = db.index();
     for (int i = 0; i < request.keyspace().databases(); i++) {

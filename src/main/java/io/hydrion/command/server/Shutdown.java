@@ -107,7 +107,7 @@ public final class Shutdown {
       } else if (save(options)) {
         return true;
       }
-      boolean unused = replicas.stopWaiting();
+      replicas.stopWaiting();
       pause.releaseWrites();
       return false;
     }

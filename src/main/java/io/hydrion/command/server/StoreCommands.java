@@ -112,7 +112,7 @@ public final class StoreCommands {
             .awaitToWrite(
                 () -> {
                   try {
-                    Stores.Tier unused = stores.openTier();
+                    stores.openTier();
                   } catch (TierException e) {
                     then.set((again, reply) -> reply.error(String.valueOf(e.getMessage())));
                   }
@@ -120,7 +120,7 @@ public final class StoreCommands {
                 (again, reply) -> requireNonNull(then.get()).handle(again, reply),
                 () -> {});
       } else {
-        Stores.Tier unused = stores.openTier();
+        stores.openTier();
         handler.handle(request, out);
       }
     };
@@ -192,8 +192,7 @@ public final class StoreCommands {
     }
     NamedStore store = named(request);
     StoreOptions options = checked(() -> store.options().with(words(request, 2)));
-    NamedStore unused =
-        checked(() -> request.keyspace().stores().alter(store, options, !request.isReplaying()));
+    checked(() -> request.keyspace().stores().alter(store, options, !request.isReplaying()));
     request.countChanges(1);
     out.ok();
   }

@@ -10,7 +10,6 @@ import io.hydrion.command.RandomSelection;
 import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
-import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.WorkMemory;
@@ -235,9 +234,9 @@ public final class SetCommands {
       Request request, long i, long count, ByteBuffer a, int off, int len) {
     if (i % REMOVED_MAX == 0) {
       int members = (int) Math.min(REMOVED_MAX, count - i);
-      Effects unused = request.effect(2 + members).word("SREM").argument(request, 1);
+      request.effect(2 + members).word("SREM").argument(request, 1);
     }
-    Effects unused = request.worker().effects().bytes(a, off, len);
+    request.worker().effects().bytes(a, off, len);
   }
 
   private static void popSome(

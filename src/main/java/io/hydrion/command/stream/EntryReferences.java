@@ -31,7 +31,7 @@ enum EntryReferences {
     return switch (this) {
       case KEEP -> true;
       case DELETE -> {
-        boolean unused = stream.removeReferences(ms, seq);
+        stream.removeReferences(ms, seq);
         yield true;
       }
       case RESPECT -> !stream.isReferenced(ms, seq);

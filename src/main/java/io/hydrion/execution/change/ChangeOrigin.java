@@ -44,7 +44,7 @@ public interface ChangeOrigin {
 
     @Override
     public void beforeReply(Supplier<? extends CompletionStage<?>> task) {
-      var unused = task.get();
+      task.get();
     }
   }
 }

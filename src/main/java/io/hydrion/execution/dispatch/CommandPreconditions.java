@@ -220,7 +220,7 @@ final class CommandPreconditions {
       // Data may exceed maxmemory by one command, as in Redis, but not what the machine has.
       long excess = context.budget().data() + bytes - context.budget().capacity();
       if (excess > 0 && bytes < context.budget().limit()) {
-        boolean unused = eviction.evictBytes(worker, excess);
+        eviction.evictBytes(worker, excess);
       }
     }
     return evictInStores(session, worker, request, bytes) || !request.hasFlag(CommandFlags.DENYOOM);

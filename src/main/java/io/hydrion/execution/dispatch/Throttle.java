@@ -100,7 +100,7 @@ final class Throttle {
     logins.countDelayed();
     session.hasWaitedToLogIn = true;
     session.setHalt(Session.Halt.POSTPONED);
-    var unused = timers.after(delay, session.output()::resume);
+    timers.after(delay, session.output()::resume);
     return true;
   }
 

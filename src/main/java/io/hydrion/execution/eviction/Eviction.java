@@ -29,7 +29,6 @@ import io.hydrion.util.Scheduler;
 import it.unimi.dsi.fastutil.ints.IntOpenHashSet;
 import it.unimi.dsi.fastutil.ints.IntSet;
 import it.unimi.dsi.fastutil.ints.IntSets;
-import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BooleanSupplier;
@@ -194,15 +193,17 @@ public final class Eviction {
    */
   void shrinkSoon() {
     if (shrinking.compareAndSet(false, true)) {
-      Future<?> unused = timers.after(0, this::shrink);
+      timers.after(0, this::shrink);
     }
   }
 
   private void shrink() {
     shrinking.set(false);
-    boolean unused = evictToLimit(shrinker);
+    evictToLimit(shrinker);
     for (NamedStore store : stores.all()) {
-      unused = store.mayEvictInBackground() && evictFrom(shrinker, store, 0);
+      if (store.mayEvictInBackground()) {
+        evictFrom(shrinker, store, 0);
+      }
     }
     shrinker.forgetValues();
     Thread.yield(); // on a single core, clients would otherwise wait for the end of a time slice
@@ -274,11 +275,14 @@ public final class Eviction {
     evictedKeys.increment();
   }
 
-  /** Evicts this many bytes even within the limit; false when the policy does not yield them. */
-  public boolean evictBytes(Worker worker, long bytes) {
-    return !flags.isImporting()
-        && evictForServer(worker, databaseOf(worker), bytes, null)
-        && flags.expiresKeys();
+  /**
+   * Evicts up to this many bytes of keys, even if memory use is within the limit. If the eviction
+   * policy yields less, the allocation that needs the memory fails, and its client gets OOM.
+   */
+  public void evictBytes(Worker worker, long bytes) {
+    if (!flags.isImporting()) {
+      evictForServer(worker, databaseOf(worker), bytes, null);
+    }
   }
 
   private static int databaseOf(Worker worker) {
@@ -290,11 +294,11 @@ public final class Eviction {
    * As {@link #evictBytes}, before a command of a transaction or script. The worker keeps its
    * locks, and the keys that either has declared stay.
    */
-  boolean evictNested(Request request, long bytes) {
+  void evictNested(Request request, long bytes) {
     Worker outer = request.worker();
     EvictionPolicy policy = policyFor(databaseOf(outer));
     if (policy == null || !flags.expiresKeys()) {
-      return false;
+      return;
     }
     IntSet sparedHashes = new IntOpenHashSet();
     Request.Route spare = (command, key) -> sparedHashes.add(command.key(key, new Entry()).hash());
@@ -312,7 +316,6 @@ public final class Eviction {
         freed = evictOne(worker, policy, mayEvict, outer);
         owed -= freed;
       }
-      return owed <= 0;
     } finally {
       worker.evictionPool().spare(IntSets.EMPTY_SET);
       outer.effects().setTargets(targets);
@@ -326,7 +329,7 @@ public final class Eviction {
   private boolean evictForServer(
       Worker worker, int database, long bytes, @Nullable BooleanSupplier isNeeded) {
     for (NamedStore store : stores.all()) { // what it has beyond its limit goes before others' keys
-      long unused = store.demote(store.options().maxmemory(), context.clock().millis(), true);
+      store.demote(store.options().maxmemory(), context.clock().millis(), true);
     }
     for (int tries = stores.all().size() + 2; tries > 0; tries--) {
       if (stores.isUsed() && policyFor(-1) == null && demote(bytes, isNeeded)) {

@@ -21,7 +21,6 @@ import io.hydrion.store.NamedStore;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import io.hydrion.util.time.LogThrottle;
-import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
@@ -190,8 +189,7 @@ public final class Reclaimer implements DirectReclaim {
     }
     if (progress != Progress.IDLE) {
       isContinuing = true;
-      Future<?> unused =
-          timers.after(progress == Progress.BLOCKED ? BLOCKED_MILLIS : 0, this::defragment);
+      timers.after(progress == Progress.BLOCKED ? BLOCKED_MILLIS : 0, this::defragment);
     } else {
       endDefragmentation();
     }
@@ -213,7 +211,7 @@ public final class Reclaimer implements DirectReclaim {
   public void assist(Worker worker, int bytes) {
     long excess = budget.machineExcess();
     if (excess > LARGE_BYTES) { // a command has stored much more than it was sent
-      boolean unused = eviction.evictBytes(worker, excess);
+      eviction.evictBytes(worker, excess);
     }
     keepUp(worker, bytes);
   }
@@ -222,7 +220,7 @@ public final class Reclaimer implements DirectReclaim {
   public void assistNested(Request request) {
     long excess = budget.machineExcess();
     if (excess > 0 && !request.worker().effects().isCollecting()) { // a batch only borrows locks
-      boolean unused = eviction.evictNested(request, excess + LARGE_BYTES);
+      eviction.evictNested(request, excess + LARGE_BYTES);
       keepUp(request.worker(), LARGE_BYTES);
     }
   }
@@ -249,7 +247,7 @@ public final class Reclaimer implements DirectReclaim {
     }
     if ((bytes >= BYTES_PER_ASSIST || isOvercommitted) && HeapTrimmer.isRunning()) {
       isOvercommitted = false;
-      boolean unused = HeapTrimmer.collectUnless(freed -> !Heap.isOvercommitted());
+      HeapTrimmer.collectUnless(freed -> !Heap.isOvercommitted());
     }
   }
 

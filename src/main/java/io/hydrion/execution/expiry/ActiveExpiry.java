@@ -75,22 +75,21 @@ public final class ActiveExpiry {
 
   /** Runs a cycle {@code hz} times a second from now on. */
   public void start(Scheduler timers) {
-    var unused =
-        timers.after(
-            1000 / context.settings().get(HZ),
-            () -> {
-              try {
-                if (!isPaused) {
-                  long began = context.clock().nanos();
-                  run(
-                      CYCLE_NANOS_MAX
-                          + NS_PER_EFFORT * (context.settings().get(ACTIVE_EXPIRE_EFFORT) - 1));
-                  context.telemetry().took("expire-cycle", context.clock().nanos() - began);
-                }
-              } finally {
-                start(timers);
-              }
-            });
+    timers.after(
+        1000 / context.settings().get(HZ),
+        () -> {
+          try {
+            if (!isPaused) {
+              long began = context.clock().nanos();
+              run(
+                  CYCLE_NANOS_MAX
+                      + NS_PER_EFFORT * (context.settings().get(ACTIVE_EXPIRE_EFFORT) - 1));
+              context.telemetry().took("expire-cycle", context.clock().nanos() - began);
+            }
+          } finally {
+            start(timers);
+          }
+        });
   }
 
   /**
@@ -169,21 +168,20 @@ public final class ActiveExpiry {
       Entry entry = new Entry().key(name, 0, name.length, context.keyspace().seed());
       int database = key.database();
       boolean[] stays = {false};
-      int unused =
-          step(
-              context.keyspace().shardOfSlot(entry.slot()),
-              database,
-              ServerFlags::expiresLocalKeys,
-              (partition, db) -> {
-                if (partition.find(entry) && entry.hasExpiry()) {
-                  stays[0] = entry.expireAt() > worker.nowMillis();
-                  if (!stays[0]) {
-                    db.signalExpired(entry);
-                    partition.delete(entry);
-                  }
-                }
-                return 0;
-              });
+      step(
+          context.keyspace().shardOfSlot(entry.slot()),
+          database,
+          ServerFlags::expiresLocalKeys,
+          (partition, db) -> {
+            if (partition.find(entry) && entry.hasExpiry()) {
+              stays[0] = entry.expireAt() > worker.nowMillis();
+              if (!stays[0]) {
+                db.signalExpired(entry);
+                partition.delete(entry);
+              }
+            }
+            return 0;
+          });
       if (!stays[0]) {
         local.forget(key);
       }

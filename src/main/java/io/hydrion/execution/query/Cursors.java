@@ -10,7 +10,6 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Future;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -131,7 +130,7 @@ public final class Cursors {
   private void scheduleSweep() {
     if (!isSweepScheduled && !idle.isEmpty()) {
       isSweepScheduled = true;
-      Future<?> unused = timers.after(SWEEP_MILLIS, this::sweep);
+      timers.after(SWEEP_MILLIS, this::sweep);
     }
   }
 

@@ -115,7 +115,7 @@ public final class TierDirectory implements AutoCloseable {
         at += n;
       }
       List<String> lines = new String(text, StandardCharsets.UTF_8).lines().toList();
-      long unused = Long.parseLong(lines.isEmpty() ? "" : lines.getFirst());
+      Long.parseLong(lines.isEmpty() ? "" : lines.getFirst());
       return lines.size() > 2 && lines.getLast().equals(END) ? lines : List.of();
     } catch (IOException | NumberFormatException e) {
       LOG.warn("Cannot read {}: {}", file, e.getMessage());
@@ -253,7 +253,7 @@ public final class TierDirectory implements AutoCloseable {
         }
         keys += numbers[3];
       }
-      Stores.Tier unused = stores.openTier();
+      stores.openTier();
       LOG.info("The disk tier has reopened in place, with {} keys", keys);
       return true;
     } catch (IOException | RuntimeException e) {
@@ -343,7 +343,7 @@ public final class TierDirectory implements AutoCloseable {
   @Override
   public synchronized void close() {
     isClosed = true;
-    boolean unused = closeEngine();
+    closeEngine();
     Path root = directory;
     try (Closeable held = lock) {
       if (root != null && held != null && !Files.exists(root.resolve(CHECKPOINT))) {

@@ -138,7 +138,7 @@ public final class Tiering implements AutoCloseable {
                     demote(store);
                     left = Math.min(left, store.options().maxmemory() / AHEAD_PARTS);
                   }
-                  long unused = StoreRules.Wanted.prefetch(context, keys, left);
+                  StoreRules.Wanted.prefetch(context, keys, left);
                 },
                 session.output()::resume));
   }
@@ -310,7 +310,7 @@ public final class Tiering implements AutoCloseable {
               Partition partition = keyspace.shardOfSlot(key.slot()).partition(database);
               isDone[0] &= expiry.isActive() && partition != null && partition.cold() == cold;
               if (isDone[0] && db.peek(key) && key.hasFieldExpiry()) {
-                int unused = db.sweepFields(key, EXPIRED_PER_STEP);
+                db.sweepFields(key, EXPIRED_PER_STEP);
               }
             });
       }

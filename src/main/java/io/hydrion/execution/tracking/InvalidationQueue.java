@@ -123,7 +123,7 @@ final class InvalidationQueue {
     if (keyBytes > Tracking.NAME_MAX
         || bytes > Math.min(BYTES_MAX, account.limit / 2)
         || (bytes > BYTES_MIN && total > account.limit)) {
-      var unused = takeAll();
+      takeAll();
       queued.add(Invalidation.ALL);
       count(ENTRY_BYTES);
       hasOverflowed = true;
@@ -222,6 +222,6 @@ final class InvalidationQueue {
   /** Drops what is queued, and all that follows. */
   synchronized void close() {
     isClosed = true;
-    var unused = takeAll();
+    takeAll();
   }
 }

@@ -84,7 +84,7 @@ public final class Tracking implements KeyListener {
   public synchronized void enable(Session session, Options options) {
     Session target = options.redirect();
     if (target != null) {
-      Tracker unused = attach(target);
+      attach(target);
     }
     Tracker tracker = attach(session);
     if (session.isClosing()) {
@@ -218,11 +218,10 @@ public final class Tracking implements KeyListener {
   }
 
   private static void forEachKey(CommandSpec command, Arguments arguments, Consumer<byte[]> to) {
-    boolean unused =
-        command.keys(
-            arguments,
-            (i, flags) ->
-                to.accept(name(arguments.bytes(i), arguments.offset(i), arguments.length(i))));
+    command.keys(
+        arguments,
+        (i, flags) ->
+            to.accept(name(arguments.bytes(i), arguments.offset(i), arguments.length(i))));
   }
 
   /** Copies a name, or enough of it to see that it is too long. */
@@ -367,7 +366,7 @@ public final class Tracking implements KeyListener {
     synchronized (this) {
       isTicking = isActive;
       if (isTicking) {
-        var unused = timers.after(TICK_MILLIS, () -> tick(number + 1));
+        timers.after(TICK_MILLIS, () -> tick(number + 1));
       }
     }
     applyLimits();

@@ -63,7 +63,7 @@ public final class HeldLocks {
 
   /** As {@link #holdAll}, however long that takes. */
   public void awaitAll(long shards, boolean mayReach) {
-    boolean unused = lock(shards, mayReach, Long.MAX_VALUE);
+    lock(shards, mayReach, Long.MAX_VALUE);
   }
 
   private boolean lock(long shards, boolean mayReach, long timeoutNanos) {

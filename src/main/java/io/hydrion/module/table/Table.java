@@ -250,7 +250,7 @@ public final class Table {
         int live = group.live(from, n, places);
         if (live > 0) {
           Vector values = group.read(old, from, n, scratch).gather(places, live, false, scratch);
-          Vector unused = Casts.cast(values, column.type(), Casts.OnError.FAIL, scratch);
+          Casts.cast(values, column.type(), Casts.OnError.FAIL, scratch);
         }
         scratch.release(mark);
       }

@@ -122,7 +122,7 @@ final class SeriesFormat {
     long chunkBytes = in.unsigned();
     boolean isCompressed = (in.unsigned() & PLAIN) == 0;
     skip(in, 1); // the last sample and the count follow from the chunks
-    double unusedLastValue = in.real();
+    in.real();
     skip(in, 1);
     DuplicatePolicy policy = policy(in.unsigned());
     ByteKey source = in.unsigned() == 0 ? null : key(in);
@@ -232,7 +232,7 @@ final class SeriesFormat {
   /** Skips numbers that only a writer needs. */
   static void skip(ModuleInput in, int numbers) throws IOException {
     for (int i = 0; i < numbers; i++) {
-      long unused = in.unsigned();
+      in.unsigned();
     }
   }
 

@@ -216,13 +216,13 @@ public final class TimeSeries implements ObjectValue {
 
   void putCompacted(long time, double value) {
     if (time >= horizon()) {
-      boolean unused = samples.put(time, value, DuplicatePolicy.LAST);
+      samples.put(time, value, DuplicatePolicy.LAST);
       samples.dropChunksBefore(horizon());
     }
   }
 
   private void purge() {
-    long unused = samples.delete(0, horizon() - 1);
+    samples.delete(0, horizon() - 1);
   }
 
   // ---- rules

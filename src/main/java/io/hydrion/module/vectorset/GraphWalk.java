@@ -109,8 +109,8 @@ final class GraphWalk {
     byte[][] vectors = new byte[0][];
     float plateau = Float.NaN;
     int copies = 0;
-    boolean unused = isNew.test(start);
-    unused = offer(start, distance(nodes.vector(start)), accepts, frontier, found);
+    isNew.test(start);
+    offer(start, distance(nodes.vector(start)), accepts, frontier, found);
     for (long steps = 0; !frontier.isEmpty(); steps++) {
       long current = frontier.poll();
       if (Candidates.distance(current) > found.bound()) {

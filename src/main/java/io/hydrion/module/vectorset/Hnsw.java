@@ -104,7 +104,7 @@ final class Hnsw {
 
   private long[] candidates(GraphWalk walk, int start, int layer, int ef) {
     Candidates found = new Candidates(Math.clamp(ef, m, EF_MAX));
-    boolean unused = walk.walk(start, layer, GraphWalk.ANY, 0, 4L * found.capacity() + 256, found);
+    walk.walk(start, layer, GraphWalk.ANY, 0, 4L * found.capacity() + 256, found);
     return found.sorted();
   }
 
@@ -144,7 +144,7 @@ final class Hnsw {
       }
     }
     for (int i = 0; i < candidates.length && nodes.degree(node, layer) < degreeMin(); i++) {
-      boolean unused = tryConnect(node, Candidates.slot(candidates[i]), layer);
+      tryConnect(node, Candidates.slot(candidates[i]), layer);
     }
     if (nodes.degree(node, layer) == 0) {
       bridge(node, Candidates.slot(candidates[0]), layer);
@@ -238,7 +238,7 @@ final class Hnsw {
   /** Makes sure that a path leads from one node to another, however full they are. */
   private void bridge(int a, int b, int layer) {
     // If this fails, the two nodes with room are the same or linked, so there is a path.
-    boolean unused = tryConnect(withRoom(a, layer), withRoom(b, layer), layer);
+    tryConnect(withRoom(a, layer), withRoom(b, layer), layer);
   }
 
   /** The node with room that is the fewest links away, or one that has left a cycle to get room. */
@@ -373,8 +373,9 @@ final class Hnsw {
       entry = higher(entry, node);
       for (int layer = 0; layer < layers.length; layer++) {
         for (int other : layers[layer]) {
-          boolean unused =
-              other < node && nodes.level(other) >= layer && tryConnect(node, other, layer);
+          if (other < node && nodes.level(other) >= layer) {
+            tryConnect(node, other, layer);
+          }
         }
       }
     }

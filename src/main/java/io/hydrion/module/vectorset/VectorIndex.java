@@ -161,7 +161,7 @@ public final class VectorIndex {
 
   private int[] slotsOf(long label) {
     IntArrayList slots = new IntArrayList(1);
-    int unused = nodes.find(label, slot -> !nodes.isRemoved(slot) && !slots.add(slot));
+    nodes.find(label, slot -> !nodes.isRemoved(slot) && !slots.add(slot));
     return slots.toIntArray();
   }
 
@@ -262,8 +262,7 @@ public final class VectorIndex {
 
   private List<byte[]> vectorsOf(long label) {
     List<byte[]> vectors = new ArrayList<>(1);
-    int unused =
-        nodes.find(label, slot -> !nodes.isRemoved(slot) && !vectors.add(nodes.vector(slot)));
+    nodes.find(label, slot -> !nodes.isRemoved(slot) && !vectors.add(nodes.vector(slot)));
     return vectors;
   }
 

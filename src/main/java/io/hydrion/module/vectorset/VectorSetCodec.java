@@ -155,9 +155,11 @@ final class VectorSetCodec {
     int[][] layers = new int[number(levelAndVersion & 0xff, 0, Hnsw.LEVEL_MAX, "level") + 1][];
     for (int layer = 0; layer < layers.length; layer++) {
       int degree = number(in.unsigned(), 0, LINKS_MAX, "count of links");
-      long unused = in.unsigned(); // their limit
+      in.unsigned(); // their limit
       layers[layer] = earlierLinks(degree);
-      unused = version == 0 ? 0 : in.unsigned(); // the longest
+      if (version != 0) {
+        in.unsigned(); // the longest
+      }
       numbers -= degree + (version == 0 ? 2 : 3);
     }
     check(numbers == 3, "count of numbers");

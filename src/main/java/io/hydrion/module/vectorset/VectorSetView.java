@@ -64,7 +64,7 @@ public final class VectorSetView implements ObjectValue, AutoCloseable {
     Candidates found = new Candidates(Math.max(question.count, question.ef));
     if (filter != null && question.stepsMax > 0 && question.ef != Question.EXACT && size > 0) {
       int start = walk.descend(nodes.entry(), 0);
-      boolean unused = walk.walk(start, 0, accepts, question.count, question.stepsMax, found);
+      walk.walk(start, 0, accepts, question.count, question.stepsMax, found);
     } else {
       long matches = filter == null ? size : estimate(accepts);
       if (!walk.search(nodes.entry(), accepts, matches, question.count, found)) {

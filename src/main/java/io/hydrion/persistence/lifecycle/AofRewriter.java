@@ -14,7 +14,6 @@ import io.hydrion.util.Scheduler;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
@@ -310,12 +309,12 @@ public final class AofRewriter {
   /** Checks whether the log should be rewritten as soon as the caller has released its locks. */
   void checkSoon() {
     nextTryMillis = 0;
-    Future<?> unused = timers.after(0, this::checkNow);
+    timers.after(0, this::checkNow);
   }
 
   private void checkNow() {
     if (!snapshots.isBusy() && !loading.isRunning() && isDue()) {
-      boolean unused = rewriteInBackground();
+      rewriteInBackground();
     }
   }
 

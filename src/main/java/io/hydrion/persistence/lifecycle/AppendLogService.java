@@ -318,7 +318,7 @@ public final class AppendLogService implements AutoCloseable {
         });
     begun.start();
     acknowledges = isWhole;
-    long unused = journal.setLog(begun);
+    journal.setLog(begun);
     restrict(begun.failure());
   }
 
@@ -398,7 +398,7 @@ public final class AppendLogService implements AutoCloseable {
     AppendLog current = log();
     if (current != null) {
       journal.appendMarker(offsetMarker());
-      boolean unused = current.write();
+      current.write();
     }
   }
 

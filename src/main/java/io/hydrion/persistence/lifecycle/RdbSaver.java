@@ -207,7 +207,7 @@ public final class RdbSaver implements AutoCloseable {
       return;
     }
     try {
-      boolean unused = finish(begin()); // a failure has been logged
+      finish(begin()); // a failure has been logged
     } finally {
       snapshots.release();
     }
@@ -332,7 +332,7 @@ public final class RdbSaver implements AutoCloseable {
 
   private void checkSavePoints() {
     if (!snapshots.isBusy() && !loading.isRunning() && (scheduled || isDue())) {
-      boolean unused = saveInBackground();
+      saveInBackground();
     }
   }
 

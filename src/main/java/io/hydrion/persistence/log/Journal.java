@@ -368,7 +368,7 @@ public final class Journal {
       drain();
       AppendLog current = log;
       if (current != null && command.length > 0) {
-        long unused = current.add(command, 0, command.length, -1, -1);
+        current.add(command, 0, command.length, -1, -1);
       }
     } finally {
       lock.unlock();

@@ -175,7 +175,7 @@ public final class KeyspaceLoader
 
   private void define(String store) {
     try {
-      NamedStore unused = keyspace.stores().define(StoreDefinition.of(store), firstDatabase > 0);
+      keyspace.stores().define(StoreDefinition.of(store), firstDatabase > 0);
     } catch (IllegalArgumentException e) {
       throw new RdbFormatException(
           "Cannot create the store " + Printable.withoutQuotes(store) + ": " + e.getMessage());
@@ -269,7 +269,7 @@ public final class KeyspaceLoader
       throw new RdbFormatException("the key '" + key + "' occurs twice");
     }
     in.delete(entry);
-    boolean unused = in.find(entry);
+    in.find(entry);
   }
 
   @Override
@@ -285,7 +285,7 @@ public final class KeyspaceLoader
   public void object(ModuleInput saved) {
     ObjectValue object =
         ValueBuilder.load(keyspace.types(), saved, Long.MAX_VALUE); // without the lock
-    ValueBuilder unused = value();
+    value();
     requireNonNull(partition).storeObject(current, object, expireAt, access);
   }
 
@@ -403,7 +403,7 @@ public final class KeyspaceLoader
   private void demote(NamedStore store) {
     // A replica keeps its own keys meanwhile.
     long limit = store.options().maxmemory() / (firstDatabase > 0 ? 8 : 1);
-    long unused = store.demote(limit, accessMillis, true);
+    store.demote(limit, accessMillis, true);
     TierException failure = firstDatabase > 0 && store.hasOutrunDisk() ? store.tierFailure() : null;
     if (failure != null) {
       throw failure;

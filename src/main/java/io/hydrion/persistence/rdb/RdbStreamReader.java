@@ -232,7 +232,7 @@ final class RdbStreamReader {
       for (long i = 0; i < released; i++) {
         long releasedMs = in.int64HighFirst();
         long releasedSeq = in.int64HighFirst();
-        int unused = take(releasedMs, releasedSeq);
+        take(releasedMs, releasedSeq);
         sink.streamReleased(releasedMs, releasedSeq, takenDeliveries);
       }
       owned += released;

@@ -97,12 +97,12 @@ final class StringStorer implements AutoCloseable {
           failure = e;
         }
       }
-      boolean unused = free.offer(next);
+      free.add(next);
     }
   }
 
   /** There is always space, since the number of batches is fixed. */
   private void put(StringBatch next) {
-    boolean unused = full.offer(next);
+    full.add(next);
   }
 }

@@ -53,7 +53,7 @@ final class TlsTransport extends ChannelDuplexHandler {
   @Override
   public void flush(ChannelHandlerContext ctx) {
     while (held != null && !held.isEmpty()) {
-      var unused = held.removeAndWrite();
+      held.removeAndWrite();
     }
     ctx.flush();
   }
@@ -64,7 +64,7 @@ final class TlsTransport extends ChannelDuplexHandler {
     ChannelOutboundBuffer unsent = ctx.channel().unsafe().outboundBuffer();
     ChannelHandlerContext below = ctx.pipeline().context(ssl);
     boolean isStuck = unsent != null && !unsent.isEmpty();
-    var unused = (isStuck && below != null ? below : ctx).close(promise);
+    (isStuck && below != null ? below : ctx).close(promise);
   }
 
   /** Netty's queue is bound to one event loop, and a replica's connection moves to another. */

@@ -48,7 +48,7 @@ public final class HttpAuthenticator {
     context.addEndHandler(any -> connection.end(context.request()));
     String query = context.request().query();
     if (query != null) {
-      var unused = PathCommand.decode(query, true); // refuses malformed escapes
+      PathCommand.decode(query, true); // refuses malformed escapes
     }
     if (browsers.answers(context)) {
       return;

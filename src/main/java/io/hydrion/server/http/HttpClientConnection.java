@@ -141,7 +141,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     memory = new ConnectionMemory(backend, ctx, addresses, id, refusal == null);
     memory.report();
     if (refusal != null) { // no limit counts it, so it must not stay
-      var unused = ctx.executor().schedule(() -> ctx.close(), LINGER_MILLIS, TimeUnit.MILLISECONDS);
+      ctx.executor().schedule(() -> ctx.close(), LINGER_MILLIS, TimeUnit.MILLISECONDS);
     }
     if (backend.tls().encryptsHttp()
         && !backend.tls().accept(ctx.channel(), Tls.Role.HTTP_SERVER, refusal)) {
@@ -187,8 +187,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   public void close(ChannelHandlerContext ctx, ChannelPromise promise) {
     if (isRefused && ctx.channel() instanceof SocketChannel socket && !socket.isOutputShutdown()) {
       socket.shutdownOutput();
-      var unused =
-          ctx.executor().schedule(() -> ctx.close(promise), LINGER_MILLIS, TimeUnit.MILLISECONDS);
+      ctx.executor().schedule(() -> ctx.close(promise), LINGER_MILLIS, TimeUnit.MILLISECONDS);
     } else {
       ctx.close(promise);
     }
@@ -228,10 +227,8 @@ public final class HttpClientConnection extends ChannelDuplexHandler
       ctx.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(sent -> ctx.channel().close());
     } else if (ctx.channel().isActive()) {
       long seen = isIdle ? begun : -1;
-      var unused =
-          ctx.executor()
-              .schedule(
-                  () -> closeWhenAnswered(ctx, seen), ANSWER_CHECK_MILLIS, TimeUnit.MILLISECONDS);
+      ctx.executor()
+          .schedule(() -> closeWhenAnswered(ctx, seen), ANSWER_CHECK_MILLIS, TimeUnit.MILLISECONDS);
     }
   }
 

@@ -108,7 +108,7 @@ public final class RequestGuard {
     }
     connection.isLoginWaiting = true;
     context.request().pause();
-    long unused = context.vertx().setTimer(delay, timer -> endDelay(context, connection));
+    context.vertx().setTimer(delay, timer -> endDelay(context, connection));
   }
 
   private void identify(RoutingContext context) {

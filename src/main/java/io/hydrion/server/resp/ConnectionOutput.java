@@ -387,7 +387,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     }
     if (order != null && order.isHeld()) {
       awaitReplicas();
-      boolean unused = connection.stall();
+      connection.stall();
     }
     if (awaited != 0 && loop.isAcknowledged(this, awaited, channel.eventLoop())) {
       awaited = 0;
@@ -397,10 +397,10 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
       channel.flush();
       loop.worker.stats().writes++;
       if (isBackedUp()) {
-        boolean unused = connection.stall();
+        connection.stall();
       }
     } else {
-      boolean unused = connection.stall();
+      connection.stall();
     }
     backend.context().clientMemory().update(session);
   }
@@ -633,8 +633,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     LoopContext next = loop.replication;
     if (next != null) {
       // A scheduled task runs in the loop's next round, when this one's replies have been sent.
-      var unused =
-          channel.eventLoop().schedule(() -> connection.moveTo(next), 0, TimeUnit.NANOSECONDS);
+      channel.eventLoop().schedule(() -> connection.moveTo(next), 0, TimeUnit.NANOSECONDS);
     }
   }
 

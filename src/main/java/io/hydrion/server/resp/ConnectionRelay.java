@@ -110,7 +110,7 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
     } else {
       logIn(group, target);
     }
-    var unused = client.eventLoop().schedule(this::poll, POLL_MILLIS, TimeUnit.MILLISECONDS);
+    client.eventLoop().schedule(this::poll, POLL_MILLIS, TimeUnit.MILLISECONDS);
   }
 
   private void countFailure(ReplicationGroup group) {

@@ -168,7 +168,7 @@ final class LinkPool {
       all.forEach(this::fail);
     } else if (opening == 0 && !isRetryPlanned) {
       isRetryPlanned = true;
-      var unused = loop.schedule(this::retry, REFUSED_MILLIS, TimeUnit.MILLISECONDS);
+      loop.schedule(this::retry, REFUSED_MILLIS, TimeUnit.MILLISECONDS);
     }
   }
 
@@ -252,15 +252,14 @@ final class LinkPool {
   private void open() {
     opening++;
     NodeLink link = connect.get();
-    var unused =
-        link.accepted()
-            .thenAcceptAsync(
-                isAccepted -> {
-                  opening--;
-                  isRefused |= !isAccepted;
-                  release(link);
-                },
-                loop);
+    link.accepted()
+        .thenAcceptAsync(
+            isAccepted -> {
+              opening--;
+              isRefused |= !isAccepted;
+              release(link);
+            },
+            loop);
   }
 
   private void retry() {
@@ -272,7 +271,7 @@ final class LinkPool {
   private void planTrim() {
     if (idle.size() > 1 && !isTrimPlanned) {
       isTrimPlanned = true;
-      var unused = loop.schedule(this::trim, IDLE_NANOS_MAX, TimeUnit.NANOSECONDS);
+      loop.schedule(this::trim, IDLE_NANOS_MAX, TimeUnit.NANOSECONDS);
     }
   }
 

@@ -376,7 +376,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
       memory.end();
     } else if (end == 0 && input.length > KEPT_MAX) {
       input = BufferPool.release(input);
-      boolean unused = memory.holdInput(0);
+      memory.holdInput(0);
     }
   }
 

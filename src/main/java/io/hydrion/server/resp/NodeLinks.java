@@ -176,7 +176,7 @@ final class NodeLinks implements ForwardingTransport {
       own.values().forEach(NodeLink::close);
     }
     EventLoop loop = loop(output);
-    boolean unused = runLater(loop, () -> forget(loop, output));
+    runLater(loop, () -> forget(loop, output));
   }
 
   private void forget(EventLoop loop, ClientOutput output) {

@@ -68,9 +68,7 @@ final class ReservedPlaceGate extends ChannelInboundHandlerAdapter {
     if (admission.confirm(session, firstByte)) {
       ctx.pipeline().remove(this);
       if (admission.isOverLimit()) {
-        var unused =
-            ctx.executor()
-                .schedule(() -> closeImpostor(ctx), HANDSHAKE_MILLIS, TimeUnit.MILLISECONDS);
+        ctx.executor().schedule(() -> closeImpostor(ctx), HANDSHAKE_MILLIS, TimeUnit.MILLISECONDS);
       }
       return true;
     } else if (ctx.pipeline().get(SslHandler.class) != null) {

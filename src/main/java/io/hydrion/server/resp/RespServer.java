@@ -166,14 +166,13 @@ public final class RespServer implements AutoCloseable {
         .start(
             () -> {
               if (settings.get(TRANSPORT) != Transport.NIO) {
-                var unused = Epoll.isAvailable();
+                Epoll.isAvailable();
               }
-              var unused =
-                  List.of(
-                      DefaultChannelId.newInstance(),
-                      PooledByteBufAllocator.DEFAULT,
-                      ByteBufAllocator.DEFAULT,
-                      new ServerBootstrap());
+              List.of(
+                  DefaultChannelId.newInstance(),
+                  PooledByteBufAllocator.DEFAULT,
+                  ByteBufAllocator.DEFAULT,
+                  new ServerBootstrap());
             });
   }
 
@@ -539,7 +538,7 @@ public final class RespServer implements AutoCloseable {
     acceptor.terminationFuture().awaitUninterruptibly();
     if (unixSocket != null && !UnixSockets.isInUse(unixSocket)) {
       LOG.info("Removing the unix socket file.");
-      boolean unused = unixSocket.toFile().delete();
+      unixSocket.toFile().delete();
     }
   }
 

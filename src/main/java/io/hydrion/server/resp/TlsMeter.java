@@ -46,7 +46,7 @@ final class TlsMeter extends ChannelInboundHandlerAdapter {
     }
     ctx.fireChannelRead(in);
     if (connection.isEncrypted()) {
-      boolean unused = connection.holdForTls(record);
+      connection.holdForTls(record);
     }
   }
 

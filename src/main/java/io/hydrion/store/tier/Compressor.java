@@ -26,7 +26,7 @@ public final class Compressor {
    */
   public static void require(Compression codec) {
     try {
-      byte[] unused = compress(codec, new byte[1]);
+      compress(codec, new byte[1]);
     } catch (LinkageError e) {
       throw new IllegalArgumentException(
           OptionalDependency.valueOf(codec.name()).neededBy("this COMPRESSION"), e);

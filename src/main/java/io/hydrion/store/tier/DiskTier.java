@@ -238,7 +238,7 @@ public final class DiskTier {
       engine.delete(key);
     } catch (IOException e) {
       tombstones.add(new ByteKey(key));
-      TierException unused = failed(e);
+      failed(e);
     }
   }
 
@@ -308,7 +308,7 @@ public final class DiskTier {
         LOG.warn("The disk tier can be written again");
       }
     } catch (IOException e) {
-      TierException unused = failed(e);
+      failed(e);
     }
     look();
   }

@@ -151,12 +151,11 @@ final class RocksEngine implements StorageEngine {
   }
 
   private void run(Step step) throws IOException {
-    boolean unused =
-        call(
-            () -> {
-              step.run();
-              return true;
-            });
+    call(
+        () -> {
+          step.run();
+          return true;
+        });
   }
 
   /** RocksDB recovers from a full disk by itself, but not from damage or other errors of I/O. */

@@ -181,18 +181,17 @@ public final class NameResolver {
 
           private <T> void complete(
               String host, Promise<T> promise, Function<List<InetAddress>, T> choice) {
-            var unused =
-                resolveOrLastKnown(host)
-                    .orTimeout(timeoutMillis, MILLISECONDS)
-                    .whenCompleteAsync( // a loop that has shut down rejects this
-                        (found, failure) -> {
-                          if (failure == null) {
-                            promise.trySuccess(choice.apply(found));
-                          } else {
-                            promise.tryFailure(failure);
-                          }
-                        },
-                        loop);
+            resolveOrLastKnown(host)
+                .orTimeout(timeoutMillis, MILLISECONDS)
+                .whenCompleteAsync( // a loop that has shut down rejects this
+                    (found, failure) -> {
+                      if (failure == null) {
+                        promise.trySuccess(choice.apply(found));
+                      } else {
+                        promise.tryFailure(failure);
+                      }
+                    },
+                    loop);
           }
         }.asAddressResolver();
       }

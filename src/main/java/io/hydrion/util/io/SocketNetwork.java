@@ -108,10 +108,9 @@ public final class SocketNetwork implements Network {
         // A blocking socket has a timeout for reads only, so a slow write is ended by closing the
         // socket.
         CompletableFuture<Void> written = new CompletableFuture<>();
-        var unused =
-            written
-                .orTimeout(timeoutMillis, TimeUnit.MILLISECONDS)
-                .whenComplete((done, late) -> closeIf(late != null));
+        written
+            .orTimeout(timeoutMillis, TimeUnit.MILLISECONDS)
+            .whenComplete((done, late) -> closeIf(late != null));
         out.write(a, at, Math.min(CHUNK, off + len - at));
         if (!written.complete(null)) {
           throw new IOException("timeout");

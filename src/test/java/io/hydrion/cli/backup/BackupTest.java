@@ -388,7 +388,7 @@ class BackupTest extends Deployments {
       }
       assertThat(disk.lastFailed()).isEmpty();
       assertThat(call).isGreaterThan(5);
-      var unused = new Restore(disk.afterPowerCut(), null, folder, progress());
+      new Restore(disk.afterPowerCut(), null, folder, progress());
       break;
     }
     assertThat(output()).contains("is intact").doesNotContain("Attempt");

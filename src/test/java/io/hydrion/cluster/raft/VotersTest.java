@@ -161,7 +161,7 @@ class VotersTest {
         .atMost(PATIENCE)
         .until(
             () -> {
-              var unused = leader.transferLeadership("b");
+              leader.transferLeadership("b");
               return !candidate.hasSavedTerm();
             });
     Files.write(files("b").resolve("raft-meta"), new byte[0]); // as Ratis leaves it on a full disk
@@ -281,7 +281,7 @@ class VotersTest {
               files("a").resolve("log_inprogress_" + i), directory.resolve("no/file")));
     }
     for (int i = 0; i < 15; i++) {
-      var unused = old.propose(share("large", i + "x".repeat(100_000)));
+      old.propose(share("large", i + "x".repeat(100_000)));
     }
     awaitAmidDiskErrors().until(() -> old.diskError() != null);
     for (Path obstacle : obstacles) {

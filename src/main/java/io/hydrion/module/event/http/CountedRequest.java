@@ -189,7 +189,7 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
 
   private void refuse(Http2Error why) {
     isRefused = true;
-    var unused = response().reset(why.code());
+    response().reset(why.code());
   }
 
   private boolean isOver() {

@@ -138,7 +138,7 @@ final class GrpcCall {
     only = null;
     LAST_MESSAGE.set(request, (GrpcMessage) null);
     if (isOver || (waiting.isEmpty() && !isCompressed(message))) {
-      long unused = deliver(message);
+      deliver(message);
     } else {
       waiting.add(message);
       decompression.add(this);

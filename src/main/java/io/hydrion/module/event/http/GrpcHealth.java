@@ -55,7 +55,7 @@ final class GrpcHealth {
     }
     boolean isKnown = SERVING.contains(parse(HealthCheckRequest.parser(), message).getService());
     if (method.isServerStreaming()) {
-      var unused = call.write(status(isKnown).toByteArray());
+      call.write(status(isKnown).toByteArray());
     } else if (isKnown) {
       call.end(status(true).toByteArray());
     } else {

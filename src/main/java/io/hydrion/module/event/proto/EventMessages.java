@@ -81,7 +81,7 @@ public final class EventMessages {
 
   /** Parses an append, whose events are counted first too. */
   public static Append append(ByteString message) throws IOException {
-    int unused = checked(countEvents(message.newCodedInput()));
+    checked(countEvents(message.newCodedInput()));
     return Append.of(parse(Proto.AppendRequest.parser(), message));
   }
 

@@ -125,7 +125,7 @@ public final class DiskReserve implements Closeable {
 
   private synchronized void takeBack() {
     borrowers--;
-    var unused = fill(0);
+    fill(0);
   }
 
   /** Leaves the file, so that nobody takes its space before the next start. */

@@ -184,7 +184,7 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
   @Override
   public BitSet slots() throws IOException {
     BitSet slots = new BitSet();
-    long unused = findSlots(0, slots);
+    findSlots(0, slots);
     return slots;
   }
 
@@ -202,8 +202,7 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
   public void drop(BitSet slots, IntPredicate mayDrop) throws IOException {
     StoreReplication store = new StoreReplication(events.store());
     try {
-      long unused =
-          export(slots, 0, records -> store.reset(records, stream -> mayDrop.test(slot(stream))));
+      export(slots, 0, records -> store.reset(records, stream -> mayDrop.test(slot(stream))));
     } catch (AppendException e) {
       throw new IOException(e.getMessage(), e);
     }

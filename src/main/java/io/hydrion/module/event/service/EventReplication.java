@@ -127,7 +127,7 @@ public final class EventReplication implements ReplicatedState {
       at = putLineEnd(command, at);
       Bytes.putLong(command, at, told);
       System.arraycopy(a, off, command, at + Long.BYTES, len);
-      int unused = putLineEnd(command, at + size);
+      putLineEnd(command, at + size);
       journal.notifyChange(command);
     }
     told = end;
@@ -152,7 +152,7 @@ public final class EventReplication implements ReplicatedState {
   @Override
   public void notifyEnd() {
     if (replication.link() == null && events.exists()) {
-      var unused = events.whenOpen().thenRun(this::sendHeartbeat);
+      events.whenOpen().thenRun(this::sendHeartbeat);
     }
   }
 

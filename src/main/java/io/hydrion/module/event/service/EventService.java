@@ -163,7 +163,7 @@ public final class EventService implements AutoCloseable {
   public void retryOpen() {
     IOException failure = openFailure;
     if ((failure == null ? wasDamaged : !DiskHealth.isDamage(failure)) && !lock.isLocked()) {
-      var unused = whenOpen();
+      whenOpen();
     }
   }
 

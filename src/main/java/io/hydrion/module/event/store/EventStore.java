@@ -197,7 +197,7 @@ public final class EventStore implements Closeable {
       reader = new EventReader(index, segments, retentions, appender::end);
       scavenger =
           new Scavenger(segments, reader, writer, reserve, appender, threads, environment.clock);
-      var unused = reserve.fill(writer.size());
+      reserve.fill(writer.size());
     } catch (IOException | RuntimeException e) {
       files.close();
       lock.close();

@@ -100,7 +100,7 @@ public final class ReadMemory {
           if (waiter.granted.getCount() == 0) {
             return true;
           }
-          boolean unused = waiter.granted.await(LOOK_MILLIS, TimeUnit.MILLISECONDS);
+          waiter.granted.await(LOOK_MILLIS, TimeUnit.MILLISECONDS);
         }
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();

@@ -105,7 +105,7 @@ final class Scavenger {
   /** Scavenges all segments, and deletes the files that failures have left. */
   void purge() throws IOException {
     try {
-      ScavengeReport unused = scavenge(true);
+      scavenge(true);
     } finally {
       segments.disk().delete(segments.directory().resolve(SegmentRewrite.TEMPORARY));
       segments.deleteReplaced();

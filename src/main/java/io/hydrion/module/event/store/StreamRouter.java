@@ -464,7 +464,7 @@ final class StreamRouter {
 
   private byte[] answerFollow(ByteBuffer in, boolean isSelective, ReadMemory memory)
       throws IOException {
-    long unused = in.getLong(); // the checkpoint says where to begin
+    in.getLong(); // the checkpoint says where to begin
     int most = in.getInt();
     Selection rules = rules(in, isSelective);
     String from = text(in);

@@ -200,7 +200,7 @@ public final class JsonWriteCommands {
         && current != null
         && !path.hasPlaceIn(current, call.budget)
         && path.hasPlaceIn(original, call.budget)) {
-      Json unused = call.value(argument + 1); // it must be valid all the same
+      call.value(argument + 1); // it must be valid all the same
       return current;
     }
     Json successor = with(call, current, argument, Condition.ALWAYS, (old, value) -> value);

@@ -175,7 +175,7 @@ public final class SearchIndex {
       mergeQuickly();
     }
     for (int i = 0; i < 2 * current.vectors.size() && backlog() > backlogAllowed; i++) {
-      boolean unused = link();
+      link();
     }
   }
 
@@ -398,8 +398,7 @@ public final class SearchIndex {
     synchronized (this) {
       assists = unattendedSeals > UNATTENDED_SEALS_MAX;
     }
-    boolean unused =
-        merge(assists ? ASSISTED_MERGE_BYTES : QUICK_MERGE_BYTES, SegmentMerge.Policy.BUSY);
+    merge(assists ? ASSISTED_MERGE_BYTES : QUICK_MERGE_BYTES, SegmentMerge.Policy.BUSY);
   }
 
   /**

@@ -219,7 +219,7 @@ public final class QueryParser {
       String name = Bytes.lower(in.name());
       in.expect(":");
       attributes.put(name, in.argument());
-      boolean unused = in.accept(";");
+      in.accept(";");
     }
     return attributes;
   }

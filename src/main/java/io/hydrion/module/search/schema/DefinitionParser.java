@@ -116,7 +116,7 @@ final class DefinitionParser {
   }
 
   private void alter(StepArguments in) {
-    boolean unused = in.accept("SKIPINITIALSCAN");
+    in.accept("SKIPINITIALSCAN");
     if (!in.accept("SCHEMA")) {
       throw new CommandError("ALTER must be followed by SCHEMA");
     } else if (!in.accept("ADD")) {
@@ -127,7 +127,7 @@ final class DefinitionParser {
 
   private void addSynonyms(StepArguments in) {
     String group = in.next("FT.SYNUPDATE");
-    boolean unused = in.accept("SKIPINITIALSCAN");
+    in.accept("SKIPINITIALSCAN");
     while (in.hasNext()) {
       String term = TextTokenizer.fold(in.next("term"));
       synonyms.computeIfAbsent(term, word -> new LinkedHashSet<>(2)).add(group);

@@ -3,7 +3,6 @@ package io.hydrion.module.search.service;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.FanOut;
 import io.hydrion.execution.CommandHandler;
-import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.query.QueryRunner;
 import io.hydrion.memory.Budget;
@@ -137,8 +136,7 @@ final class DocumentRemoval {
       }
     }
     if (segments.isEmpty()) {
-      Effects unused =
-          request.effect(2).word("FT.DROPINDEX").bytes(Bytes.of(registration.entry().name()));
+      request.effect(2).word("FT.DROPINDEX").bytes(Bytes.of(registration.entry().name()));
       drop.handle(request, out);
     } else {
       int next = ++rounds;
@@ -159,7 +157,7 @@ final class DocumentRemoval {
         throw NoMemoryException.forWork(key.length);
       }
       request.db().delete(entry, "del");
-      Effects unused = request.effect(2).word("DEL").bytes(key);
+      request.effect(2).word("DEL").bytes(key);
     }
   }
 

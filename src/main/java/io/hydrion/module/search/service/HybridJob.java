@@ -124,7 +124,7 @@ final class HybridJob implements QueryJob {
                 ? new StepArguments(in.counted("FILTER"), 0).next("FILTER")
                 : in.next("FILTER");
       } else if (in.accept("POLICY") || in.accept("BATCH_SIZE")) {
-        var unused = in.next("FILTER");
+        in.next("FILTER");
       } else {
         return;
       }

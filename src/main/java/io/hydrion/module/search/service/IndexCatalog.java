@@ -87,7 +87,7 @@ record IndexCatalog(List<CatalogEntry> entries, int database, boolean isCopy) {
           > BYTES_MAX) {
         throw tooLarge();
       }
-      var unused = IndexDefinition.of(entry.commands());
+      IndexDefinition.of(entry.commands());
     }
     return entry;
   }

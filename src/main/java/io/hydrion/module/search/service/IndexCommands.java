@@ -288,7 +288,7 @@ public final class IndexCommands {
   }
 
   private void requireAccess(Request request, String index) {
-    var unused = indexes.find(request, index, false);
+    indexes.find(request, index, false);
   }
 
   private void drop(Request request, RespWriter out, boolean isLegacy) {

@@ -16,7 +16,7 @@ record ProfileJob(QueryCall call, QueryJob inner, long beganNanos) implements Qu
     if (!isSearch && !in.accept("AGGREGATE")) {
       throw new CommandError("No `SEARCH` or `AGGREGATE` provided");
     }
-    boolean unused = in.accept("LIMITED");
+    in.accept("LIMITED");
     if (!in.accept("QUERY") || !in.hasNext()) {
       throw new CommandError("The QUERY keyword is expected");
     }

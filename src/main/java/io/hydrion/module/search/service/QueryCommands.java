@@ -190,7 +190,7 @@ final class QueryCommands {
 
   private void delete(Request request, RespWriter out) {
     if (!request.isReplaying()) {
-      var unused = runner.index(request);
+      runner.index(request);
     }
     Entry entry = request.writeKey(2);
     boolean exists = entry.exists();

@@ -161,7 +161,7 @@ public final class DatePattern {
         case 'm' -> month = number(1, 2, 1, 12);
         case 'b', 'B' -> month = 1 + name(Month.values(), field == 'B');
         case 'a', 'A' -> {
-          int unused = name(DayOfWeek.values(), field == 'A');
+          name(DayOfWeek.values(), field == 'A');
         }
         case 'j' -> dayOfYear = number(1, 3, 1, 366);
         case 'd' -> day = number(1, 2, 1, 31);

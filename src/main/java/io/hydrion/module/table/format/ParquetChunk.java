@@ -91,7 +91,7 @@ final class ParquetChunk implements RowAssembler.Values {
 
   @Override
   public void read(int start, int n, ColumnBuilder to) {
-    var unused = ParquetReader.guarded(() -> readRows(n, to));
+    ParquetReader.guarded(() -> readRows(n, to));
   }
 
   private ColumnBuilder readRows(int n, ColumnBuilder to) throws IOException {

@@ -116,7 +116,7 @@ final class Aggregation {
     Cell cell = new Cell(operation, e, before);
     Integer known = places.get(cell);
     if (known == null) {
-      Value unused = load(e);
+      load(e);
       if (before != null) {
         program.emit(before, 0, 0);
       }

@@ -102,7 +102,7 @@ public final class GpuEngine implements AutoCloseable {
           : "CPU: no table has " + ROWS_MIN + " rows";
     }
     Attempt attempt = new Attempt(query, choice, true);
-    Plan unused = attempt.start(Optimizer.optimize(plan));
+    attempt.start(Optimizer.optimize(plan));
     if (attempt.done.isEmpty()) {
       return "CPU: " + attempt.reason();
     }

@@ -240,7 +240,7 @@ final class Program {
         throw new UnsupportedException("a join by texts");
       }
       pushUnlessFirst(i == 0);
-      Value unused = order(keys.get(i));
+      order(keys.get(i));
       emit(Operation.SUBTRACT, 1, digits.get(i).low);
       emit(Operation.WITHIN, 0, digits.get(i).size - 2);
       size = addDigit(size, digits.get(i).size);
@@ -311,7 +311,7 @@ final class Program {
         yield value;
       }
       case IsNull isNull -> {
-        Value unused = compile(isNull.value());
+        compile(isNull.value());
         emit(Operation.IS_NULL);
         yield Value.TRUTH;
       }
@@ -412,12 +412,12 @@ final class Program {
           case LESS -> Operation.LESS;
           default -> Operation.LESS_OR_EQUAL;
         };
-    Value unused = order(c.left());
+    order(c.left());
     if (c.right() instanceof Literal constant && constant.value() != null) {
       emit(operation, 1, orderOf(constant));
     } else {
       push();
-      unused = order(c.right());
+      order(c.right());
       pop(operation, 1);
     }
     if (isNegated) {
@@ -432,10 +432,10 @@ final class Program {
   }
 
   private Value junction(List<Expression> terms, Operation operation) throws UnsupportedException {
-    Value unused = compile(terms.getFirst());
+    compile(terms.getFirst());
     for (Expression term : terms.subList(1, terms.size())) {
       push();
-      unused = compile(term);
+      compile(term);
       pop(operation, 1);
     }
     return Value.TRUTH;
@@ -454,7 +454,7 @@ final class Program {
       return compile(choice.otherwise());
     }
     Branch branch = choice.branches().get(from);
-    Value unused = compile(branch.condition());
+    compile(branch.condition());
     push();
     Value value = compile(branch.value());
     push();

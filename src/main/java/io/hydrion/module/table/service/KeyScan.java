@@ -94,7 +94,7 @@ final class KeyScan {
     keyspace = request.keyspace();
     database = request.db().index();
     walk = new KeyWalk(request, glob, source.command, cluster);
-    var unused = Authorization.keysOf(request, "table.scan");
+    Authorization.keysOf(request, "table.scan");
   }
 
   /** The source that an argument names. */

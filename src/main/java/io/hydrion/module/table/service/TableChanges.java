@@ -98,8 +98,7 @@ final class TableChanges {
   }
 
   private static void log(Request request, int key, String mode, byte[] part) {
-    var unused =
-        request.effect(4).word("TABLE.APPLY").argument(request, key).word(mode).bytes(part);
+    request.effect(4).word("TABLE.APPLY").argument(request, key).word(mode).bytes(part);
   }
 
   private static boolean tryReserveForLog(Request request, long bytes) {

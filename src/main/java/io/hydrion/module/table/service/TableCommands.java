@@ -256,20 +256,18 @@ public final class TableCommands {
             .trait(CommandTrait.HAS_SIDE_EFFECTS)
             .summary("Reads results of queries bit by bit.")
             .container();
-    CommandDefinition unused =
-        container
-            .sub("DEL", 4, SINCE, READONLY | ALONE, "key cursor")
-            .keys(2, 2, 1, "RO ACCESS")
-            .complexity("O(1)")
-            .summary("Closes a cursor.")
-            .run(refusing(this::deleteCursor));
-    unused =
-        container
-            .sub("READ", -4, SINCE, READONLY | ALONE, "key cursor [COUNT rows]")
-            .keys(2, 2, 1, "RO ACCESS")
-            .complexity("O(N), N = rows returned")
-            .summary("Returns the next rows of a query's result.")
-            .run(refusing(this::readCursor));
+    container
+        .sub("DEL", 4, SINCE, READONLY | ALONE, "key cursor")
+        .keys(2, 2, 1, "RO ACCESS")
+        .complexity("O(1)")
+        .summary("Closes a cursor.")
+        .run(refusing(this::deleteCursor));
+    container
+        .sub("READ", -4, SINCE, READONLY | ALONE, "key cursor [COUNT rows]")
+        .keys(2, 2, 1, "RO ACCESS")
+        .complexity("O(N), N = rows returned")
+        .summary("Returns the next rows of a query's result.")
+        .run(refusing(this::readCursor));
     return container;
   }
 

@@ -345,7 +345,7 @@ final class TableStages {
       Item by = new Item(text(), null);
       boolean descending = accept("desc");
       if (!descending) {
-        boolean unused = accept("asc");
+        accept("asc");
       }
       orders.add(new Order(by, descending));
     }

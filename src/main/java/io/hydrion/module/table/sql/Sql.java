@@ -79,7 +79,7 @@ public final class Sql {
   private static void load(Runnable check) {
     Schema schema = Schema.builder().column("a", Type.TEXT).column("b", Type.I64).build();
     Map<String, Scan> tables = Map.of("t", new Scan("t", Table.empty(schema)));
-    Plan unused = prepare(SAMPLE, tables, check).plan(tables, List.of(), 0);
+    prepare(SAMPLE, tables, check).plan(tables, List.of(), 0);
     isLoaded = true;
   }
 

@@ -163,15 +163,14 @@ final class Subqueries {
 
   private static List<RexSubQuery> subqueriesOf(RexNode expression) {
     List<RexSubQuery> all = new ArrayList<>();
-    RexNode unused =
-        expression.accept(
-            new RexShuttle() {
-              @Override
-              public RexNode visitSubQuery(RexSubQuery subquery) {
-                all.add(subquery);
-                return super.visitSubQuery(subquery);
-              }
-            });
+    expression.accept(
+        new RexShuttle() {
+          @Override
+          public RexNode visitSubQuery(RexSubQuery subquery) {
+            all.add(subquery);
+            return super.visitSubQuery(subquery);
+          }
+        });
     return all;
   }
 
@@ -278,7 +277,7 @@ final class Subqueries {
   /** Whether an operator or its inputs refer to a row of an outer query. */
   static boolean refersTo(CorrelationId row, RelNode node) {
     RelOptUtil.VariableUsedVisitor used = new RelOptUtil.VariableUsedVisitor(null);
-    RelNode unused = node.accept(used);
+    node.accept(used);
     return used.variables.contains(row)
         || node.getInputs().stream().anyMatch(input -> refersTo(row, input));
   }

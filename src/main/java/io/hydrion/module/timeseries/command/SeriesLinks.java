@@ -159,7 +159,7 @@ final class SeriesLinks implements TimeSeries.Destinations {
       for (ByteKey name : opened) {
         changed(request, request.linkedKey(name), destinationEvent);
       }
-      boolean unused = db.peek(entry); // other lookups may have moved its record
+      db.peek(entry); // other lookups may have moved its record
     }
     db.changedObject(entry);
   }

@@ -24,7 +24,7 @@ final class Lzf {
    * @throws RdbFormatException when the input does not yield them
    */
   static void expand(byte[] in, int off, int len, byte[] out, int outLength) {
-    int unused = expand(in, off, len, ByteBuffer.wrap(out, 0, outLength), true);
+    expand(in, off, len, ByteBuffer.wrap(out, 0, outLength), true);
   }
 
   /**

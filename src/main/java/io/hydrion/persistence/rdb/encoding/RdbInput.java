@@ -307,7 +307,7 @@ public final class RdbInput {
   }
 
   public void string(RdbString s) {
-    boolean unused = string(s, length -> null);
+    string(s, length -> null);
   }
 
   /**

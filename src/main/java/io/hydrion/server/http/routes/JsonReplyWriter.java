@@ -51,7 +51,7 @@ final class JsonReplyWriter {
 
   /** Skips a status. */
   void skipLine() {
-    int unused = line();
+    line();
   }
 
   /** Enters an array, whose elements are then the next replies. */

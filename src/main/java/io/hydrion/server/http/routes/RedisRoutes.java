@@ -203,7 +203,7 @@ public final class RedisRoutes implements Routes {
     }
     writer.enterArray();
     out.add('[');
-    int unused = writeAll(writer, out);
+    writeAll(writer, out);
     exchange.respondJson(200, out.add(']'));
   }
 

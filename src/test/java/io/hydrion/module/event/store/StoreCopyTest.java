@@ -130,7 +130,7 @@ class StoreCopyTest {
     first.append("s1", "before");
     int snapshots = 320_000; // 300,000 fill a file
     for (int i = 0; i < snapshots; i++) {
-      var unused = first.store.saveSnapshot("s1", 0, Bytes.EMPTY);
+      first.store.saveSnapshot("s1", 0, Bytes.EMPTY);
       if (i % 10_000 == 0) {
         first.store.runOnce();
       }

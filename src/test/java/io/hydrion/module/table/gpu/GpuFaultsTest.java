@@ -77,7 +77,8 @@ class GpuFaultsTest {
   @Test
   void check_passesASoundDevice_withAllOperationsAndEncodings() throws Throwable {
     long used = CudaDriver.count("emulatorUsedBytes");
-    long unused = CudaDriver.count("emulatorOperations") + CudaDriver.count("emulatorEncodings");
+    CudaDriver.count("emulatorOperations");
+    CudaDriver.count("emulatorEncodings");
     CudaDriver.setProcessors(132);
     assertThat(check()).as("%s", printed).isZero();
     assertThat(printed.toString(StandardCharsets.UTF_8))

@@ -106,7 +106,7 @@ class LookUpTest {
           seen >= '2024-01-31 10:00:00'        | seen >= TIMESTAMP '2024-01-31 10:00:00.5'
           """)
   void otherValues_needNoPlanning(String first, String second) {
-    Plan unused = cached("SELECT * FROM t WHERE " + first);
+    cached("SELECT * FROM t WHERE " + first);
     assertThat(Sql.planIfShort("SELECT * FROM t WHERE " + second, List.of(table), List.of(), 0))
         .isNotNull();
   }
@@ -117,7 +117,7 @@ class LookUpTest {
     for (Column column : SCHEMA.columns()) {
       for (String value : AWKWARD) {
         String sql = "SELECT i FROM t WHERE " + Duck.quoted(column.name().replace("\"", "\"\""));
-        boolean unused = isCompared(sql + (random.nextBoolean() ? " = " : " < ") + value);
+        isCompared(sql + (random.nextBoolean() ? " = " : " < ") + value);
       }
     }
   }

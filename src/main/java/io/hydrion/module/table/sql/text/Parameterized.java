@@ -223,13 +223,13 @@ public record Parameterized(String text, List<String> parameters) {
     }
 
     private @Nullable String time(String keyword, Pattern format) {
-      boolean unused = accept(keyword);
+      accept(keyword);
       String value = string();
       if (value == null || !format.matcher(value).matches()) {
         return null;
       }
       try {
-        LocalDate unusedDay = LocalDate.parse(value.substring(0, "2000-01-01".length()));
+        LocalDate.parse(value.substring(0, "2000-01-01".length()));
         return value;
       } catch (DateTimeParseException e) {
         return null;
