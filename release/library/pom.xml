@@ -172,6 +172,7 @@
               <artifact>*:*</artifact>
               <excludes>
                 <exclude>io/hydrion/cli/**</exclude>
+                <exclude>io/hydrion/tool/**</exclude>
                 <exclude>io/hydrion/module/*/tool/**</exclude>
                 <exclude>**/module-info.class</exclude>
                 <exclude>**/*.proto</exclude>

@@ -60,16 +60,16 @@ class ArchitectureTest {
           store.zset store.stream store.array store.type
           persistence.log persistence.aof persistence.wal
           persistence.rdb.encoding persistence.rdb persistence.snapshot
-          execution.session execution.state execution.change execution.tracking execution.metrics execution.worker
+          execution.session execution.pubsub execution.state execution.change execution.tracking execution.metrics
           execution execution.query execution.eviction execution.expiry execution.tier execution.replay execution.dispatch
-          script persistence.lifecycle replication
+          script durability replication
           cluster.topology cluster cluster.controller cluster.migration
           cluster.bus cluster.gossip cluster.raft cluster.agent
-          server server.resp server.http server.http.routes
+          server server.resp server.http server.http.routes tool
           command command.string command.hash command.list command.set command.zset command.stream
           command.array command.geo command.key command.connection command.script
           command.replication command.cluster command.info command.server
-          cli.client module MODULES
+          module MODULES
           engine cli.backup cli.shell cli . junit
           """);
 

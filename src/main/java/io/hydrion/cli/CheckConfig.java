@@ -2,11 +2,11 @@ package io.hydrion.cli;
 
 import static io.hydrion.config.Directives.LOG_FORMAT;
 
-import io.hydrion.cli.client.Tool;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.DryRun;
 import io.hydrion.engine.Exposure;
 import io.hydrion.persistence.log.PersistenceBackends;
+import io.hydrion.tool.Tool;
 import io.hydrion.util.Version;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;

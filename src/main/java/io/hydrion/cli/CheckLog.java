@@ -1,6 +1,5 @@
 package io.hydrion.cli;
 
-import io.hydrion.cli.client.Tool;
 import io.hydrion.module.event.segment.EventRepair;
 import io.hydrion.module.event.segment.EventSegments;
 import io.hydrion.persistence.aof.AofDirectory;
@@ -15,6 +14,7 @@ import io.hydrion.persistence.rdb.ValueSink;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.persistence.wal.WalDirectory;
+import io.hydrion.tool.Tool;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
 import io.hydrion.util.io.EncryptionException;

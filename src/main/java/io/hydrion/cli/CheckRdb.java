@@ -1,6 +1,5 @@
 package io.hydrion.cli;
 
-import io.hydrion.cli.client.Tool;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Modules;
@@ -16,6 +15,7 @@ import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.type.ValueDraft;
+import io.hydrion.tool.Tool;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;

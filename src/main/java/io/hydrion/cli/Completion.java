@@ -1,6 +1,6 @@
 package io.hydrion.cli;
 
-import io.hydrion.cli.client.Tool;
+import io.hydrion.tool.Tool;
 import java.io.PrintStream;
 import picocli.AutoComplete;
 import picocli.CommandLine.Command;

@@ -1,6 +1,6 @@
 package io.hydrion.cli;
 
-import io.hydrion.cli.client.Tool;
+import io.hydrion.tool.Tool;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
 import io.hydrion.util.io.EncryptionKeys;

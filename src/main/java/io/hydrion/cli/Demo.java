@@ -1,8 +1,8 @@
 package io.hydrion.cli;
 
-import io.hydrion.cli.client.RespConnection;
-import io.hydrion.cli.client.Tool;
 import io.hydrion.config.ConfigException;
+import io.hydrion.tool.RespConnection;
+import io.hydrion.tool.Tool;
 import io.hydrion.util.Uninterruptibles;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 package io.hydrion.cli;
 
-import io.hydrion.cli.client.RespConnection;
 import io.hydrion.config.Config;
 import io.hydrion.engine.Server;
+import io.hydrion.tool.RespConnection;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.SocketNetwork;

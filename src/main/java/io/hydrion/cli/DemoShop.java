@@ -1,6 +1,6 @@
 package io.hydrion.cli;
 
-import io.hydrion.cli.client.RespConnection;
+import io.hydrion.tool.RespConnection;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.math.BigDecimal;

@@ -4,11 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 import static picocli.CommandLine.Model.UsageMessageSpec.SECTION_KEY_COMMAND_LIST;
 
-import io.hydrion.cli.client.Tool;
 import io.hydrion.config.DirectiveManual;
 import io.hydrion.module.event.tool.Stress;
 import io.hydrion.module.table.tool.GpuTool;
 import io.hydrion.module.table.tool.TableTool;
+import io.hydrion.tool.Tool;
 import io.hydrion.util.Version;
 import io.hydrion.util.text.Spelling;
 import java.io.PrintStream;

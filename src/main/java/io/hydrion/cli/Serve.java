@@ -6,7 +6,6 @@ import static io.hydrion.config.Directives.SHUTDOWN_ON_SIGINT;
 import static io.hydrion.config.Directives.SHUTDOWN_ON_SIGTERM;
 import static java.util.Objects.requireNonNull;
 
-import io.hydrion.cli.client.Tool;
 import io.hydrion.config.Config;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.FilesInUse;
@@ -17,6 +16,7 @@ import io.hydrion.engine.ServerLog;
 import io.hydrion.memory.HeapTrimmer;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.tool.Tool;
 import io.hydrion.util.Version;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.io.PidFile;

@@ -1,13 +1,13 @@
 package io.hydrion.cli;
 
-import io.hydrion.cli.client.ConnectionOptions;
-import io.hydrion.cli.client.ShellSession;
-import io.hydrion.cli.client.Tool;
 import io.hydrion.cli.shell.BulkPipe;
 import io.hydrion.cli.shell.Prompt;
 import io.hydrion.cli.shell.ReplyPrinter;
 import io.hydrion.cli.shell.ReplyPrinter.Style;
 import io.hydrion.cli.shell.Shell;
+import io.hydrion.tool.ConnectionOptions;
+import io.hydrion.tool.ShellSession;
+import io.hydrion.tool.Tool;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;

@@ -2,7 +2,7 @@ package io.hydrion.cluster;
 
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.session.PubSub;
+import io.hydrion.execution.pubsub.PubSub;
 import io.hydrion.execution.session.Session;
 import io.hydrion.memory.Copies;
 import io.hydrion.memory.NoMemoryException;

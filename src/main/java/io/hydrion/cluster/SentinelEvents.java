@@ -7,7 +7,7 @@ import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.SentinelAddress;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.config.Settings;
-import io.hydrion.execution.session.PubSub;
+import io.hydrion.execution.pubsub.PubSub;
 import io.hydrion.util.Bytes;
 
 /**

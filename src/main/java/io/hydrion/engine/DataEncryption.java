@@ -10,8 +10,8 @@ import static io.hydrion.config.Directives.ENCRYPTION_MIGRATE;
 
 import io.hydrion.cluster.raft.RaftEncryption;
 import io.hydrion.config.Settings;
-import io.hydrion.persistence.lifecycle.Persistence;
-import io.hydrion.persistence.lifecycle.Quarantine;
+import io.hydrion.durability.Persistence;
+import io.hydrion.durability.Quarantine;
 import io.hydrion.persistence.log.PersistenceBackends;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.io.Disk;

@@ -7,7 +7,6 @@ import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.Transaction;
 import io.hydrion.execution.state.Pause;
 import io.hydrion.execution.state.ServerFlags;
-import io.hydrion.execution.worker.HeldLocks;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.memory.SlabAllocator;

@@ -6,7 +6,6 @@ import io.hydrion.execution.session.Session;
 import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.execution.tracking.Tracker;
 import io.hydrion.execution.tracking.Tracking;
-import io.hydrion.execution.worker.CommandTimer;
 import io.hydrion.memory.BudgetException;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;

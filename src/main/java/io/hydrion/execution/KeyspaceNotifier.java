@@ -2,7 +2,7 @@ package io.hydrion.execution;
 
 import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.change.PostCommandTasks;
-import io.hydrion.execution.session.PubSub;
+import io.hydrion.execution.pubsub.PubSub;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.memory.BufferPool;

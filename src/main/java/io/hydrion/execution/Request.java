@@ -2,8 +2,8 @@ package io.hydrion.execution;
 
 import io.hydrion.config.Settings;
 import io.hydrion.execution.change.PostCommandTasks;
+import io.hydrion.execution.pubsub.PubSub;
 import io.hydrion.execution.session.InternalSession;
-import io.hydrion.execution.session.PubSub;
 import io.hydrion.execution.session.QueuedCommand;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.Transaction;

@@ -3,13 +3,13 @@ package io.hydrion.replication;
 import static io.hydrion.config.Directives.REPL_TIMEOUT;
 
 import io.hydrion.config.Settings;
+import io.hydrion.durability.DatasetLoader;
 import io.hydrion.execution.replay.ReplicationApplier;
 import io.hydrion.execution.session.AdmissionControl;
 import io.hydrion.execution.session.NoOutput;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.memory.NoMemoryException;
-import io.hydrion.persistence.lifecycle.DatasetLoader;
 import io.hydrion.persistence.log.AppendLog;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.protocol.RespClient;

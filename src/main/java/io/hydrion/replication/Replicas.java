@@ -13,11 +13,11 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.OutputBufferLimits.Limit;
+import io.hydrion.durability.SnapshotService;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.state.ServerFlags;
-import io.hydrion.persistence.lifecycle.SnapshotService;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.snapshot.Snapshot;

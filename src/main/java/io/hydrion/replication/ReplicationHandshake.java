@@ -8,8 +8,8 @@ import static io.hydrion.config.Directives.REPLICA_ANNOUNCE_PORT;
 import static io.hydrion.config.Directives.TLS_PORT;
 
 import io.hydrion.config.Settings;
-import io.hydrion.persistence.lifecycle.DatasetLoader;
-import io.hydrion.persistence.lifecycle.Quarantine;
+import io.hydrion.durability.DatasetLoader;
+import io.hydrion.durability.Quarantine;
 import io.hydrion.protocol.RespClient;
 import io.hydrion.security.acl.NodeLogin;
 import io.hydrion.security.acl.Users;

@@ -2,12 +2,12 @@ package io.hydrion.server;
 
 import io.hydrion.cluster.ReplicationGroup;
 import io.hydrion.config.Settings;
+import io.hydrion.durability.AppendLogService;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.dispatch.ClientLifecycle;
 import io.hydrion.execution.dispatch.Dispatcher;
 import io.hydrion.execution.session.AdmissionControl;
-import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.replication.Replication;
 import io.hydrion.security.tls.Tls;
 import io.hydrion.util.Scheduler;

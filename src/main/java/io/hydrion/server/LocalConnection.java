@@ -1,5 +1,6 @@
 package io.hydrion.server;
 
+import io.hydrion.durability.AppendLogService;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.PendingReplies;
@@ -8,7 +9,6 @@ import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.memory.Span;
-import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.log.LogFailure;
 import io.hydrion.persistence.log.LogWaiter;
 import io.hydrion.protocol.Replies;

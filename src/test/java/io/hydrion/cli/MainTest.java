@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
-import io.hydrion.cli.client.RespConnection;
 import io.hydrion.config.Config;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.Nightly;
 import io.hydrion.testing.Program;
 import io.hydrion.testing.TestPorts;
+import io.hydrion.tool.RespConnection;
 import io.hydrion.util.io.SocketNetwork;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;

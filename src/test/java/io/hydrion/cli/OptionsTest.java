@@ -2,7 +2,7 @@ package io.hydrion.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.hydrion.cli.client.ConnectionOptions;
+import io.hydrion.tool.ConnectionOptions;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.util.Set;

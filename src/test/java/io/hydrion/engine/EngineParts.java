@@ -3,10 +3,10 @@ package io.hydrion.engine;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.agent.ClusterAgent.Progress;
 import io.hydrion.cluster.migration.SlotMigrations;
+import io.hydrion.durability.SnapshotService;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.expiry.ActiveExpiry;
-import io.hydrion.persistence.lifecycle.SnapshotService;
 import org.jspecify.annotations.Nullable;
 
 /** The parts of an engine that tests drive directly. */

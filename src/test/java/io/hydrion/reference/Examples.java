@@ -3,12 +3,12 @@ package io.hydrion.reference;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.LocalDeployment;
-import io.hydrion.cli.client.ShellSession;
 import io.hydrion.cli.shell.ReplyPrinter;
 import io.hydrion.config.Config;
 import io.hydrion.engine.Modules;
 import io.hydrion.engine.Server;
 import io.hydrion.testing.ManualClock;
+import io.hydrion.tool.ShellSession;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.SocketNetwork;
 import io.hydrion.util.text.QuotedWords;

@@ -5,7 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
-import io.hydrion.persistence.lifecycle.ReplayedLogTest;
+import io.hydrion.durability.ReplayedLogTest;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.Program;

@@ -1,7 +1,7 @@
 package io.hydrion.cli.backup;
 
-import io.hydrion.cli.client.ConnectionOptions;
 import io.hydrion.protocol.RespReader.ReplyError;
+import io.hydrion.tool.ConnectionOptions;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Network;
 import io.hydrion.util.io.OsErrors;

@@ -1,9 +1,9 @@
 package io.hydrion.cli.backup;
 
-import io.hydrion.cli.client.RespConnection;
 import io.hydrion.persistence.rdb.FunctionDump;
 import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.replication.SnapshotTransfer;
+import io.hydrion.tool.RespConnection;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Network;
 import io.hydrion.util.io.OsErrors;

@@ -1,7 +1,7 @@
 package io.hydrion.cli.shell;
 
-import io.hydrion.cli.client.RespConnection;
 import io.hydrion.protocol.RespReader.ReplyError;
+import io.hydrion.tool.RespConnection;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package io.hydrion.cli.shell;
 
-import static io.hydrion.cli.client.ShellSession.word;
+import static io.hydrion.tool.ShellSession.word;
 
 import io.hydrion.config.Directive;
 import io.hydrion.protocol.RespReader.ReplyError;

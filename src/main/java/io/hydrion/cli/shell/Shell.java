@@ -1,10 +1,10 @@
 package io.hydrion.cli.shell;
 
-import static io.hydrion.cli.client.ShellSession.word;
+import static io.hydrion.tool.ShellSession.word;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import io.hydrion.cli.client.ShellSession;
 import io.hydrion.protocol.RespReader.ReplyError;
+import io.hydrion.tool.ShellSession;
 import io.hydrion.util.text.QuotedWords;
 import java.io.BufferedReader;
 import java.io.EOFException;

@@ -2,14 +2,14 @@ package io.hydrion.cluster.migration;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.topology.MetadataQuorum;
+import io.hydrion.durability.AppendLogService;
+import io.hydrion.durability.RdbSaver;
+import io.hydrion.durability.SnapshotService;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Transactions;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.expiry.ActiveExpiry;
-import io.hydrion.persistence.lifecycle.AppendLogService;
-import io.hydrion.persistence.lifecycle.RdbSaver;
-import io.hydrion.persistence.lifecycle.SnapshotService;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.Scheduler;
 

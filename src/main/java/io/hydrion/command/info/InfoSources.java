@@ -1,6 +1,7 @@
 package io.hydrion.command.info;
 
 import io.hydrion.cluster.Cluster;
+import io.hydrion.durability.Persistence;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.eviction.Reclaimer;
@@ -9,7 +10,6 @@ import io.hydrion.execution.metrics.HealthWarning;
 import io.hydrion.execution.metrics.InfoSection;
 import io.hydrion.execution.metrics.InstantaneousMetrics;
 import io.hydrion.execution.state.Pause;
-import io.hydrion.persistence.lifecycle.Persistence;
 import io.hydrion.replication.Replication;
 import io.hydrion.script.Scripts;
 import io.hydrion.security.tls.Tls;

@@ -9,10 +9,10 @@ import static io.hydrion.config.Directives.REPLICA_READ_ONLY;
 import static io.hydrion.config.Directives.REPL_BACKLOG_SIZE;
 
 import io.hydrion.config.Settings;
+import io.hydrion.durability.DatasetLoader;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.metrics.Metric;
 import io.hydrion.execution.metrics.MetricSink;
-import io.hydrion.persistence.lifecycle.DatasetLoader;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.PrimaryLink.State;

@@ -6,9 +6,9 @@ import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.BlockingOptions;
 import io.hydrion.config.Settings;
+import io.hydrion.durability.AppendLogService;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.log.AppendLog;
 import io.hydrion.persistence.log.FsyncPolicy;
 import io.hydrion.persistence.log.LogFailure;

@@ -1,7 +1,7 @@
 package io.hydrion.command.server;
 
 import io.hydrion.cluster.migration.SlotMigrations;
-import io.hydrion.persistence.lifecycle.DatasetPurge;
+import io.hydrion.durability.DatasetPurge;
 import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.Uninterruptibles;

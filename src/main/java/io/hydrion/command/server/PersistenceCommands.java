@@ -4,11 +4,11 @@ import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.Offload;
+import io.hydrion.durability.AofRewriter;
+import io.hydrion.durability.Persistence;
+import io.hydrion.durability.RdbSaver;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.persistence.lifecycle.AofRewriter;
-import io.hydrion.persistence.lifecycle.Persistence;
-import io.hydrion.persistence.lifecycle.RdbSaver;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import java.util.List;

@@ -1,7 +1,7 @@
 package io.hydrion.execution.change;
 
+import io.hydrion.execution.pubsub.PubSub;
 import io.hydrion.execution.session.DatabaseKey;
-import io.hydrion.execution.session.PubSub;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.WorkMemory;
 import java.nio.ByteBuffer;

@@ -1,8 +1,8 @@
 package io.hydrion.execution.dispatch;
 
 import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.pubsub.PubSub;
 import io.hydrion.execution.session.ClusterState;
-import io.hydrion.execution.session.PubSub;
 import io.hydrion.execution.session.Session;
 import io.hydrion.security.acl.User;
 import io.hydrion.security.acl.Users;

@@ -1,6 +1,6 @@
 package io.hydrion.execution.metrics;
 
-import io.hydrion.execution.session.MessageSender;
+import io.hydrion.execution.pubsub.MessageSender;
 import io.hydrion.execution.session.Session;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.OwnedBytes;

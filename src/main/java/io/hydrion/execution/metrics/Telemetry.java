@@ -4,7 +4,7 @@ import static io.hydrion.config.Directives.LATENCY_MONITOR_THRESHOLD;
 
 import io.hydrion.config.Settings;
 import io.hydrion.execution.metrics.CommandLog.Kind;
-import io.hydrion.execution.session.MessageSender;
+import io.hydrion.execution.pubsub.MessageSender;
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.spec.Arguments;
 import io.hydrion.protocol.spec.CommandFlags;

@@ -3,10 +3,10 @@ package io.hydrion.execution.session;
 import java.util.function.BooleanSupplier;
 
 /** One client's subscription to one name; true until it ends. */
-final class Subscription implements BooleanSupplier {
+public final class Subscription implements BooleanSupplier {
   private volatile boolean active = true;
 
-  void end() {
+  public void end() {
     active = false;
   }
 

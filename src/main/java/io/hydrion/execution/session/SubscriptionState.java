@@ -6,23 +6,35 @@ import java.util.Map;
 
 /** A client's subscriptions to channels and event streams. Part of a {@link Session}. */
 public final class SubscriptionState {
-  final Map<ByteKey, Subscription> channels = new LinkedHashMap<>();
+  private final Map<ByteKey, Subscription> channels = new LinkedHashMap<>();
 
-  final Map<ByteKey, Subscription> patterns = new LinkedHashMap<>();
+  private final Map<ByteKey, Subscription> patterns = new LinkedHashMap<>();
 
-  final Map<ByteKey, Subscription> shardChannels = new LinkedHashMap<>();
+  private final Map<ByteKey, Subscription> shardChannels = new LinkedHashMap<>();
 
-  volatile int channelCount;
+  private volatile int channelCount;
 
-  volatile int patternCount;
+  private volatile int patternCount;
 
-  volatile int shardChannelCount;
+  private volatile int shardChannelCount;
 
   private volatile int eventSubscriptions;
   private final Session session;
 
   SubscriptionState(Session session) {
     this.session = session;
+  }
+
+  public Map<ByteKey, Subscription> channels() {
+    return channels;
+  }
+
+  public Map<ByteKey, Subscription> patterns() {
+    return patterns;
+  }
+
+  public Map<ByteKey, Subscription> shardChannels() {
+    return shardChannels;
   }
 
   public int channelCount() {
@@ -53,7 +65,8 @@ public final class SubscriptionState {
     updateSubscribed();
   }
 
-  void updateSubscribed() {
+  /** Recounts the subscriptions; call it after changing one of the maps. */
+  public void updateSubscribed() {
     channelCount = channels.size();
     patternCount = patterns.size();
     shardChannelCount = shardChannels.size();

@@ -1,6 +1,6 @@
 package io.hydrion.execution.tracking;
 
-import io.hydrion.execution.session.MessageSender;
+import io.hydrion.execution.pubsub.MessageSender;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.TrackingState;
 import io.hydrion.memory.OwnedBytes;

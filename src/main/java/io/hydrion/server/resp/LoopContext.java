@@ -1,8 +1,8 @@
 package io.hydrion.server.resp;
 
+import io.hydrion.durability.AppendLogService;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.metrics.WorkerStats;
-import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.log.LogFailure;
 import io.hydrion.persistence.log.LogWaiter;
 import io.hydrion.util.time.Clock;

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
-import io.hydrion.cli.client.ShellSession;
 import io.hydrion.config.Config;
+import io.hydrion.tool.ShellSession;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.SocketNetwork;
 import java.io.ByteArrayOutputStream;

@@ -1,8 +1,8 @@
 package io.hydrion.module.event.tool;
 
-import io.hydrion.cli.client.ConnectionOptions;
-import io.hydrion.cli.client.Tool;
 import io.hydrion.module.event.client.EventClient;
+import io.hydrion.tool.ConnectionOptions;
+import io.hydrion.tool.Tool;
 import io.hydrion.util.text.Spelling;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;

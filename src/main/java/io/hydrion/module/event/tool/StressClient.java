@@ -1,11 +1,11 @@
 package io.hydrion.module.event.tool;
 
-import io.hydrion.cli.client.ConnectionOptions;
-import io.hydrion.cli.client.RespConnection;
 import io.hydrion.module.event.NewEvent;
 import io.hydrion.module.event.Selection;
 import io.hydrion.module.event.client.EventClient;
 import io.hydrion.module.event.store.EventStore;
+import io.hydrion.tool.ConnectionOptions;
+import io.hydrion.tool.RespConnection;
 import java.io.IOException;
 
 /** A client that waits for each reply, with one stream of events that it fills and reads. */

@@ -1,7 +1,7 @@
 package io.hydrion.module.table.tool;
 
-import io.hydrion.cli.client.Tool;
 import io.hydrion.module.table.gpu.SelfTest;
+import io.hydrion.tool.Tool;
 import io.hydrion.util.text.Spelling;
 import java.io.PrintStream;
 import java.util.List;

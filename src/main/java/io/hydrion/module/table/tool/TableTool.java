@@ -1,13 +1,13 @@
 package io.hydrion.module.table.tool;
 
-import io.hydrion.cli.client.ConnectionOptions;
-import io.hydrion.cli.client.ShellSession;
-import io.hydrion.cli.client.Tool;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.format.LoadOptions;
+import io.hydrion.tool.ConnectionOptions;
+import io.hydrion.tool.ShellSession;
+import io.hydrion.tool.Tool;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;

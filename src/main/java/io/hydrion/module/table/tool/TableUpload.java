@@ -1,8 +1,7 @@
 package io.hydrion.module.table.tool;
 
-import static io.hydrion.cli.client.ShellSession.bytes;
+import static io.hydrion.tool.ShellSession.bytes;
 
-import io.hydrion.cli.client.ShellSession;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Column;
@@ -19,6 +18,7 @@ import io.hydrion.module.table.format.TableLog;
 import io.hydrion.module.table.plan.Field;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespReader.ReplyError;
+import io.hydrion.tool.ShellSession;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.hydrion.util.text.Printable;

@@ -1,0 +1,684 @@
+package io.hydrion.durability;
+
+import static io.hydrion.config.Directives.AOF_DISABLE_AUTO_GC;
+import static io.hydrion.config.Directives.AOF_LOAD_TRUNCATED;
+import static io.hydrion.config.Directives.AOF_TIMESTAMP_ENABLED;
+import static io.hydrion.config.Directives.APPENDFSYNC;
+import static io.hydrion.config.Directives.APPENDONLY;
+import static io.hydrion.config.Directives.DIR;
+import static io.hydrion.config.Directives.LOG_FORMAT;
+import static io.hydrion.config.Directives.NO_APPENDFSYNC_ON_REWRITE;
+import static io.hydrion.config.Directives.SAVE;
+import static io.hydrion.config.Directives.WAL_CHECKPOINTS;
+import static io.hydrion.config.Directives.WAL_LOAD_DAMAGED;
+
+import io.hydrion.config.Settings;
+import io.hydrion.execution.CommandExecutor;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.state.ServerFlags;
+import io.hydrion.persistence.aof.AofDirectory;
+import io.hydrion.persistence.log.AppendLog;
+import io.hydrion.persistence.log.FsyncPolicy;
+import io.hydrion.persistence.log.Journal;
+import io.hydrion.persistence.log.LogDirectory;
+import io.hydrion.persistence.log.LogDirectory.LoadOptions;
+import io.hydrion.persistence.log.LogDirectory.LoadSummary;
+import io.hydrion.persistence.log.LogFailure;
+import io.hydrion.persistence.log.LogRewrite;
+import io.hydrion.persistence.log.LogWaiter;
+import io.hydrion.persistence.log.PersistenceBackend;
+import io.hydrion.persistence.log.PersistenceBackends;
+import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
+import io.hydrion.store.Keyspace;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.OsErrors;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Supplier;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The append log: loads it at startup, opens and closes it as the settings demand, and makes
+ * replies wait for it. {@link AofRewriter} rewrites it. Thread-safe.
+ */
+public final class AppendLogService implements AutoCloseable {
+  /*
+   * A log starts in one of two ways. At startup the server continues the existing log or creates an
+   * empty one. While the server runs, or if keys came from an RDB file, the log starts with a
+   * rewrite: effects are appended from the moment of the snapshot, but replies wait for them only
+   * once the snapshot is installed (`acknowledges`). A log that has failed permanently is rewritten
+   * too, because it can only continue in a new file.
+   *
+   * `lock` guards the switch from one log to another. A thread may hold shard locks when it takes
+   * `lock`, but never waits for one while it has it; so a log is started under all shard locks, and
+   * closed without.
+   */
+  private static final Logger LOG = LogManager.getLogger(AppendLogService.class);
+
+  private final ServerContext context;
+  private final CommandExecutor executor;
+  private final Journal journal;
+  private final RdbSaver rdbSaver;
+  private final DatasetLoader loading;
+  private final AofRewriter aofRewriter;
+  private final Settings settings;
+  private final SnapshotService snapshots;
+  private final Disk disk;
+  private final PersistenceBackend backend;
+  private final DirectoryLock directoryLock;
+  private final LogFailureReporter report;
+
+  private final ReentrantLock lock = new ReentrantLock();
+
+  /** A log that the next rewrite will start. */
+  private volatile @Nullable AppendLog pending;
+
+  /** Whether replies wait for the log. */
+  private volatile boolean acknowledges;
+
+  private volatile boolean wanted;
+
+  /** Whether a log that is off holds an earlier state of this server's keys. */
+  private volatile boolean hasWritten;
+
+  /** No more logs are started: the server is shutting down. */
+  private volatile boolean closed;
+
+  private final List<Runnable> onEnd = new CopyOnWriteArrayList<>();
+  private volatile long endPosition;
+  private volatile long writeDelayMicros;
+
+  public AppendLogService(
+      ServerContext context,
+      CommandExecutor executor,
+      SnapshotService snapshots,
+      RdbSaver rdbSaver,
+      DatasetLoader loading) {
+    disk = context.disk();
+    this.context = context;
+    this.executor = executor;
+    this.rdbSaver = rdbSaver;
+    this.loading = loading;
+    this.snapshots = snapshots;
+    journal = context.journal();
+    settings = context.settings();
+    backend = PersistenceBackends.named(settings.get(LOG_FORMAT), LOG_FORMAT::error);
+    directoryLock = new DirectoryLock(settings, disk);
+    report = new LogFailureReporter(context.clock());
+    aofRewriter =
+        new AofRewriter(
+            settings, context.clock(), context.timers(), this, snapshots, rdbSaver, loading);
+    context.flags().refuseWrites(ServerFlags.CANNOT_LOG, this::writeError);
+  }
+
+  private @Nullable String writeError() {
+    LogFailure why = failure();
+    return why == null ? null : "MISCONF Errors writing to the AOF file: " + why.text();
+  }
+
+  /** The rewriting of the log. */
+  public AofRewriter aofRewriter() {
+    return aofRewriter;
+  }
+
+  // ---- state
+
+  /** The log that effects go to; null while there is none. */
+  public @Nullable AppendLog log() {
+    return journal.log();
+  }
+
+  /** Whether the settings demand a log. */
+  public boolean isWanted() {
+    return wanted;
+  }
+
+  /** Whether a log is wanted but does not have its snapshot yet. */
+  public boolean isIncomplete() {
+    return wanted && (log() == null || !acknowledges);
+  }
+
+  /** Why nothing is acknowledged; null when all is well or no reply waits for the log. */
+  public @Nullable LogFailure failure() {
+    AppendLog current = log();
+    return current == null || !acknowledges ? null : current.failure();
+  }
+
+  // ---- acknowledging
+
+  /** Whether a reply that waits for a log position may be sent. */
+  public boolean isAcknowledged(long position) {
+    AppendLog current = log();
+    return current == null || !acknowledges || current.isAcknowledged(position);
+  }
+
+  /**
+   * Asks whether a reply may be sent, and writes the log if necessary.
+   *
+   * @return true when it may; false when the waiter will be notified
+   */
+  public boolean whenAcknowledged(long position, LogWaiter waiter) {
+    AppendLog current = log();
+    return current == null || !acknowledges || current.whenAcknowledged(position, waiter);
+  }
+
+  /** See {@link AppendLog#trySync}; only for threads that nobody interrupts. */
+  public boolean trySync(long position) {
+    AppendLog current = log();
+    return current == null || !acknowledges || current.trySync(position);
+  }
+
+  /** See {@link AppendLog#gatherNanos}. */
+  public long gatherNanos() {
+    AppendLog current = log();
+    return current == null || !acknowledges ? 0 : current.gatherNanos();
+  }
+
+  private static UncheckedIOException failed(LogFailure why) {
+    return new UncheckedIOException(new IOException("the append log has failed: " + why.text()));
+  }
+
+  /**
+   * Waits until everything up to a log position may be acknowledged.
+   *
+   * @throws UncheckedIOException when the log has failed, so that it may be lost
+   */
+  public void await(long position) {
+    if (position == 0 || isAcknowledged(position)) {
+      return;
+    }
+    CompletableFuture<@Nullable LogFailure> told = new CompletableFuture<>();
+    LogWaiter waiter =
+        new LogWaiter() {
+          @Override
+          public void reached(long reached) {
+            told.complete(null);
+          }
+
+          @Override
+          public void failed(long failed, LogFailure why) {
+            told.complete(why);
+          }
+        };
+    if (!whenAcknowledged(position, waiter)) {
+      LogFailure why = told.join();
+      if (why != null) {
+        throw failed(why);
+      }
+    }
+  }
+
+  // ---- start and end
+
+  /**
+   * Loads the data directory, and continues its log if the settings demand one.
+   *
+   * @param saves whether the RDB file is saved as the settings demand
+   * @throws IOException when that fails; the message is for the administrator
+   */
+  public void start(boolean saves) throws IOException {
+    if (settings.get(APPENDONLY) || (saves && !settings.get(SAVE).isEmpty())) {
+      directoryLock.acquire();
+    }
+    if (!settings.get(APPENDONLY)) {
+      rdbSaver.load();
+      return;
+    }
+    LogDirectory directory = directory();
+    createDirectory();
+    if (directory.exists()) {
+      wanted = true;
+      load(directory);
+      if (wanted && !isPending()) { // nobody has turned it off while it was loaded
+        resumeLoaded(directory);
+      }
+    } else if (hasOtherLog()) {
+      throw new IOException(
+          "There is an append log, but not in the format that log-format demands ("
+              + settings.get(LOG_FORMAT)
+              + ")");
+    } else {
+      rdbSaver.load();
+      Keyspace keyspace = context.keyspace();
+      if (keyspace.isEmpty()
+          && keyspace.stores().all().isEmpty()
+          && keyspace.catalog().entries().isEmpty()) {
+        resume(directory);
+      } else {
+        startWithSnapshot();
+      }
+    }
+  }
+
+  private void createDirectory() throws IOException {
+    String name = backend.directoryName(settings);
+    try {
+      disk.createDirectory(settings.resolve(name));
+    } catch (IOException e) {
+      String text = "Can't open or create append-only dir " + name + ": " + OsErrors.text(e);
+      throw new IOException(text, e);
+    }
+  }
+
+  /** Continues the log of a directory, or creates an empty one. */
+  private void resume(LogDirectory directory) throws IOException {
+    AppendLog begun = new AppendLog(directory, context.clock(), policy());
+    try {
+      begun.resume(snapshots.emptyLogBase());
+    } catch (IOException e) {
+      String text = "Write error writing append only file on disk: " + OsErrors.text(e);
+      throw new IOException(text, e);
+    }
+    if (directory instanceof AofDirectory aof) {
+      journal.begin(aof.offset());
+    }
+    wanted = true;
+    use(begun, true);
+  }
+
+  /** On a full disk, the server starts all the same, and refuses writes until it has a new log. */
+  private void resumeLoaded(LogDirectory directory) throws IOException {
+    try {
+      resume(directory);
+    } catch (IOException e) {
+      AppendLog failed = new AppendLog(directory(), context.clock(), policy());
+      failed.prepareAfter(e);
+      use(failed, true);
+    }
+  }
+
+  private void startWithSnapshot() throws IOException {
+    wanted = true;
+    if (!aofRewriter.rewrite()) {
+      throw new IOException("The append log cannot be started, see the server's log");
+    }
+  }
+
+  /** Creates a log that the next rewrite starts. */
+  private void prepare() throws IOException {
+    AppendLog next = new AppendLog(directory(), context.clock(), policy());
+    next.prepare(endPosition);
+    pending = next;
+  }
+
+  private void use(AppendLog begun, boolean isWhole) {
+    begun.timestamps(settings.get(AOF_TIMESTAMP_ENABLED));
+    begun.delayWrites(writeDelayMicros);
+    begun.onFailure(
+        why -> {
+          restrict(why);
+          report.report(why);
+        });
+    begun.start();
+    acknowledges = isWhole;
+    journal.setLog(begun);
+    restrict(begun.failure());
+  }
+
+  private void restrict(@Nullable LogFailure why) {
+    context.flags().restrict(ServerFlags.CANNOT_LOG, why != null && acknowledges);
+  }
+
+  /** Delays each write to the log by this many microseconds, for tests. */
+  public void delayWrites(long micros) {
+    writeDelayMicros = micros;
+    AppendLog current = log();
+    if (current != null) {
+      current.delayWrites(micros);
+    }
+  }
+
+  private void stop() {
+    stop(() -> Bytes.EMPTY);
+  }
+
+  /**
+   * Closes the log.
+   *
+   * @param last see {@link Journal#endLog}
+   */
+  private void stop(Supplier<byte[]> last) {
+    lock.lock();
+    try {
+      hasWritten = hasWritten || (wanted && !isPending());
+      wanted = false;
+      aofRewriter.drop();
+      closeLog(last);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private void closeLog(Supplier<byte[]> last) {
+    assert lock.isHeldByCurrentThread();
+    pending = null;
+    AppendLog current = log();
+    if (current == null) {
+      return;
+    }
+    long offset = journal.endLog(last);
+    current.onFailure(why -> {});
+    try {
+      current.close();
+      if (current.directory() instanceof AofDirectory aof) {
+        aof.endAt(offset);
+      }
+    } catch (IOException e) {
+      LOG.error("Closing the append log failed: {}", e.toString());
+    }
+    endPosition = current.appendedPosition();
+    restrict(null);
+  }
+
+  @Override
+  public void close() {
+    closed = true;
+    if (log() != null) {
+      LOG.info("Calling fsync() on the AOF file.");
+    }
+    stop(this::offsetMarker);
+    if (directoryLock.isHeld()) {
+      onEnd.forEach(Runnable::run);
+    }
+    directoryLock.close();
+  }
+
+  /**
+   * Writes the log with a marker of where it ends in the replication stream, so that a replica can
+   * resume there after a crash. Only for the thread that applies the primary's changes.
+   */
+  public void recordPosition() {
+    AppendLog current = log();
+    if (current != null) {
+      journal.appendMarker(offsetMarker());
+      current.write();
+    }
+  }
+
+  /**
+   * Says where the log ends in the replication stream. A replica's changes reach the log and the
+   * stream one after the other, so it must be between two commands.
+   */
+  private byte[] offsetMarker() {
+    Replication replicationOffset = snapshots.replicationOffset();
+    return replicationOffset.id().isEmpty()
+        ? Bytes.EMPTY
+        : ReplicationOffsetMarker.of(replicationOffset);
+  }
+
+  /**
+   * Adds a task to run when everything has been saved, and the data directory is still this
+   * server's; not called by servers that save nothing.
+   */
+  public void onEnd(Runnable task) {
+    onEnd.add(task);
+  }
+
+  // ---- loading
+
+  private void load(LogDirectory directory) throws IOException {
+    long began = context.clock().nanos();
+    loading.begin(0);
+    LogReplay replay = new LogReplay(context, executor, loading);
+    LoadOptions options =
+        new LoadOptions(settings.get(AOF_LOAD_TRUNCATED), settings.get(WAL_LOAD_DAMAGED));
+    LoadSummary summary = directory.load(replay, options);
+    replay.flush();
+    loading.setReplicationOffset(replay.replicationOffset());
+    double took = (context.clock().nanos() - began) / 1e9;
+    LOG.info("DB loaded from append only file: {} bytes in {} seconds", summary.bytes(), took);
+  }
+
+  /**
+   * Replaces the running server's keys by those of the log (DEBUG LOADAOF), while all clients wait.
+   *
+   * @return false when that failed; then some keys may be missing
+   */
+  public boolean reload() {
+    Keyspace keyspace = context.keyspace();
+    boolean isAlone =
+        keyspace.locks().beginUndeclaredAccess(Long.MAX_VALUE); // no function runs either
+    assert isAlone;
+    keyspace.locks().lock(keyspace.allShards());
+    try {
+      AppendLog current = log();
+      journal.flush();
+      if (aofRewriter.isRunning() || (current != null && !current.sync())) {
+        return false;
+      }
+      LogDirectory directory = directory();
+      loading.clear();
+      if (directory.exists()) {
+        load(directory);
+      }
+      return true;
+    } catch (IOException e) {
+      LOG.error("Error trying to load the AOF files: {}", e.getMessage());
+      return false;
+    } finally {
+      keyspace.locks().unlock(keyspace.allShards());
+      keyspace.locks().endUndeclaredAccess();
+    }
+  }
+
+  // ---- settings
+
+  /** Follows the settings. */
+  public void applySettings() {
+    settings.onChange(APPENDONLY, s -> switchLog(s.get(APPENDONLY)));
+    settings.addListener(this::updatePolicy, APPENDFSYNC, NO_APPENDFSYNC_ON_REWRITE);
+    settings.addListener(
+        this::updateDirectory, AOF_TIMESTAMP_ENABLED, AOF_DISABLE_AUTO_GC, WAL_CHECKPOINTS);
+    settings.onChange(DIR, s -> move());
+    settings.onChange(SAVE, s -> rdbSaver.isSavingWanted() ? directoryLock.take() : null);
+  }
+
+  /** Moves to another directory; returns the reason for a failure. */
+  private @Nullable String move() {
+    return wanted || log() != null
+        ? "Changing directory: the append log is open in this one, turn appendonly off before"
+        : directoryLock.move();
+  }
+
+  /** Applies the fsync policy, which may be relaxed during a rewrite. */
+  void updatePolicy() {
+    AppendLog current = log();
+    if (current != null) {
+      current.policy(policy());
+    }
+  }
+
+  private void updateDirectory() {
+    AppendLog current = log();
+    if (current != null) {
+      current.timestamps(settings.get(AOF_TIMESTAMP_ENABLED));
+      current.directory().configure(settings);
+    }
+  }
+
+  /** Replaces all keys. */
+  @FunctionalInterface
+  public interface Replacement {
+    void run() throws IOException;
+  }
+
+  /**
+   * Replaces all keys, and starts the log anew if there is one: until it has been rewritten, the
+   * files have the old keys.
+   */
+  public void replaceKeys(Replacement replacing) throws IOException {
+    boolean isLogged = wanted;
+    stop();
+    try {
+      replacing.run();
+    } finally {
+      if (isLogged && switchLog(true) != null) {
+        LOG.error("The keys of the primary are not logged");
+      }
+    }
+  }
+
+  /** Turns the log on or off; returns the reason for a failure. */
+  private @Nullable String switchLog(boolean on) {
+    if (!on) {
+      stop();
+    } else if (!wanted) {
+      try {
+        directoryLock.acquire();
+        lock.lock();
+        try {
+          if (log()
+              == null) { // otherwise it is already being rewritten (BGREWRITEAOF) and just stays
+            prepare();
+          }
+        } finally {
+          lock.unlock();
+        }
+      } catch (IOException e) {
+        LOG.error("Unable to turn on AOF: {}", e.toString());
+        return "Unable to turn on AOF. Check server logs.";
+      }
+      wanted = true;
+      aofRewriter.checkSoon(); // takes locks that the caller may not wait for
+    }
+    return null;
+  }
+
+  private LogDirectory directory() {
+    return backend.directory(disk, settings);
+  }
+
+  /** The logs of the backends that are not used. */
+  private List<LogDirectory> otherDirectories() {
+    return PersistenceBackends.ALL.stream()
+        .filter(other -> !other.equals(backend))
+        .map(other -> other.directory(disk, settings))
+        .toList();
+  }
+
+  private boolean hasOtherLog() throws IOException {
+    for (LogDirectory other : otherDirectories()) {
+      if (other.exists()) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private FsyncPolicy policy() {
+    boolean spared = aofRewriter.isUnderWay() && settings.get(NO_APPENDFSYNC_ON_REWRITE);
+    return spared ? FsyncPolicy.NO : FsyncPolicy.of(settings.get(APPENDFSYNC));
+  }
+
+  // ---- purging
+
+  /** Locks the data directory until the server stops, unless it has done so already. */
+  void lockDirectory() throws IOException {
+    directoryLock.acquire();
+  }
+
+  /**
+   * Leaves no file of the log that is older than this call. A log that is turned off is rewritten
+   * too, since a later start may load it. The caller has the right to make a snapshot.
+   */
+  void purge() throws IOException {
+    if (hasOtherLog()) {
+      throw new IOException("there is an append log in another format than log-format; remove it");
+    }
+    LogDirectory own = directory();
+    if (!wanted && !hasWritten && own.exists()) { // it may be the only copy of other data
+      throw new IOException("there is an append log that this server has not loaded; remove it");
+    } else if (wanted || own.exists()) {
+      lockDirectory();
+      aofRewriter.purge();
+    } else if (!disk.list(settings.resolve(backend.directoryName(settings))).isEmpty()) {
+      lockDirectory();
+      own.purge(); // of a log that never had its snapshot
+    }
+    for (LogDirectory other : otherDirectories()) {
+      other.purge();
+    }
+  }
+
+  // ---- around a rewrite
+
+  /** Whether the next rewrite starts a log. */
+  boolean isPending() {
+    return pending != null;
+  }
+
+  /** Whether nothing may be rewritten any more because the server is shutting down. */
+  boolean isClosed() {
+    return closed;
+  }
+
+  /** Called when a rewrite begins; creates a log if there is none, even if none is wanted. */
+  void beforeRewrite() throws IOException {
+    if (log() == null && pending == null) {
+      prepare();
+    }
+    updatePolicy();
+  }
+
+  /**
+   * Begins rewriting the log at the moment of its snapshot, while nothing can change.
+   *
+   * @return null when the log has been turned off meanwhile
+   */
+  @Nullable LogRewrite cut() {
+    lock.lock();
+    try {
+      AppendLog next = pending;
+      pending = null;
+      if (next == null || closed) {
+        AppendLog current = log();
+        return current == null ? null : cut(current);
+      }
+      LogRewrite rewrite = cut(next);
+      use(next, false);
+      return rewrite;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private LogRewrite cut(AppendLog at) {
+    journal.flush();
+    if (at.directory() instanceof AofDirectory aof) {
+      aof.setOffset(journal.offset());
+    }
+    return at.cut();
+  }
+
+  /**
+   * Called when the rewrite of a log has ended.
+   *
+   * @param worked whether it has been installed: the log is whole
+   */
+  void afterRewrite(AppendLog rewritten, boolean worked) {
+    lock.lock();
+    try {
+      if (log() != rewritten) {
+        return; // it has been turned off meanwhile
+      }
+      acknowledges |= worked;
+      restrict(rewritten.failure());
+      if (!wanted) { // BGREWRITEAOF of a server without a log
+        hasWritten = hasWritten || worked;
+        closeLog(() -> Bytes.EMPTY);
+        if (worked && rewritten.directory() instanceof AofDirectory aof) {
+          aof.endWithBase();
+        }
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+}

@@ -1,0 +1,79 @@
+package io.hydrion.durability;
+
+import io.hydrion.config.Settings;
+import io.hydrion.util.io.Disk;
+import java.io.Closeable;
+import java.io.IOException;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/** Keeps other servers out of the data directory. Thread-safe. */
+final class DirectoryLock implements AutoCloseable {
+  private static final Logger LOG = LogManager.getLogger(DirectoryLock.class);
+
+  private final Settings settings;
+  private final Disk disk;
+  private @Nullable Closeable held;
+
+  DirectoryLock(Settings settings, Disk disk) {
+    this.settings = settings;
+    this.disk = disk;
+  }
+
+  /**
+   * Locks the directory, unless this server already holds it.
+   *
+   * @throws IOException when another server uses it
+   */
+  synchronized void acquire() throws IOException {
+    if (held == null) {
+      held = disk.lock(settings.resolve(Persistence.LOCK_FILE));
+    }
+  }
+
+  synchronized boolean isHeld() {
+    return held != null;
+  }
+
+  /** As {@link #acquire}, but returns the reason for a failure. */
+  @Nullable String take() {
+    try {
+      acquire();
+      return null;
+    } catch (IOException e) {
+      return e.getMessage();
+    }
+  }
+
+  /**
+   * Locks the directory that the settings now name and releases the old one; returns the reason for
+   * a failure.
+   */
+  synchronized @Nullable String move() {
+    Closeable old = held;
+    if (old == null) {
+      return null;
+    }
+    try {
+      held = disk.lock(settings.resolve(Persistence.LOCK_FILE));
+      old.close();
+      return null;
+    } catch (IOException e) {
+      return "Changing directory: " + e.getMessage();
+    }
+  }
+
+  @Override
+  public synchronized void close() {
+    Closeable old = held;
+    held = null;
+    if (old != null) {
+      try {
+        old.close();
+      } catch (IOException e) {
+        LOG.warn("Cannot release the lock of the directory: {}", e.toString());
+      }
+    }
+  }
+}

@@ -1,0 +1,153 @@
+package io.hydrion.durability;
+
+import static io.hydrion.config.Directives.KEY_LOAD_DELAY;
+
+import io.hydrion.config.Settings;
+import io.hydrion.execution.CommandExecutor;
+import io.hydrion.execution.Request;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.Worker;
+import io.hydrion.execution.replay.RecordedCommands;
+import io.hydrion.execution.session.NoOutput;
+import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.SessionAddresses;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.persistence.log.LogDamageException;
+import io.hydrion.persistence.log.LogSink;
+import io.hydrion.persistence.rdb.KeyspaceLoader;
+import io.hydrion.persistence.rdb.RdbFileReader;
+import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.protocol.Errors;
+import io.hydrion.util.io.Disk;
+import java.io.IOException;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+
+/**
+ * Restores keys from an append log: loads its snapshot and replays its commands. They run as they
+ * first did, whatever the time is now: expired keys stay until everything is loaded, and nothing is
+ * refused, counted, published or logged again. Belongs to one thread.
+ */
+final class LogReplay implements LogSink, RecordedCommands.Target {
+  private static final Logger LOG = LogManager.getLogger(LogReplay.class);
+
+  /**
+   * Records are batched up to this many bytes, so that their lookups can be prefetched together.
+   */
+  private static final int GATHERED_MAX = 64 * 1024;
+
+  private final Settings settings;
+  private final CommandExecutor executor;
+  private final DatasetLoader loading;
+  private final Worker worker;
+  private final RecordedCommands commands;
+  private byte[] gathered = new byte[GATHERED_MAX];
+  private int length;
+  private String file = "";
+  private long delayNanos;
+  private Replication replicationOffset = Replication.NONE;
+
+  LogReplay(ServerContext context, CommandExecutor executor, DatasetLoader loading) {
+    settings = context.settings();
+    this.executor = executor;
+    this.loading = loading;
+    worker = Worker.replaying(context);
+    Session session =
+        new Session(0, new NoOutput(), SessionAddresses.NONE, context.clock().millis());
+    session.decoder().setAuthenticated(true);
+    session.decoder().setBulkLengthMax(Integer.MAX_VALUE);
+    worker.out().setMuted(true);
+    worker.out().setErrorListener(LogReplay::failIfOutOfMemory);
+    commands = new RecordedCommands(context, worker, session);
+  }
+
+  /** To go on would lose an acknowledged change. */
+  private static void failIfOutOfMemory(String error) {
+    if (Errors.isOutOfMemory(error)) {
+      throw new NoMemoryException(error);
+    }
+  }
+
+  @Override
+  public long snapshot(Disk.Input in, String name) throws IOException {
+    RdbFileReader reader = loading.newReader(in);
+    try (KeyspaceLoader loader = loading.newLoader(true, false)) {
+      reader.read(loader);
+      loading.loaded(loader, false);
+      replicationOffset = loading.replicationOffset();
+      return reader.offset();
+    } catch (RdbFormatException e) {
+      throw new LogDamageException(
+          name, e.offset(), "Error reading the RDB preamble of " + name + ": " + e.getMessage());
+    }
+  }
+
+  @Override
+  public void file(String name) throws IOException {
+    flush();
+    file = name;
+  }
+
+  @Override
+  public void record(byte[] a, int off, int len) throws IOException {
+    replicationOffset = ReplicationOffsetMarker.read(a, off, len);
+    if (len > GATHERED_MAX - length) {
+      flush();
+    }
+    if (len > GATHERED_MAX) {
+      run(a, off, off + len);
+    } else {
+      System.arraycopy(a, off, gathered, length, len);
+      length += len;
+    }
+  }
+
+  @Override
+  public void progress(long read, long total) {
+    loading.progress(read, total);
+  }
+
+  @Override
+  public void logMessage(String text) {
+    LOG.warn(text);
+  }
+
+  /** Where the log ends in the replication stream, as far as it says so. */
+  Replication replicationOffset() {
+    return replicationOffset;
+  }
+
+  /** Runs the batched commands; to be called at the end. */
+  void flush() throws IOException {
+    int n = length;
+    length = 0;
+    run(gathered, 0, n);
+  }
+
+  private void run(byte[] a, int from, int end) throws IOException {
+    worker.readClock();
+    delayNanos = settings.get(KEY_LOAD_DELAY) * 1000L;
+    if (commands.read(a, from, end, this) != end) {
+      refuse("Bad file format");
+    }
+  }
+
+  @Override
+  public void run(Request request, int end) throws IOException {
+    try {
+      executor.replay(worker, request);
+    } catch (NoMemoryException e) {
+      throw new IOException(
+          "Out of memory while running the append only file again. Its files are unchanged. Start"
+              + " with more memory; a lower maxmemory applies after loading.",
+          e);
+    }
+    KeyspaceLoader.delay(delayNanos);
+  }
+
+  @Override
+  public void refuse(String why) throws IOException {
+    throw new IOException(why + " reading the append only file " + file);
+  }
+}

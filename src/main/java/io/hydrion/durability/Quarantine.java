@@ -1,0 +1,249 @@
+package io.hydrion.durability;
+
+import static io.hydrion.config.Directives.CLUSTER_QUARANTINE_SECONDS;
+import static io.hydrion.config.Directives.CLUSTER_QUARANTINE_SIZE;
+import static io.hydrion.config.Directives.DIR;
+
+import io.hydrion.config.Settings;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.persistence.rdb.RdbFileWriter;
+import io.hydrion.util.Scheduler;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.OsErrors;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
+import java.util.regex.Pattern;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The RDB files in which a node of a cluster quarantines data before it drops it, when no other
+ * node is known to have that data. Thread-safe.
+ */
+public final class Quarantine {
+  private static final Logger LOG = LogManager.getLogger(Quarantine.class);
+
+  /** The name of their directory. */
+  public static final String DIRECTORY = "quarantine";
+
+  /** Named like other unfinished snapshots, which DISK.PURGE and a change of keys delete. */
+  private static final String UNFINISHED = "temp-0-quarantine.rdb";
+
+  private static final Pattern NAME = Pattern.compile("\\d{8}-\\d{6}-\\d{3}-[a-z-]+\\.rdb");
+  private static final DateTimeFormatter TIME =
+      DateTimeFormatter.ofPattern("uuuuMMdd-HHmmss-SSS").withZone(ZoneOffset.UTC);
+
+  private static final int FILES_MAX = 100;
+  private static final long CHECK_MILLIS = 10_000;
+
+  /** Each attempt on a full disk takes the last free space from the logs for a while. */
+  private static final long RETRY_MILLIS = 30_000;
+
+  private record Failure(String reason, long atMillis) {}
+
+  private final ServerContext context;
+  private final Settings settings;
+  private final SnapshotService snapshots;
+  private final Disk disk;
+
+  /** Held while files are written or deleted. */
+  private final ReentrantLock lock = new ReentrantLock();
+
+  private volatile boolean isStarted;
+  private volatile int count;
+  private volatile @Nullable Failure failure;
+
+  /** The time in the latest name, in ms since the epoch. Guarded by the lock. */
+  private long namedMillis;
+
+  public Quarantine(ServerContext context, SnapshotService snapshots) {
+    disk = context.disk();
+    this.context = context;
+    this.snapshots = snapshots;
+    settings = context.settings();
+  }
+
+  /** Called for a node that has a directory of its own. Other servers quarantine nothing. */
+  public void start(Scheduler timers) {
+    isStarted = true;
+    settings.addListener(() -> failure = null, CLUSTER_QUARANTINE_SECONDS);
+    check();
+    timers.every(CHECK_MILLIS, () -> Thread.startVirtualThread(this::check));
+  }
+
+  public boolean isStarted() {
+    return isStarted;
+  }
+
+  public boolean isOn() {
+    return isStarted && settings.get(CLUSTER_QUARANTINE_SECONDS) > 0;
+  }
+
+  /** How many files there were some seconds ago. */
+  public int count() {
+    return count;
+  }
+
+  /**
+   * Why this node keeps data that it should drop, and what ends that, without a subject; or null.
+   */
+  public @Nullable String problem() {
+    Failure last = recentFailure(3 * RETRY_MILLIS);
+    return last == null
+        ? null
+        : "has data that no other may have, and cannot quarantine it (%s). Free space in its directory, or give the data up with CONFIG SET cluster-quarantine-seconds 0."
+            .formatted(last.reason);
+  }
+
+  /** Whether an attempt has just failed, so that the next one should wait. */
+  public boolean isBackingOff() {
+    return recentFailure(RETRY_MILLIS) != null;
+  }
+
+  private @Nullable Failure recentFailure(long millis) {
+    Failure last = failure;
+    return last != null && context.clock().monotonicMillis() - last.atMillis < millis ? last : null;
+  }
+
+  /**
+   * Writes and syncs a file, unless this is {@link #isOn off}.
+   *
+   * @param reason for the file's name: lower-case words with hyphens
+   * @param slots whose keys it gets; null: all
+   * @param rest what follows the keys
+   * @param isAborted checked repeatedly; if true, this fails
+   * @return the file; null when this is off
+   * @throws IOException when there is no such file: the caller must keep the data
+   */
+  public @Nullable Path save(
+      String reason, @Nullable BitSet slots, RdbFileWriter.Part rest, BooleanSupplier isAborted)
+      throws IOException {
+    if (!isOn()) {
+      return null;
+    } else if (isBackingOff()) {
+      throw new IOException("This node " + problem());
+    } else if (!context.keyspace().shard(0).isHeld()) {
+      lock.lock();
+    } else if (!lock.tryLock()) { // its holder may need the caller's shards
+      throw new IOException("other data is being quarantined; try again");
+    }
+    Path unfinished = settings.resolve(UNFINISHED);
+    try {
+      long keys = snapshots.writeCopy(slots, rest, unfinished, isAborted);
+      namedMillis = Math.max(namedMillis + 1, context.clock().millis());
+      Path file = directory().resolve(stamp(namedMillis) + "-" + reason + ".rdb");
+      disk.createDirectory(directory());
+      disk.rename(unfinished, file);
+      disk.syncDirectory(directory());
+      disk.syncDirectory(settings.get(DIR));
+      failure = null;
+      LOG.warn(
+          "Data that no other node is known to have, with {} keys, has been quarantined in {}. It"
+              + " stays for at most {} s; hydrion cluster reimport brings it back.",
+          keys,
+          file,
+          settings.get(CLUSTER_QUARANTINE_SECONDS));
+      prune(true);
+      return file;
+    } catch (IOException e) {
+      snapshots.deleteQuietly(unfinished);
+      if (!isAborted.getAsBoolean()) {
+        failure = new Failure(OsErrors.text(e), context.clock().monotonicMillis());
+        LOG.error("This node {}", problem());
+      }
+      throw e;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private Path directory() {
+    return settings.resolve(DIRECTORY);
+  }
+
+  private static String stamp(long millis) {
+    return TIME.format(Instant.ofEpochMilli(millis));
+  }
+
+  /** Oldest first. A file that the operator has renamed is not among them. */
+  private List<String> names() throws IOException {
+    return disk.list(directory()).stream().filter(NAME.asMatchPredicate()).sorted().toList();
+  }
+
+  private void check() {
+    if (lock.tryLock()) {
+      try {
+        snapshots.deleteQuietly(settings.resolve(UNFINISHED)); // left by a crash
+        prune(false);
+      } finally {
+        lock.unlock();
+      }
+    }
+  }
+
+  private void prune(boolean hasGrown) {
+    try {
+      List<String> names = new ArrayList<>(names());
+      long seconds = settings.get(CLUSTER_QUARANTINE_SECONDS);
+      String oldest = stamp(Math.max(0, context.clock().millis() - 1000 * seconds));
+      while (seconds > 0 && !names.isEmpty() && names.getFirst().compareTo(oldest) < 0) {
+        delete(names.removeFirst(), "cluster-quarantine-seconds has passed");
+      }
+      while (hasGrown && names.size() > 1 && areTooMany(names)) {
+        delete(names.removeFirst(), "newer files need its space");
+      }
+      count = names.size();
+    } catch (IOException e) {
+      LOG.warn("Cannot delete old files in {}: {}", directory(), e.toString());
+    }
+  }
+
+  /** The largest file does not count, or any small one would displace a whole dataset. */
+  private boolean areTooMany(List<String> names) throws IOException {
+    List<Long> sizes = new ArrayList<>();
+    for (String name : names) {
+      sizes.add(disk.size(directory().resolve(name)));
+    }
+    long others = sizes.stream().mapToLong(size -> size).sum() - Collections.max(sizes);
+    return names.size() > FILES_MAX || others > settings.get(CLUSTER_QUARANTINE_SIZE);
+  }
+
+  private void delete(String name, String why) throws IOException {
+    LOG.warn("Deleting the data that was quarantined in {}: {}", directory().resolve(name), why);
+    disk.delete(directory().resolve(name));
+  }
+
+  /** Deletes a file whose data this node has received again. */
+  public void discard(Path file) {
+    LOG.info("Deleting {}: the primary has sent all of its data", file);
+    snapshots.deleteQuietly(file);
+    check();
+  }
+
+  /** Deletes all files, including one that is being written. */
+  void purge() throws IOException {
+    lock.lock();
+    try {
+      List<String> names = names();
+      for (String name : names) {
+        delete(name, "DISK.PURGE was called");
+      }
+      if (!names.isEmpty()) {
+        disk.syncDirectory(directory());
+      }
+      count = 0;
+    } finally {
+      lock.unlock();
+    }
+  }
+}

@@ -1,0 +1,475 @@
+package io.hydrion.durability;
+
+import static io.hydrion.config.Directives.APPENDONLY;
+import static io.hydrion.config.Directives.DBFILENAME;
+import static io.hydrion.config.Directives.DIR;
+import static io.hydrion.config.Directives.SAVE;
+import static io.hydrion.config.Directives.STOP_WRITES_ON_BGSAVE_ERROR;
+
+import io.hydrion.config.Settings;
+import io.hydrion.config.value.SavePoint;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.state.Pause;
+import io.hydrion.execution.state.ServerFlags;
+import io.hydrion.persistence.rdb.KeyspaceLoader;
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.snapshot.Snapshot;
+import io.hydrion.protocol.Errors;
+import io.hydrion.store.Keyspace;
+import io.hydrion.store.NamedStore;
+import io.hydrion.util.Scheduler;
+import io.hydrion.util.io.Disk;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+
+/** The RDB file: saves it, in the foreground or background, and loads it. Thread-safe. */
+public final class RdbSaver implements AutoCloseable {
+  /*
+   * The file is written under a temporary name, synced, and renamed, so that there is always a
+   * complete one.
+   */
+  private static final Logger LOG = LogManager.getLogger(RdbSaver.class);
+
+  /** How often to check whether a save point has been reached. */
+  private static final long CHECK_MILLIS = 100;
+
+  /** After a failure, save points are suspended for this long. */
+  private static final long RETRY_SECONDS = 5;
+
+  private final ServerContext context;
+  private final DatasetLoader loading;
+  private final Pause pause;
+  private final Scheduler timers;
+  private final String runId;
+  private final Settings settings;
+  private final SnapshotService snapshots;
+  private final Disk disk;
+
+  /** Whether snapshots are made at save points and at shutdown. */
+  private volatile boolean keepsData;
+
+  /** Nothing is saved any more: the server is shutting down. */
+  private volatile boolean settled;
+
+  private volatile boolean isSavedOnShutdown;
+
+  /** A background save is to begin as soon as possible. */
+  private volatile boolean scheduled;
+
+  /** The current background save has been dropped. */
+  private volatile boolean dropped;
+
+  private volatile long dirtyAtSave;
+  private volatile long triedSeconds;
+  private long dirtyAtMoment;
+
+  private volatile Stats stats;
+
+  /**
+   * Statistics of snapshots.
+   *
+   * @param lastSaveSeconds when the last one was written, or else when the server started, in s
+   *     since the epoch
+   * @param lastWorked whether the last background save succeeded
+   * @param lastTookSeconds how long it took; -1: none yet
+   * @param beganSeconds when the current background save began; -1: none
+   * @param saves how many have been started by SAVE, BGSAVE and save points
+   * @param bytesBeforeChanges see {@link Snapshot#bytesBeforeChanges}, of the last one
+   */
+  public record Stats(
+      long lastSaveSeconds,
+      boolean lastWorked,
+      long lastTookSeconds,
+      long beganSeconds,
+      long saves,
+      long bytesBeforeChanges) {
+    Stats began(long now) {
+      return new Stats(
+          lastSaveSeconds, lastWorked, lastTookSeconds, now, saves + 1, bytesBeforeChanges);
+    }
+
+    Stats saved(long now, long copied) {
+      return new Stats(now, true, lastTookSeconds, beganSeconds, saves, copied);
+    }
+
+    Stats counted() {
+      return new Stats(
+          lastSaveSeconds,
+          lastWorked,
+          lastTookSeconds,
+          beganSeconds,
+          saves + 1,
+          bytesBeforeChanges);
+    }
+
+    Stats endedInBackground(boolean worked, long now) {
+      return new Stats(lastSaveSeconds, worked, now - beganSeconds, -1, saves, bytesBeforeChanges);
+    }
+  }
+
+  public RdbSaver(
+      ServerContext context, SnapshotService snapshots, DatasetLoader loading, String runId) {
+    disk = context.disk();
+    timers = context.timers();
+    pause = context.pause();
+    this.context = context;
+    this.snapshots = snapshots;
+    this.loading = loading;
+    this.runId = runId;
+    settings = context.settings();
+    stats = new Stats(seconds(), true, -1, -1, 0, 0);
+    context
+        .flags()
+        .refuseWrites(ServerFlags.CANNOT_SAVE, () -> refusesWrites() ? Errors.CANNOT_SAVE : null);
+  }
+
+  private long seconds() {
+    return context.clock().millis() / 1000;
+  }
+
+  public Stats stats() {
+    return stats;
+  }
+
+  /** Whether a background save is running. */
+  public boolean isRunning() {
+    return stats.beganSeconds >= 0;
+  }
+
+  /** Whether the file has been written for the shutdown, and nothing has changed since. */
+  public boolean isSavedOnShutdown() {
+    return isSavedOnShutdown && changes() == 0;
+  }
+
+  /** Whether a background save is scheduled or running. */
+  public boolean isPending() {
+    return scheduled || isRunning();
+  }
+
+  /** How many changes there have been since the start. */
+  private long dirty() {
+    return context.telemetry().counters().totals().dirty();
+  }
+
+  /** How many changes there have been since the last snapshot. */
+  public long changes() {
+    return dirty() - dirtyAtSave;
+  }
+
+  /** The RDB file. */
+  public Path file() {
+    return settings.resolve(settings.get(DBFILENAME));
+  }
+
+  // ---- saving
+
+  /** Starts a background save (BGSAVE); false when one is already running. */
+  public boolean saveInBackground() {
+    if (!snapshots.acquire()) {
+      return false;
+    }
+    dropped = false;
+    triedSeconds = seconds();
+    stats = stats.began(triedSeconds);
+    scheduled = false; // only now, for isPending
+    Snapshot snapshot = begin();
+    snapshots.finishInBackground("hydrion-snapshot", () -> finishInBackground(snapshot));
+    LOG.info("Background saving started");
+    return true;
+  }
+
+  /**
+   * Aborts the background save, if any, because it is not wanted anymore. This is no failure.
+   *
+   * @return whether there was one
+   */
+  public boolean drop() {
+    boolean isRunning = isRunning();
+    if (isRunning) {
+      dropped = true;
+      snapshots.abort();
+    }
+    return isRunning;
+  }
+
+  /**
+   * Saves an empty dataset after FLUSHALL, if there are save points: at once, or after the snapshot
+   * that is being made.
+   */
+  public void saveNone() {
+    if (!isSavingWanted()) {
+      return;
+    }
+    if (!snapshots.acquire()) {
+      schedule();
+      return;
+    }
+    try {
+      finish(begin()); // a failure has been logged
+    } finally {
+      snapshots.release();
+    }
+  }
+
+  /** Schedules a background save for when the log's rewrite has ended. */
+  public void schedule() {
+    scheduled = true;
+  }
+
+  /** Takes back {@link #schedule}; returns whether a save was scheduled. */
+  public boolean unschedule() {
+    boolean wasScheduled = scheduled;
+    scheduled = false;
+    return wasScheduled;
+  }
+
+  private void finishInBackground(Snapshot snapshot) {
+    boolean worked = false;
+    try {
+      worked = finish(snapshot);
+    } finally {
+      boolean counts = worked || !dropped;
+      snapshots.ending();
+      stats = stats.endedInBackground(counts ? worked : stats.lastWorked, seconds());
+      context.flags().restrict(ServerFlags.CANNOT_SAVE, !stats.lastWorked);
+      LOG.info(worked ? "Background saving terminated with success" : "Background saving error");
+    }
+  }
+
+  /** Whether writes are refused because the last save for a save point failed. */
+  public boolean refusesWrites() {
+    return !stats.lastWorked && isSavingWanted() && settings.get(STOP_WRITES_ON_BGSAVE_ERROR);
+  }
+
+  /** Whether save points are configured and in force. */
+  public boolean isSavingWanted() {
+    return keepsData && !settings.get(SAVE).isEmpty() && !wouldWasteDisk();
+  }
+
+  /** Beside the log, which a start prefers, a snapshot would be a third copy of data on disk. */
+  private boolean wouldWasteDisk() {
+    return settings.get(APPENDONLY)
+        && !settings.isExplicit(SAVE)
+        && settings.text(SAVE).equals(SAVE.defaultText())
+        && context.keyspace().stores().all().stream().anyMatch(NamedStore::isTiered);
+  }
+
+  /**
+   * Saves in the foreground (SAVE); first waits for a running rewrite of the log.
+   *
+   * @return false when it failed, or a background save is running
+   */
+  public boolean save() {
+    return snapshots.await(this::isRunning) && saveAndRelease();
+  }
+
+  /** As {@link #save}, but it also waits for a background save; false when it failed. */
+  public boolean saveAfterOthers() {
+    return snapshots.await() && saveAndRelease();
+  }
+
+  private boolean saveAndRelease() {
+    try {
+      return saveAlone();
+    } finally {
+      snapshots.release();
+    }
+  }
+
+  /** Whether there is an RDB file. */
+  public boolean hasFile() throws IOException {
+    return disk.exists(file());
+  }
+
+  /** Saves; the caller has the right to make a snapshot. */
+  boolean saveAlone() {
+    stats = stats.counted();
+    boolean worked = finish(begin());
+    if (worked) {
+      LOG.info("DB saved on disk");
+      context.flags().restrict(ServerFlags.CANNOT_SAVE, false);
+    }
+    return worked;
+  }
+
+  private Snapshot begin() {
+    return snapshots.begin(() -> dirtyAtMoment = dirty());
+  }
+
+  private boolean finish(Snapshot snapshot) {
+    Path file = file();
+    Path temporary = temporaryFile();
+    try {
+      snapshots.write(snapshot, temporary, false);
+      disk.rename(temporary, file);
+      disk.syncDirectory(settings.get(DIR));
+    } catch (IOException e) {
+      LOG.error("Error saving DB on disk: {}", e.toString());
+      snapshots.deleteQuietly(temporary);
+      return false;
+    }
+    dirtyAtSave = dirtyAtMoment;
+    stats = stats.saved(seconds(), snapshot.bytesBeforeChanges());
+    return true;
+  }
+
+  private Path temporaryFile() {
+    String name = "temp-" + ProcessHandle.current().pid() + "-" + runId + ".rdb";
+    return file().resolveSibling(name);
+  }
+
+  /** Deletes the unfinished file, for a process that exits without waiting for it. */
+  public void deleteUnfinished() {
+    snapshots.deleteQuietly(temporaryFile());
+  }
+
+  /** Starts checking for save points. */
+  public void start() {
+    timers.every(CHECK_MILLIS, this::checkSavePoints);
+  }
+
+  private void checkSavePoints() {
+    if (!snapshots.isBusy() && !loading.isRunning() && (scheduled || isDue())) {
+      saveInBackground();
+    }
+  }
+
+  private boolean isDue() {
+    if (!isSavingWanted()) {
+      return false;
+    }
+    long now = seconds();
+    if (!stats.lastWorked && now - triedSeconds <= RETRY_SECONDS) {
+      return false;
+    }
+    long changes = changes();
+    for (SavePoint point : settings.get(SAVE)) {
+      if (changes >= point.changes() && now - stats.lastSaveSeconds > point.seconds()) {
+        LOG.info("{} changes in {} seconds. Saving...", point.changes(), point.seconds());
+        return true;
+      }
+    }
+    return false;
+  }
+
+  // ---- loading
+
+  /**
+   * From now on saves at save points and at shutdown. Not before the RDB file has been loaded: an
+   * unreadable file must not be overwritten.
+   */
+  public void enableSavePoints() {
+    keepsData = true;
+  }
+
+  /**
+   * Loads the RDB file, if there is one.
+   *
+   * @throws IOException when it cannot be read
+   * @throws RdbFormatException when it is damaged
+   */
+  void load() throws IOException {
+    Path file = file();
+    if (disk.exists(file)) {
+      load(file, false);
+    }
+  }
+
+  private void load(Path file, boolean replaces) throws IOException {
+    long began = context.clock().nanos();
+    boolean isLogged = context.journal().log() != null; // expired keys are deleted there too
+    try (Disk.Input input = disk.open(file);
+        KeyspaceLoader loader = loading.newLoader(isLogged, replaces)) {
+      loading.begin(input.size());
+      LOG.info("Loading {}", file);
+      loading.newReader(input).read(loader);
+      loading.loaded(loader, replaces);
+      double took = (context.clock().nanos() - began) / 1e9;
+      LOG.info("DB loaded from disk: {} keys in {} seconds", loader.loaded(), took);
+    }
+  }
+
+  /** The outcome of {@link #reload}. */
+  public enum Reload {
+    DONE,
+    NOT_SAVED,
+    /** Some keys may be missing. */
+    NOT_LOADED
+  }
+
+  /**
+   * Reloads the RDB file into the running server (DEBUG RELOAD). All clients wait meanwhile, so
+   * that nothing changes between its steps.
+   *
+   * @param saves whether to save all keys first
+   * @param empties whether to delete all keys before loading
+   * @param replaces whether loaded keys may replace existing ones; otherwise that is an error
+   */
+  public Reload reload(boolean saves, boolean empties, boolean replaces) {
+    if (!snapshots.await()) {
+      return Reload.NOT_SAVED;
+    }
+    Keyspace keyspace = context.keyspace();
+    boolean isAlone =
+        keyspace.locks().beginUndeclaredAccess(Long.MAX_VALUE); // no function runs either
+    assert isAlone;
+    keyspace.locks().lock(keyspace.allShards());
+    try {
+      if (saves && !saveAlone()) {
+        return Reload.NOT_SAVED;
+      }
+      if (empties) {
+        loading.clear();
+      }
+      load(file(), replaces);
+      LOG.warn("DB reloaded by DEBUG RELOAD");
+      return Reload.DONE;
+    } catch (IOException | RdbFormatException e) {
+      LOG.error("Error trying to load the RDB dump: {}", e.toString());
+      return Reload.NOT_LOADED;
+    } finally {
+      keyspace.locks().unlock(keyspace.allShards());
+      keyspace.locks().endUndeclaredAccess();
+      snapshots.release();
+    }
+  }
+
+  // ---- shutdown
+
+  /** Saves before shutdown, whatever the settings say; aborts a running background save. */
+  public boolean saveOnShutdown() {
+    LOG.info("Saving the final RDB snapshot before exiting.");
+    stopBackground();
+    pause.holdWrites(); // or later writes would be lost
+    boolean worked = save();
+    isSavedOnShutdown = worked;
+    if (!worked) {
+      pause.releaseWrites();
+    }
+    return worked;
+  }
+
+  private void stopBackground() {
+    if (isRunning()) {
+      LOG.warn("There is a child saving an .rdb. Killing it!");
+    }
+    snapshots.stopBackground();
+  }
+
+  /** Called when nothing is to be saved any more because the server is shutting down. */
+  public void settle() {
+    settled = true;
+  }
+
+  /** Saves what has to be saved, unless that has been done, and ends a running snapshot. */
+  @Override
+  public void close() {
+    boolean isDone = settled || !isSavingWanted() || loading.isRunning();
+    if (!isDone && !saveOnShutdown()) {
+      LOG.error("The server stops without having saved its keys");
+    }
+    stopBackground();
+  }
+}

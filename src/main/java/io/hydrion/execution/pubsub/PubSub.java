@@ -1,0 +1,458 @@
+package io.hydrion.execution.pubsub;
+
+import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.Subscription;
+import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.OwnedBytes;
+import io.hydrion.protocol.ReplyTooLargeException;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.ByteKey;
+import io.hydrion.util.text.Glob;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArraySet;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/** Channels, patterns and shard channels, and their subscribers. Thread-safe. */
+public final class PubSub {
+  private static final Logger LOG = LogManager.getLogger(PubSub.class);
+
+  /** What can be subscribed to. */
+  public enum Kind {
+    CHANNEL("subscribe", "unsubscribe", "message"),
+    PATTERN("psubscribe", "punsubscribe", "pmessage"),
+    SHARD_CHANNEL("ssubscribe", "sunsubscribe", "smessage");
+
+    private final String subscribed;
+    private final String unsubscribed;
+    private final String message;
+
+    Kind(String subscribed, String unsubscribed, String message) {
+      this.subscribed = subscribed;
+      this.unsubscribed = unsubscribed;
+      this.message = message;
+    }
+  }
+
+  /*
+   * Publishers run on many threads. Each channel's messages pass through one of a fixed number of
+   * locks, so that all subscribers get them in the same order. A client's subscriptions are changed
+   * under its monitor, since another thread may kill it.
+   *
+   * A message to a client of another thread is queued there. If it were sent after the client had
+   * unsubscribed, it would follow the confirmation, and the client would take it for the reply to
+   * its next command. So a queued message carries its subscription and is dropped if that has
+   * ended; messages queued before the client's commands were read are sent before these run.
+   */
+  private static final int LOCKS = 64;
+
+  private final Map<ByteKey, Map<Session, Subscription>> channels = new ConcurrentHashMap<>();
+  private final Map<ByteKey, Map<Session, Subscription>> patterns = new ConcurrentHashMap<>();
+  private final Map<ByteKey, Map<Session, Subscription>> shardChannels = new ConcurrentHashMap<>();
+
+  /** The connections of other nodes of a cluster that want keyspace notifications. */
+  private final Set<Session> relays = new CopyOnWriteArraySet<>();
+
+  private final AtomicInteger subscribers = new AtomicInteger();
+  private final Object[] locks = new Object[LOCKS];
+
+  public PubSub() {
+    for (int i = 0; i < LOCKS; i++) {
+      locks[i] = new Object();
+    }
+  }
+
+  private Map<ByteKey, Map<Session, Subscription>> map(Kind kind) {
+    return switch (kind) {
+      case CHANNEL -> channels;
+      case PATTERN -> patterns;
+      case SHARD_CHANNEL -> shardChannels;
+    };
+  }
+
+  private static Map<ByteKey, Subscription> own(Session session, Kind kind) {
+    return switch (kind) {
+      case CHANNEL -> session.subscriptions().channels();
+      case PATTERN -> session.subscriptions().patterns();
+      case SHARD_CHANNEL -> session.subscriptions().shardChannels();
+    };
+  }
+
+  /** Subscribes a client, and confirms it. */
+  public void subscribe(Session session, Kind kind, byte[] name, RespWriter out) {
+    add(session, kind, new ByteKey(name));
+    confirm(session, kind, kind.subscribed, name, out);
+  }
+
+  private void add(Session session, Kind kind, ByteKey key) {
+    synchronized (session) {
+      if (own(session, kind).containsKey(key)) {
+        return;
+      }
+      boolean first = !session.subscriptions().isSubscribed();
+      Subscription subscription = new Subscription();
+      own(session, kind).put(key, subscription);
+      session.countName(key, true);
+      map(kind)
+          .compute(
+              key,
+              (k, old) -> {
+                Map<Session, Subscription> sessions = old == null ? new ConcurrentHashMap<>() : old;
+                sessions.put(session, subscription);
+                return sessions;
+              });
+      session.subscriptions().updateSubscribed();
+      if (first) {
+        subscribers.incrementAndGet();
+      }
+    }
+  }
+
+  /** Confirmations are sent even to a client that has turned replies off. */
+  private static void confirm(
+      Session session, Kind kind, String what, byte @Nullable [] name, RespWriter out) {
+    boolean muted = out.isMuted();
+    out.setMuted(false);
+    out.push(3);
+    out.bulk(what);
+    if (name == null) {
+      out.nil();
+    } else {
+      out.bulk(name);
+    }
+    out.integer(count(session, kind));
+    out.setMuted(muted);
+  }
+
+  /** Unsubscribes a client, and confirms it. */
+  public void unsubscribe(Session session, Kind kind, byte[] name, RespWriter out) {
+    remove(session, kind, new ByteKey(name));
+    confirm(session, kind, kind.unsubscribed, name, out);
+  }
+
+  /**
+   * Unsubscribes a client from everything of one kind, with one confirmation each, or a single one
+   * if there was nothing.
+   */
+  public void unsubscribeAll(Session session, Kind kind, RespWriter out) {
+    List<ByteKey> all = all(session, kind);
+    for (ByteKey key : all) {
+      unsubscribe(session, kind, key.bytes(), out);
+    }
+    if (all.isEmpty()) {
+      confirm(session, kind, kind.unsubscribed, null, out);
+    }
+  }
+
+  private static List<ByteKey> all(Session session, Kind kind) {
+    synchronized (session) {
+      return List.copyOf(own(session, kind).keySet());
+    }
+  }
+
+  /** Whether a client is subscribed to something of a kind that fits. */
+  public static boolean isSubscribed(Session session, Kind kind, Predicate<byte[]> fits) {
+    return all(session, kind).stream().anyMatch(key -> fits.test(key.bytes()));
+  }
+
+  /** Ends all subscriptions to a shard channel that has moved to another server, and says so. */
+  public void unsubscribeShardChannel(byte[] name) {
+    Map<Session, Subscription> sessions = shardChannels.get(new ByteKey(name));
+    if (sessions == null) {
+      return;
+    }
+    for (Session session : List.copyOf(sessions.keySet())) {
+      RespWriter out = new RespWriter();
+      out.setResp3(session.isResp3());
+      Subscription last = detach(session, Kind.SHARD_CHANNEL, new ByteKey(name));
+      if (last != null) {
+        confirm(session, Kind.SHARD_CHANNEL, Kind.SHARD_CHANNEL.unsubscribed, name, out);
+        session
+            .output()
+            .send(
+                out.toBytes(),
+                () -> {
+                  last.end(); // only now, so that the messages ahead of the confirmation are sent
+                  return true;
+                });
+      }
+    }
+  }
+
+  /** Unsubscribes a client from everything, silently. */
+  public void forget(Session session) {
+    relays.remove(session);
+    for (Kind kind : Kind.values()) {
+      for (ByteKey key : all(session, kind)) {
+        remove(session, kind, key);
+      }
+    }
+  }
+
+  private void remove(Session session, Kind kind, ByteKey key) {
+    Subscription subscription = detach(session, kind, key);
+    if (subscription != null) {
+      subscription.end();
+    }
+  }
+
+  /** Stops new messages; queued ones are still sent. Null if there is no such subscription. */
+  private @Nullable Subscription detach(Session session, Kind kind, ByteKey key) {
+    synchronized (session) {
+      Subscription subscription = own(session, kind).remove(key);
+      if (subscription == null) {
+        return null;
+      }
+      session.countName(key, false);
+      map(kind)
+          .computeIfPresent(
+              key,
+              (k, sessions) -> {
+                sessions.remove(session);
+                return sessions.isEmpty() ? null : sessions;
+              });
+      session.subscriptions().updateSubscribed();
+      if (!session.subscriptions().isSubscribed()) {
+        subscribers.decrementAndGet();
+      }
+      return subscription;
+    }
+  }
+
+  private static int count(Session session, Kind kind) {
+    return kind == Kind.SHARD_CHANNEL
+        ? session.subscriptions().shardChannelCount()
+        : session.subscriptions().channelCount() + session.subscriptions().patternCount();
+  }
+
+  /**
+   * Sends a message to all subscribers.
+   *
+   * @param messenger of the thread that runs the publisher's command
+   * @param message is not used after the call
+   * @return how many clients it was sent to
+   */
+  public int publish(MessageSender messenger, Kind kind, byte[] channel, ByteBuffer message) {
+    return publish(messenger, kind, channel, message, to -> !to.isSentinel());
+  }
+
+  /** Sends another node the notifications of changes that begin here, until it disconnects. */
+  public void addRelay(Session node) {
+    relays.add(node);
+  }
+
+  /**
+   * Publishes a keyspace notification.
+   *
+   * @param isReplayed whether the change has begun on another server, which then tells the clients
+   *     that hear all nodes
+   */
+  public void notify(MessageSender messenger, byte[] channel, byte[] text, boolean isReplayed) {
+    ByteBuffer message = ByteBuffer.wrap(text);
+    if (isReplayed) {
+      publish(
+          messenger,
+          Kind.CHANNEL,
+          channel,
+          message,
+          to -> !to.cluster().hearsAllNodes() && !to.isSentinel());
+      return;
+    }
+    publish(messenger, Kind.CHANNEL, channel, message);
+    if (!relays.isEmpty()) {
+      Encoded encoded = new Encoded(Kind.CHANNEL, null, channel, message);
+      for (Session node : relays) {
+        OwnedBytes push = encoded.bytesOrClose(node, true);
+        if (push != null) {
+          node.output().send(push, () -> true);
+        }
+      }
+      encoded.release();
+    }
+  }
+
+  /** Publishes a keyspace notification of another node, to the clients that hear all nodes. */
+  public void notifyFromOtherNode(byte[] channel, byte[] message) {
+    publishTo(to -> to.cluster().hearsAllNodes(), channel, message);
+  }
+
+  /** Publishes a message to the clients of {@code sentinel-port}, which get no others. */
+  public void publishSentinelEvent(byte[] channel, byte[] message) {
+    publishTo(Session::isSentinel, channel, message);
+  }
+
+  private void publishTo(Predicate<Session> audience, byte[] channel, byte[] message) {
+    MessageSender sender = (to, bytes, wanted) -> to.output().send(bytes, wanted);
+    publish(sender, Kind.CHANNEL, channel, ByteBuffer.wrap(message), audience);
+  }
+
+  private int publish(
+      MessageSender messenger,
+      Kind kind,
+      byte[] channel,
+      ByteBuffer message,
+      Predicate<Session> audience) {
+    ByteKey key = new ByteKey(channel);
+    boolean matchesPatterns = kind == Kind.CHANNEL && !patterns.isEmpty();
+    if (!matchesPatterns && !map(kind).containsKey(key)) {
+      return 0;
+    }
+    int hash = key.hashCode();
+    synchronized (locks[(hash ^ hash >>> 16) & LOCKS - 1]) {
+      int receivers =
+          deliver(
+              messenger, map(kind).get(key), new Encoded(kind, null, channel, message), audience);
+      if (matchesPatterns) {
+        for (Map.Entry<ByteKey, Map<Session, Subscription>> entry : patterns.entrySet()) {
+          byte[] pattern = entry.getKey().bytes();
+          if (Glob.matches(pattern, channel)) {
+            Encoded encoded = new Encoded(Kind.PATTERN, pattern, channel, message);
+            receivers += deliver(messenger, entry.getValue(), encoded, audience);
+          }
+        }
+      }
+      return receivers;
+    }
+  }
+
+  private static int deliver(
+      MessageSender messenger,
+      @Nullable Map<Session, Subscription> to,
+      Encoded message,
+      Predicate<Session> audience) {
+    if (to == null) {
+      return 0;
+    }
+    int receivers = 0;
+    for (Map.Entry<Session, Subscription> entry : to.entrySet()) {
+      Session session = entry.getKey();
+      if (audience.test(session)
+          && (message.kind == Kind.SHARD_CHANNEL || session.mayHear(message.channel))) {
+        OwnedBytes bytes = message.bytesOrClose(session, session.isResp3());
+        if (bytes != null) {
+          messenger.deliver(session, bytes, entry.getValue());
+        }
+        receivers++;
+      }
+    }
+    message.release();
+    return receivers;
+  }
+
+  /** A message encoded on first use for each protocol version, pooled or not. */
+  private static final class Encoded {
+    /** The bytes of the kind, of all headers and of the line ends. */
+    private static final int FRAMING_MAX = 64;
+
+    private final Kind kind;
+    private final byte @Nullable [] pattern;
+    private final byte[] channel;
+    private final ByteBuffer message;
+    private final @Nullable OwnedBytes[] forms = new OwnedBytes[4];
+
+    Encoded(Kind kind, byte @Nullable [] pattern, byte[] channel, ByteBuffer message) {
+      this.kind = kind;
+      this.pattern = pattern;
+      this.channel = channel;
+      this.message = message;
+    }
+
+    /** Null when there is no memory. The receiver is closed then, so it knows of the loss. */
+    @Nullable OwnedBytes bytesOrClose(Session receiver, boolean resp3) {
+      try {
+        boolean isLarge = message.remaining() >= BufferPool.POOLED_MIN;
+        return bytes(resp3, isLarge && receiver.output().takesPooled()).retain();
+      } catch (ReplyTooLargeException e) {
+        LOG.warn("Closing client {}: no memory for a message to it", receiver.address());
+        receiver.cutOff();
+        receiver.output().close(true);
+        return null;
+      }
+    }
+
+    private OwnedBytes bytes(boolean resp3, boolean isPooled) {
+      int form = (resp3 ? 1 : 0) + (isPooled ? 2 : 0);
+      OwnedBytes bytes = forms[form];
+      if (bytes == null) {
+        RespWriter out = write(resp3);
+        if (isPooled) {
+          bytes = out.finish();
+        } else {
+          bytes = OwnedBytes.wrap(out.toBytes());
+          out.finish().release();
+        }
+        forms[form] = bytes;
+      }
+      return bytes;
+    }
+
+    private RespWriter write(boolean resp3) {
+      long names = (long) channel.length + (pattern == null ? 0 : pattern.length);
+      RespWriter out = RespWriter.pooled(FRAMING_MAX + names + message.remaining());
+      out.setResp3(resp3);
+      out.push(pattern == null ? 3 : 4);
+      out.bulk(kind.message);
+      if (pattern != null) {
+        out.bulk(pattern);
+      }
+      out.bulk(channel);
+      out.bulk(message, message.position(), message.remaining());
+      return out;
+    }
+
+    /** Leaves the bytes to their receivers. */
+    void release() {
+      for (OwnedBytes form : forms) {
+        if (form != null) {
+          form.release();
+        }
+      }
+    }
+  }
+
+  /** How many clients would now receive a message to a channel. */
+  public int receivers(Kind kind, byte[] channel) {
+    int receivers = subscribers(kind, channel);
+    if (kind == Kind.CHANNEL) {
+      for (Map.Entry<ByteKey, Map<Session, Subscription>> entry : patterns.entrySet()) {
+        receivers += Glob.matches(entry.getKey().bytes(), channel) ? entry.getValue().size() : 0;
+      }
+    }
+    return receivers;
+  }
+
+  /** The channels that match a glob pattern; all of them when it is null. */
+  public List<byte[]> channels(Kind kind, byte @Nullable [] pattern) {
+    List<byte[]> found = new ArrayList<>();
+    for (ByteKey key : map(kind).keySet()) {
+      if (pattern == null || Glob.matches(pattern, key.bytes())) {
+        found.add(key.bytes());
+      }
+    }
+    return found;
+  }
+
+  /** How many clients have subscribed to a channel by name. */
+  public int subscribers(Kind kind, byte[] channel) {
+    Map<Session, Subscription> sessions = map(kind).get(new ByteKey(channel));
+    return sessions == null ? 0 : sessions.size();
+  }
+
+  /** How many different channels, patterns or shard channels have subscribers. */
+  public int size(Kind kind) {
+    return map(kind).size();
+  }
+
+  /** How many clients have subscribed to anything. */
+  public int clients() {
+    return subscribers.get();
+  }
+}

@@ -1,0 +1,226 @@
+package io.hydrion.tool;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.hydrion.persistence.rdb.encoding.RdbOutput;
+import io.hydrion.protocol.RespClient;
+import io.hydrion.protocol.RespReader.ReplyError;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Network;
+import io.hydrion.util.io.OsErrors;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelHandler;
+import io.netty.channel.embedded.EmbeddedChannel;
+import io.netty.handler.codec.DecoderException;
+import io.netty.handler.codec.redis.FixedRedisMessagePool;
+import io.netty.handler.codec.redis.RedisDecoder;
+import java.io.EOFException;
+import java.io.IOException;
+import java.net.ProtocolException;
+import java.net.SocketTimeoutException;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A tool's connection to a server, in RESP2. Replies have the types of {@link ReplyAggregator}. It
+ * belongs to one thread, but any may close it.
+ */
+public final class RespConnection implements AutoCloseable {
+  /** For a connection that waits for replies as long as it takes. */
+  public static final int NO_TIMEOUT = 0;
+
+  /** How long such a one may take to connect, or to write. */
+  private static final int CONNECT_MILLIS = 60_000;
+
+  private static final int PIPELINE_MAX = 1000;
+  private static final int LINE_BYTES_MAX = 16 << 20;
+
+  /** A server that has replied more recently is taken to be there. */
+  private static final long IDLE_NANOS = 10_000_000;
+
+  private final Network.Link link;
+  private final RespClient wire;
+  private final int timeoutMillis;
+  private final EmbeddedChannel decoder =
+      new EmbeddedChannel(decoders(Runtime.getRuntime().maxMemory() / 4));
+  private final byte[] input = new byte[64 * 1024];
+  private long repliedNanos = System.nanoTime();
+  private int unanswered;
+
+  /**
+   * @param isReplaced is asked while the server is silent; true ends the wait with an error
+   */
+  public RespConnection(Network.Link opened, int timeoutMillis, BooleanSupplier isReplaced)
+      throws IOException {
+    link = new WatchedLink(opened, timeoutMillis, isReplaced);
+    wire = new RespClient(link);
+    this.timeoutMillis = timeoutMillis;
+  }
+
+  /** Connects, and logs in unless the password is null. */
+  public static RespConnection open(
+      Network network,
+      String host,
+      int port,
+      @Nullable String user,
+      @Nullable String password,
+      int timeoutMillis)
+      throws IOException {
+    Network.Link link;
+    try {
+      link =
+          network.connect(host, port, timeoutMillis == NO_TIMEOUT ? CONNECT_MILLIS : timeoutMillis);
+    } catch (IOException e) {
+      throw new IOException(OsErrors.text(e), e);
+    }
+    RespConnection connection = new RespConnection(link, timeoutMillis, () -> false);
+    try {
+      if (password != null) {
+        connection.call(
+            user == null ? new Object[] {"AUTH", password} : new Object[] {"AUTH", user, password});
+      }
+      return connection;
+    } catch (IOException e) {
+      connection.close();
+      throw e;
+    }
+  }
+
+  /** The handlers that turn bytes into replies of at most this size. */
+  static ChannelHandler[] decoders(long replyBytesMax) {
+    int lineBytesMax = (int) Math.min(replyBytesMax, LINE_BYTES_MAX);
+    return new ChannelHandler[] {
+      new RedisDecoder(lineBytesMax, FixedRedisMessagePool.INSTANCE),
+      new ReplyAggregator(replyBytesMax)
+    };
+  }
+
+  /**
+   * Runs a command of strings and byte arrays.
+   *
+   * @return the reply if it is a string or a number, else ""
+   * @throws IOException for an error reply too
+   */
+  public String call(Object... arguments) throws IOException {
+    sync();
+    post(arguments);
+    return nextReply();
+  }
+
+  /**
+   * Buffers a command whose reply is not wanted.
+   *
+   * @throws IOException if an earlier one has failed
+   */
+  public void post(Object... arguments) throws IOException {
+    if (unanswered == PIPELINE_MAX) {
+      sync();
+    }
+    send(
+        Stream.of(arguments)
+            .map(word -> word instanceof byte[] ? word : Bytes.utf8(word.toString()))
+            .toArray());
+    unanswered++;
+  }
+
+  /** Waits for all commands that have been posted, and fails if one has. */
+  public void sync() throws IOException {
+    while (unanswered > 0) {
+      nextReply();
+    }
+  }
+
+  private String nextReply() throws IOException {
+    flush();
+    unanswered--;
+    return switch (receive()) {
+      case ReplyError error -> throw new IOException(error.message());
+      case String line -> line;
+      case byte[] bulk -> new String(bulk, UTF_8);
+      case Long number -> number.toString();
+      default -> "";
+    };
+  }
+
+  /** Buffers a command of byte arrays, payloads, and texts with a character for each byte. */
+  public void send(Object... words) throws IOException {
+    wire.command(words.length);
+    for (Object word : words) {
+      switch (word) {
+        case byte[] bytes -> wire.word(bytes);
+        case RdbOutput payload -> wire.word(payload.array(), payload.size());
+        default -> wire.word(word.toString());
+      }
+    }
+  }
+
+  /** Sends bytes unchanged and at once. Another thread may {@link #receive} meanwhile. */
+  public void sendRaw(byte[] bytes, int length) throws IOException {
+    link.write(bytes, 0, length);
+  }
+
+  public void flush() throws IOException {
+    wire.flush();
+  }
+
+  /**
+   * Waits for the next reply or message. A failure closes the connection.
+   *
+   * @throws ProtocolException if it is no RESP, or too large
+   */
+  public Object receive() throws IOException {
+    try {
+      while (decoder.inboundMessages().isEmpty()) {
+        read();
+      }
+    } catch (IOException e) {
+      close(); // a late reply would be taken for the next one
+      throw e instanceof SocketTimeoutException
+          ? new IOException("no reply within " + timeoutMillis + " ms", e)
+          : e;
+    }
+    repliedNanos = System.nanoTime();
+    return decoder.readInbound();
+  }
+
+  private void read() throws IOException {
+    int n = wire.read(input, 0, input.length);
+    if (n < 0) {
+      throw new EOFException("the server has closed the connection");
+    }
+    try {
+      decoder.writeInbound(Unpooled.copiedBuffer(input, 0, n));
+    } catch (DecoderException e) {
+      throw new ProtocolException((e.getCause() == null ? e : e.getCause()).getMessage());
+    }
+  }
+
+  /** The bytes that follow, for the reply to PSYNC and what comes after it, which are no RESP. */
+  public RespClient wire() {
+    return wire;
+  }
+
+  /** Whether the server has not closed the connection. It takes a millisecond to find out. */
+  boolean isOpen() {
+    try {
+      if (System.nanoTime() - repliedNanos > IDLE_NANOS) {
+        link.setReadTimeout(1);
+        try {
+          read();
+        } catch (SocketTimeoutException e) {
+          // It is silent, as it should be.
+        }
+        link.setReadTimeout(timeoutMillis);
+      }
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  @Override
+  public void close() {
+    link.close();
+  }
+}
