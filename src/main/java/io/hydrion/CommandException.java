@@ -6,8 +6,8 @@ import io.hydrion.util.text.Printable;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An embedded server has refused a command. The message is the error reply, followed by the command
- * and its key. The usual kinds of errors have subclasses.
+ * Thrown when an embedded server rejects a command. The message is the error reply, followed by the
+ * command and its key. The usual kinds of errors have subclasses.
  */
 public sealed class CommandException extends RuntimeException {
   private static final long serialVersionUID = 1;
@@ -22,7 +22,7 @@ public sealed class CommandException extends RuntimeException {
     }
   }
 
-  /** The key holds another type than the command needs: WRONGTYPE. */
+  /** The key holds a different type than the command requires (WRONGTYPE). */
   public static final class WrongType extends CommandException {
     private static final long serialVersionUID = 1;
 
@@ -89,7 +89,10 @@ public sealed class CommandException extends RuntimeException {
     return new CommandException(reply, operation, key);
   }
 
-  /** The error as a client over a socket gets it, beginning with its code, such as {@code ERR}. */
+  /**
+   * The error text that a network client would receive, beginning with its code, such as {@code
+   * ERR}.
+   */
   public String reply() {
     return reply;
   }
@@ -99,7 +102,7 @@ public sealed class CommandException extends RuntimeException {
     return operation;
   }
 
-  /** A copy of the command's first key; null when it has none, or is not well-formed. */
+  /** A copy of the command's first key, or null if the command has no key or is malformed. */
   public byte @Nullable [] key() {
     return key == null ? null : key.clone();
   }

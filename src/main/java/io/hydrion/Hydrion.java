@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A running server. Several can run in one process; each has its own keys, port and threads, which
- * are released when it is closed. So are its files, unless it has been given a {@code dir}.
+ * are released when it is closed. Closing also deletes its files, unless a {@code dir} was
+ * configured.
  *
  * <pre>{@code
  * try (Hydrion server = Hydrion.start()) {
@@ -85,7 +86,10 @@ public final class Hydrion implements AutoCloseable {
     return store;
   }
 
-  /** Not the shared one, which may be in a transaction or blocked. */
+  /**
+   * Returns the client for internal calls. It is separate from the shared {@link #client}, which
+   * the application may have left blocked or in a transaction.
+   */
   synchronized HydrionClient ownClient() {
     if (ownClient == null) {
       ownClient = newClient();

@@ -29,7 +29,10 @@ import org.jspecify.annotations.Nullable;
  * command at a time.
  */
 public final class HydrionClient implements AutoCloseable {
-  /** So much of each argument tells which of them are keys. */
+  /**
+   * The number of leading bytes of each argument that is enough to determine which arguments are
+   * keys.
+   */
   private static final int KEYWORD_MAX = 128;
 
   /** The maximum number of messages waiting to be fetched; beyond it the oldest are dropped. */
@@ -40,7 +43,9 @@ public final class HydrionClient implements AutoCloseable {
   private final LocalConnection connection;
   private final BlockingQueue<Object> messages = new LinkedBlockingQueue<>(MESSAGES_MAX);
 
-  /** Tasks of the connection, run by the thread whose call is waiting. */
+  /**
+   * Pending tasks of the in-process connection. The thread that is waiting for a reply runs them.
+   */
   private final BlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
 
   private volatile boolean closed;
@@ -60,7 +65,7 @@ public final class HydrionClient implements AutoCloseable {
    *     arrays as {@code List}, RESP3's other types as their Java counterparts, and null for no
    *     value
    * @throws CommandException when the reply is an error
-   * @throws java.io.UncheckedIOException when the append log failed before it had the changes
+   * @throws java.io.UncheckedIOException when the append log failed before the changes were written
    */
   public @Nullable Object call(String... arguments) {
     byte[][] bytes = new byte[arguments.length][];
@@ -130,8 +135,8 @@ public final class HydrionClient implements AutoCloseable {
   }
 
   /**
-   * Separates the reply from the command's other output, which becomes messages: earlier push
-   * messages, and confirmations of a command with several.
+   * Extracts the reply from a command's output. The rest is queued as messages: earlier push
+   * messages, and the extra confirmations of a command such as SUBSCRIBE with several channels.
    */
   private @Nullable Object reply(RespReader reader) {
     Object reply = null;
@@ -239,7 +244,7 @@ public final class HydrionClient implements AutoCloseable {
   public void close() {
     if (!closed) {
       closed = true;
-      connection.close(); // a waiting call holds the monitor, and ends now
+      connection.close(); // ends a waiting call, which holds the monitor that release() needs
       release();
     }
   }

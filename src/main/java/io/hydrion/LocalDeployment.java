@@ -48,8 +48,9 @@ import org.jspecify.annotations.Nullable;
  * <p>A primary with replicas is a replication group. Clients reach it at one fixed {@linkplain
  * #addresses address}, or through its {@linkplain #sentinelAddresses Sentinel}.
  *
- * <p>The nodes agree by calling each other, so they need no further dependency, and a failover
- * takes no timeout. Clients, replication and forwarding use real sockets. Thread-safe.
+ * <p>The nodes reach consensus through direct method calls, so they need no extra dependency, and a
+ * failover does not wait for a timeout. Clients, replication and forwarding use real sockets.
+ * Thread-safe.
  */
 public final class LocalDeployment implements AutoCloseable {
   private static final String HOST = "127.0.0.1";
@@ -70,8 +71,8 @@ public final class LocalDeployment implements AutoCloseable {
   private final List<String> addresses = new ArrayList<>();
 
   /**
-   * Serves the proxy and Sentinel ports of a replication group. It is never killed, so they stay
-   * open.
+   * The witness node, which serves the proxy and Sentinel ports of a replication group. It is never
+   * killed, so those ports stay open.
    */
   private @Nullable Hydrion witness;
 
@@ -81,8 +82,10 @@ public final class LocalDeployment implements AutoCloseable {
   private int firstTlsPort;
 
   /**
-   * @param id empty for a single server
-   * @param slot one of its shard
+   * A killed server that {@link #reset} must replace.
+   *
+   * @param id the node ID; empty for a standalone server
+   * @param slot one of the slots that the server owned
    */
   private record Killed(String id, int slot, int port, int tlsPort) {}
 
@@ -95,7 +98,7 @@ public final class LocalDeployment implements AutoCloseable {
     quorum = shardCount > 0 || replicaCount > 0 ? new LocalQuorum() : null;
   }
 
-  /** Starts from one server without TLS. */
+  /** Returns a builder whose default is a single server without TLS. */
   public static Builder builder() {
     return new Builder();
   }
@@ -110,9 +113,9 @@ public final class LocalDeployment implements AutoCloseable {
     private Builder() {}
 
     /**
-     * Makes it a cluster.
+     * Makes the deployment a sharded cluster.
      *
-     * @param count how many primaries share the slots evenly; 0: no cluster
+     * @param count the number of primaries, which share the slots evenly; 0 for no cluster
      */
     @CanIgnoreReturnValue
     public Builder shards(int count) {
@@ -124,9 +127,9 @@ public final class LocalDeployment implements AutoCloseable {
     }
 
     /**
-     * Gives each primary replicas. Outside a cluster, that also adds a Sentinel.
+     * Gives each primary replicas. Outside a cluster, this also adds a Sentinel.
      *
-     * @param count how many for each
+     * @param count the number of replicas per primary
      */
     @CanIgnoreReturnValue
     public Builder replicas(int count) {
@@ -139,9 +142,9 @@ public final class LocalDeployment implements AutoCloseable {
 
     /**
      * Gives each server a {@link Hydrion#tlsPort} as well, with a new certificate for {@code
-     * localhost} and {@code 127.0.0.1}. Clients need none of their own.
+     * localhost} and {@code 127.0.0.1}. Client certificates are not required.
      *
-     * @param isOn whether to
+     * @param isOn whether to enable TLS
      */
     @CanIgnoreReturnValue
     public Builder tls(boolean isOn) {
@@ -161,7 +164,7 @@ public final class LocalDeployment implements AutoCloseable {
     }
 
     /**
-     * Starts the servers, and returns when all slots are served and all replicas follow.
+     * Starts the servers, and returns when all slots are served and all replicas are in sync.
      *
      * @throws ConfigException when a directive is invalid
      * @throws UncheckedIOException when a port or a file cannot be opened
@@ -221,7 +224,7 @@ public final class LocalDeployment implements AutoCloseable {
     addresses.add(HOST + ":" + proxyPort);
   }
 
-  /** Adds a server on these ports; 0 picks a free one. */
+  /** Starts and adds a server on the given ports. Port 0 picks a free port. */
   private Hydrion launch(int port, int tlsPort) {
     servers.add(startServer(port, tlsPort));
     return servers.getLast();
@@ -235,7 +238,7 @@ public final class LocalDeployment implements AutoCloseable {
               .port(port != 0 ? port : ports.reserve())
               .bind(HOST)
               .set("repl-diskless-sync-delay", "0")
-              .set("search-timeout", "0"); // or tests would fail on a busy machine
+              .set("search-timeout", "0"); // a search timeout would fail tests on a busy machine
       if (quorum != null) {
         config
             .set("cluster-shards", isCluster() ? "0" : "1")
@@ -275,7 +278,7 @@ public final class LocalDeployment implements AutoCloseable {
     return shardCount > 0;
   }
 
-  /** Whether {@link #addresses} are those for TLS. */
+  /** Whether {@link #addresses} returns TLS addresses. */
   public boolean hasTls() {
     return certificate != null;
   }
@@ -350,7 +353,9 @@ public final class LocalDeployment implements AutoCloseable {
     return certificate;
   }
 
-  /** The servers that are running, oldest first. They belong to the deployment: close none. */
+  /**
+   * The running servers, oldest first. The deployment owns them, so callers must not close them.
+   */
   public synchronized List<Hydrion> servers() {
     return List.copyOf(servers);
   }
@@ -358,7 +363,7 @@ public final class LocalDeployment implements AutoCloseable {
   /**
    * The primary; in a cluster the oldest one, whose {@link Hydrion#client} reaches all keys.
    *
-   * @throws IllegalStateException when all have been killed
+   * @throws IllegalStateException when all primaries have been killed
    */
   public synchronized Hydrion primary() {
     return servers.stream()
@@ -371,7 +376,7 @@ public final class LocalDeployment implements AutoCloseable {
    * The primary that serves a key.
    *
    * @param key as UTF-8; it need not exist
-   * @throws IllegalStateException when it has been killed, and had no replica
+   * @throws IllegalStateException when the key's primary has been killed and had no replica
    */
   public synchronized Hydrion primary(String key) {
     byte[] bytes = Bytes.utf8(key);
@@ -394,16 +399,16 @@ public final class LocalDeployment implements AutoCloseable {
   }
 
   /**
-   * The replicas that are running.
+   * Returns the running replicas of a primary.
    *
-   * @param primary the server that they follow
+   * @param primary the server that they replicate
    */
   public synchronized List<Hydrion> replicas(Hydrion primary) {
     return servers.stream().filter(server -> role(server).follows(primary)).toList();
   }
 
   /**
-   * Waits until all replicas have all that has been written so far.
+   * Waits until all replicas have applied all writes made so far.
    *
    * @throws IllegalStateException when that takes more than a minute
    */
@@ -449,7 +454,7 @@ public final class LocalDeployment implements AutoCloseable {
   /**
    * Kills {@link #primary()}; see {@link #killPrimary(String)}.
    *
-   * @throws IllegalStateException when all have been killed
+   * @throws IllegalStateException when all primaries have been killed
    */
   public synchronized void killPrimary() {
     kill(primary());
@@ -457,14 +462,14 @@ public final class LocalDeployment implements AutoCloseable {
 
   /**
    * Stops the primary of a key without a hand-over, and returns when a replica has taken its place.
-   * The replica has all that was written before the call. Without one, the keys are lost, and are
-   * not served until {@link #reset}.
+   * The replica has all that was written before the call. Without a replica, the keys are lost, and
+   * are not served until {@link #reset}.
    *
    * <p>The primary's own port stays closed. The clients of a cluster must read the new slot map.
    * Others connect to the same {@linkplain #addresses address} again, or ask the Sentinel.
    *
    * @param key as UTF-8; it need not exist
-   * @throws IllegalStateException when it has been killed, and had no replica
+   * @throws IllegalStateException when the key's primary has already been killed and had no replica
    */
   public synchronized void killPrimary(String key) {
     kill(primary(key));
@@ -490,8 +495,8 @@ public final class LocalDeployment implements AutoCloseable {
 
   /**
    * Prepares the deployment for the next test: replaces the servers that were killed, deletes all
-   * keys, ends pauses and what the shared clients have left open, and sets the clock back to the
-   * system's. Settings, users, stores and scripts stay.
+   * keys, ends CLIENT PAUSE and any open transactions of the shared clients, and sets the clock
+   * back to the system's. Settings, users, stores and scripts stay.
    *
    * @throws IllegalStateException when a node of a cluster has been shut down or closed
    */
@@ -535,7 +540,8 @@ public final class LocalDeployment implements AutoCloseable {
             ? List.of()
             : quorum.topology().nodes().stream()
                 .filter(node -> !node.info().isWitness())
-                .sorted(Comparator.comparing(Node::isPrimary)) // replicas must be forgotten first
+                // Remove replicas before their primaries.
+                .sorted(Comparator.comparing(Node::isPrimary))
                 .map(Node::id)
                 .toList();
     stopped.forEach(id -> change(new TopologyChange.Failed(id, true)));
@@ -555,7 +561,7 @@ public final class LocalDeployment implements AutoCloseable {
     if (witness != null) {
       witness.close();
     }
-    servers.reversed().forEach(Hydrion::close); // replicas first: they would miss their primaries
+    servers.reversed().forEach(Hydrion::close); // stop replicas before their primaries
     servers.clear();
     ports.close();
     FileDisk.deleteTemporary(directory);
@@ -570,8 +576,10 @@ public final class LocalDeployment implements AutoCloseable {
   }
 
   /**
-   * @param primaryPort 0 on a primary
-   * @param offset in the stream of changes; negative on a replica without a link
+   * A server's reply to ROLE.
+   *
+   * @param primaryPort the port of the server's primary; 0 if it is a primary itself
+   * @param offset the replication offset; negative on a disconnected replica
    */
   private record Role(long primaryPort, long offset) {
     boolean isPrimary() {
@@ -590,7 +598,10 @@ public final class LocalDeployment implements AutoCloseable {
         : new Role((Long) role.get(2), (Long) role.get(4));
   }
 
-  /** Not on the shared client, which may be in a transaction or blocked. */
+  /**
+   * Runs a command on the server's internal client, because the shared client may be blocked or in
+   * a transaction.
+   */
   @CanIgnoreReturnValue
   private static @Nullable Object call(Hydrion server, String... command) {
     return server.ownClient().call(command);

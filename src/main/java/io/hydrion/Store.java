@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Direct access to the keys of a server's database 0, without commands. It shares the keys with all
- * clients, and its changes trigger WATCH and keyspace events. On a node of a cluster it sends
- * commands after all, one at a time, so that each reaches the node that has its key. Thread-safe.
+ * clients, and its changes trigger WATCH and keyspace events. On a node of a cluster it falls back
+ * to sending commands, one at a time, so that each reaches the node that has its key. Thread-safe.
  *
  * <p>A call that is refused throws a {@link CommandException}. When a call returns, its change is
  * in the append log, if there is one, as the settings demand; the call throws an {@link
@@ -22,7 +22,8 @@ public final class Store {
   private final @Nullable Supplier<HydrionClient> cluster;
 
   /**
-   * @param cluster the client for a node of a cluster; null: the server is none
+   * @param cluster supplies the client that routes commands in a cluster; null if the server is not
+   *     a cluster node
    */
   Store(DirectAccess access, @Nullable Supplier<HydrionClient> cluster) {
     this.access = access;
@@ -111,7 +112,10 @@ public final class Store {
         : isOne(cluster.get().call(Bytes.of("EXISTS"), key));
   }
 
-  /** The number of keys on this server; in a cluster, DBSIZE counts those of all. */
+  /**
+   * The number of keys on this server only. In a cluster, use DBSIZE to count the keys of all
+   * nodes.
+   */
   public long size() {
     return access.size();
   }

@@ -21,7 +21,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Runs a {@link Backup}. */
+/** The {@code hydrion backup} command, which runs a {@link Backup}. */
 @Command(
     name = "backup",
     sortOptions = false,

@@ -33,7 +33,10 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Checks a log from its snapshot to its last record, and truncates a damaged one on request. */
+/**
+ * The {@code hydrion check-log} command. Checks an append log from its snapshot to its last record,
+ * and truncates a damaged log on request.
+ */
 @Command(
     name = "check-log",
     sortOptions = false,
@@ -48,7 +51,10 @@ public final class CheckLog extends Tool {
   private final InputStream in;
   private final Disk plainDisk;
 
-  /** Decrypts, once the key is known. */
+  /**
+   * The disk through which the log files are read. It decrypts them once the key file has been
+   * loaded.
+   */
   private Disk disk;
 
   private final Clock clock;
@@ -80,7 +86,7 @@ public final class CheckLog extends Tool {
 
   @Mixin private final KeyFileOption keyFile = new KeyFileOption();
 
-  /** Uses the real disk and clock. */
+  /** Creates the tool with the real file system and the system clock. */
   public CheckLog(PrintStream out, InputStream in) {
     this(out, in, new FileDisk(), Clock.system());
   }
@@ -169,13 +175,13 @@ public final class CheckLog extends Tool {
     return checkEvents(directory, false, false);
   }
 
-  // ---- finding the log
+  // ---- locating the append log
 
   /**
-   * A log.
+   * The location of an append log.
    *
    * @param directory the directory of its files
-   * @param name the name of an AOF; null for a segmented log
+   * @param name the name of an AOF; null for a segmented log (WAL)
    */
   private record Log(Path directory, @Nullable String name, boolean isSingle) {
     LogDirectory open(Disk disk) {
@@ -244,7 +250,10 @@ public final class CheckLog extends Tool {
         .toList();
   }
 
-  /** As {@link #read}, but an encrypted file that was changed ends before the change. */
+  /**
+   * Like {@link #read}, but if an encrypted file fails authentication, treats the file as ending
+   * just before the corrupt part.
+   */
   private @Nullable LogDamageException readAuthentic(Log log) throws IOException {
     try {
       return read(log, Long.MAX_VALUE);
@@ -253,7 +262,7 @@ public final class CheckLog extends Tool {
         throw e;
       }
       for (Path file : files(log)) {
-        encrypted.isCurrent(file); // a wrong key is no damage
+        encrypted.isCurrent(file); // throws on a wrong key, which must not count as corruption
       }
       out.print(e.getMessage() + "\n");
       disk = encrypted.endingAtDamage();
@@ -265,7 +274,7 @@ public final class CheckLog extends Tool {
     }
   }
 
-  /** Reads the log and reports on it; returns the first damage, or null. */
+  /** Reads the append log and prints a report. Returns the first corruption found, or null. */
   private @Nullable LogDamageException read(Log log, long until) throws IOException {
     Reading reading = new Reading();
     LogDamageException damage = null;

@@ -54,7 +54,7 @@ public final class CheckRdb extends Tool {
 
   @Mixin private final KeyFileOption keyFile = new KeyFileOption();
 
-  /** Uses the real disk and clock. */
+  /** Creates the tool with the real file system and the system clock. */
   public CheckRdb(PrintStream out) {
     this(out, new FileDisk(), Clock.system());
   }
@@ -93,7 +93,7 @@ public final class CheckRdb extends Tool {
     out.print("[additional info] " + text + "\n");
   }
 
-  /** Replaces unprintable bytes. */
+  /** Replaces unprintable bytes with hex escapes. */
   private static String printable(String bytes) {
     StringBuilder text = new StringBuilder();
     for (char c : bytes.toCharArray()) {
@@ -106,7 +106,7 @@ public final class CheckRdb extends Tool {
     return text.toString();
   }
 
-  /** The check of one file. */
+  /** Checks one RDB file and collects statistics about its content. */
   private final class Run implements RdbFileSink {
     private final RdbFileReader reader;
     private final long size;
@@ -228,7 +228,7 @@ public final class CheckRdb extends Tool {
 
     @Override
     public void database(int number) {
-      if (number != database) { // each part of our own files names it again
+      if (number != database) { // Hydrion's RDB files repeat the database number in each part
         info(reader.offset(), "Selecting DB ID " + number);
       }
       database = number;

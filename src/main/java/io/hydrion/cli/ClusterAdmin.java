@@ -32,7 +32,10 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Shows the nodes of a cluster as a table, makes one leave, or repairs the cluster. */
+/**
+ * The {@code hydrion cluster} command, which shows the nodes as a table, removes a node, or repairs
+ * the cluster.
+ */
 @Command(
     name = "cluster",
     sortOptions = false,
@@ -137,8 +140,8 @@ public final class ClusterAdmin extends Tool {
   }
 
   /**
-   * Whether the leader's report, which comes once a second, fits the state of the slots, and their
-   * owners have their leases.
+   * Whether the cluster has settled: the leader's problem report, which is updated once a second,
+   * matches the state of the slots, and the slot owners hold their leases.
    */
   private boolean isSettled(RespConnection node) throws IOException {
     Map<String, String> info = fields(node.call("CLUSTER", "INFO"));
@@ -181,9 +184,9 @@ public final class ClusterAdmin extends Tool {
   // ---- status
 
   /**
-   * What a node reports about itself.
+   * The status that a node reports about itself.
    *
-   * @param offset negative: it is a replica without a link
+   * @param offset the replication offset; negative for a disconnected replica
    */
   private record Details(String keys, long offset, String moves, Map<String, String> info) {
     static final Details LOADING = new Details("", -1, "", Map.of("cluster_state", "fail"));
@@ -244,7 +247,10 @@ public final class ClusterAdmin extends Tool {
     return isUp(info) && down == 0 ? 0 : 1;
   }
 
-  /** What a node without a leader cannot know itself. */
+  /**
+   * Explains why the queried node has no leader, using the replies of the other nodes: it is cut
+   * off from the majority, or the whole cluster is down.
+   */
   private static String describeMinority(
       List<Member> nodes, Map<String, @Nullable Details> details) {
     for (Member member : nodes) {
@@ -292,7 +298,10 @@ public final class ClusterAdmin extends Tool {
     }
   }
 
-  /** Each node knows only of its own files. */
+  /**
+   * Prints a warning if the node has quarantined data. Each node reports only its own quarantine
+   * files.
+   */
   private void printQuarantine(Member node, Map<String, String> info) {
     String files = info.getOrDefault("cluster_quarantine_files", "0");
     if (!files.equals("0")) {
@@ -306,7 +315,7 @@ public final class ClusterAdmin extends Tool {
     try (RespConnection node = server.connect(member.host(), member.port(), TIMEOUT_MILLIS)) {
       String keys = member.isWitness() ? "" : keys(node);
       if (!node.call("CLUSTER", "MYID").equals(member.id())) {
-        return null; // another node has its address, as after the loss of its directory
+        return null; // a different node ID has this address now, e.g. after a lost data directory
       }
       Map<String, String> role = fields(node.call("INFO", "replication"));
       String offset =
@@ -321,7 +330,10 @@ public final class ClusterAdmin extends Tool {
     }
   }
 
-  /** A node of a group has several databases, and refuses DBSIZE while it is cut off or syncs. */
+  /**
+   * Returns a node's key count. In a replication group this uses INFO, because the node has several
+   * databases and rejects DBSIZE while it is partitioned or syncing.
+   */
   private static String keys(RespConnection node) throws IOException {
     if (!isGroup(node)) {
       return node.call("DBSIZE");
@@ -408,7 +420,7 @@ public final class ClusterAdmin extends Tool {
     }
   }
 
-  /** The lines {@code name:value} of a reply. */
+  /** Parses the {@code name:value} lines of an INFO-style reply. */
   private static Map<String, String> fields(String text) {
     Map<String, String> fields = new HashMap<>();
     text.lines()

@@ -5,7 +5,7 @@ import java.io.PrintStream;
 import picocli.AutoComplete;
 import picocli.CommandLine.Command;
 
-/** Prints the script that completes the options of all tools. */
+/** Prints the bash and zsh completion script for all command-line tools. */
 @Command(
     name = "completion",
     description = "Prints the completion for bash and zsh: source <(hydrion completion)")

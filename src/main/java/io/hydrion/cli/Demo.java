@@ -12,7 +12,10 @@ import java.util.concurrent.CountDownLatch;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Runs {@link DemoServers} with a {@link DemoShop} as their client. */
+/**
+ * The {@code hydrion demo} command, which starts {@link DemoServers} and sends them the sample
+ * traffic of {@link DemoShop}.
+ */
 @Command(
     name = "demo",
     description = {
@@ -83,7 +86,8 @@ final class Demo extends Tool {
           shop.tick(client);
         }
       } catch (IOException e) {
-        // The visitor may have changed a key's type, dropped a store or killed the connection.
+        // Keep the demo running: the user may have changed a key's type, dropped a store or killed
+        // the connection.
       }
     }
   }

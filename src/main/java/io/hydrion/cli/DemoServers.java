@@ -20,7 +20,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
-/** The throw-away servers of {@link Demo}, within this process. Clients use the first. */
+/** The temporary in-process servers of {@link Demo}. Clients connect to the first server. */
 final class DemoServers implements AutoCloseable {
   static final String HOST = "127.0.0.1";
 
@@ -37,14 +37,17 @@ final class DemoServers implements AutoCloseable {
     this.isSignalled = isSignalled;
   }
 
-  /** Starts a primary and its replica. A port of 0 is a free one. */
+  /** Starts a primary and its replica. Port 0 picks a free port. */
   void startPair(int clientPort, int httpPort) throws IOException {
     port = start(config().port(clientPort).httpPort(httpPort)).port();
     Server replica = start(config().set("replicaof", HOST, Integer.toString(port)));
     await(replica, "master_link_status:up", "INFO", "replication");
   }
 
-  /** Starts shards with a replica each. Clients get the proxy port, which has all keys. */
+  /**
+   * Starts a cluster with one replica per primary. Clients connect to the proxy port, which serves
+   * all keys.
+   */
   void startCluster(int clientPort, int httpPort) throws IOException {
     port = clientPort == 0 ? freePort() : clientPort;
     Server first =
@@ -83,11 +86,14 @@ final class DemoServers implements AutoCloseable {
         .set("slowlog-log-slower-than", "2000");
   }
 
-  /** The primaries come first. A replica is in the zone after that of its primary. */
+  /**
+   * Returns the configuration of the demo's cluster node with this index. Primaries have the lowest
+   * indexes, and each replica is placed in the zone after its primary's.
+   */
   private Config.Builder node(int index) throws IOException {
     return config()
         .set("cluster-enabled", "yes")
-        .set("cluster-node-timeout", "5000") // the nodes share the pauses of one process
+        .set("cluster-node-timeout", "5000") // a JVM pause stalls all demo nodes at once
         .set("cluster-zone", "zone-" + (1 + (index + index / SHARDS) % SHARDS));
   }
 
@@ -104,7 +110,10 @@ final class DemoServers implements AutoCloseable {
     }
   }
 
-  /** Repeats a command until its reply has a text: a cluster refuses changes while it elects. */
+  /**
+   * Retries a command until its reply contains {@code wanted}. Retries are needed because a cluster
+   * rejects changes during a leader election.
+   */
   private String await(Server server, String wanted, Object... command) throws IOException {
     String reply = "";
     try (RespConnection client = open(server.port())) {
@@ -126,12 +135,15 @@ final class DemoServers implements AutoCloseable {
         "The demo did not start. %s replies: %s".formatted(List.of(command), reply));
   }
 
-  /** So that the loading of the data does not dwarf the traffic in the charts. */
+  /**
+   * Clears the metrics history, so that the initial data load does not dwarf the regular traffic in
+   * the console's charts.
+   */
   void clearHistories() {
     servers.forEach(server -> server.engine().history().clear());
   }
 
-  /** Waits for a moment; false if the demo ends. */
+  /** Sleeps briefly. Returns false if the demo is shutting down. */
   boolean pause() {
     LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(PAUSE_MILLIS));
     return !isSignalled.getAsBoolean() && !servers.getFirst().isStopRequested();
@@ -145,7 +157,7 @@ final class DemoServers implements AutoCloseable {
     return servers.getFirst().httpPort();
   }
 
-  /** A client with a name. */
+  /** Opens a client connection and names it with CLIENT SETNAME. */
   RespConnection connect(String name) throws IOException {
     RespConnection client = open(port);
     try {
@@ -164,7 +176,7 @@ final class DemoServers implements AutoCloseable {
   /** Stops the servers, and deletes their files. */
   @Override
   public void close() throws IOException {
-    // All at once: a node takes a while to leave, and need not hand anything over.
+    // Close the servers in parallel: each node takes a while to stop, and no handover is needed.
     try (ExecutorService closing = Executors.newCachedThreadPool()) {
       servers.forEach(server -> closing.execute(server::close));
     } finally {

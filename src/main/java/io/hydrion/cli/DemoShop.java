@@ -41,7 +41,7 @@ final class DemoShop {
   private long ticks;
   private long events;
 
-  /** Creates the data. */
+  /** Creates the demo shop's sample data. */
   void fill(RespConnection to) throws IOException {
     to.post("STORE.CREATE", "sessions", "MAXMEMORY", "8mb", "POLICY", "session", "TTL", 1800);
     to.post("STORE.CREATE", "pages", "MAXMEMORY", "2mb");
@@ -77,7 +77,7 @@ final class DemoShop {
     to.sync();
   }
 
-  /** Reads a key as a user who may not, so that there is a denial to look at. */
+  /** Reads a key as a user without permission, so that the demo has an ACL denial to show. */
   static void trespass(RespConnection to) throws IOException {
     to.call("AUTH", "reports", "any");
     to.send("HGETALL", "user:1");
@@ -112,7 +112,7 @@ final class DemoShop {
     }
   }
 
-  /** JSON documents. */
+  /** Creates the sample orders as JSON documents. */
   private void orders(RespConnection to) throws IOException {
     for (int i = 0; i < ORDERS; i++) {
       List<String> items = new ArrayList<>();
@@ -142,7 +142,10 @@ final class DemoShop {
     }
   }
 
-  /** The last day of two metrics for each country, and hourly percentiles of one. */
+  /**
+   * Creates sample time series for each country: the last day's order counts and latencies, and the
+   * hourly p99 of the latency.
+   */
   private void series(RespConnection to) throws IOException {
     long now = Instant.now().toEpochMilli();
     for (int zone = 0; zone < COUNTRIES.size(); zone++) {
@@ -190,7 +193,7 @@ final class DemoShop {
     for (int i = 0; i < SALES; i++) {
       int product = popular(PRODUCTS);
       int quantity = 1 + popular(5);
-      int daysAgo = Math.min(random.nextInt(90), random.nextInt(180)); // the shop grows
+      int daysAgo = Math.min(random.nextInt(90), random.nextInt(180)); // favors recent days
       sales.append(today.minusDays(daysAgo)).append(',').append(product).append(',');
       sales.append(category(product)).append(',').append(of(CITIES)).append(',');
       sales.append(quantity).append(',');
@@ -208,7 +211,7 @@ final class DemoShop {
     to.post((Object[]) orders.split(" ", -1));
   }
 
-  /** Sends the traffic of a moment. It rises and falls. */
+  /** Sends one round of demo traffic. The volume rises and falls in a sine wave. */
   void tick(RespConnection to) throws IOException {
     double wave = Math.sin(2 * Math.PI * (double) (ticks++ % TICKS_A_WAVE) / TICKS_A_WAVE);
     long visits = Math.round(3 + 1.5 * wave + random.nextDouble(-1, 1));
@@ -257,7 +260,7 @@ final class DemoShop {
     to.post("PFADD", "stats:visitors", user);
   }
 
-  /** Takes the next order a step further. */
+  /** Appends and publishes the event for the next processing step of a sample order. */
   private void order(RespConnection to) throws IOException {
     long number = events++;
     int product = popular(PRODUCTS);
@@ -270,7 +273,7 @@ final class DemoShop {
     to.post("PUBLISH", "orders:" + step, "{\"order\":%s,\"product\":%s}".formatted(order, product));
   }
 
-  /** A number below a bound; low ones are much more likely. */
+  /** Returns a random number below {@code bound}, heavily skewed towards low values. */
   private int popular(int bound) {
     return (int) (bound * Math.pow(random.nextDouble(), 3));
   }

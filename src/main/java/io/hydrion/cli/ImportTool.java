@@ -21,7 +21,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** Runs a {@link LiveImport}. */
+/** The {@code hydrion import} command, which runs a {@link LiveImport}. */
 @Command(
     name = "import",
     sortOptions = false,
@@ -135,7 +135,7 @@ public final class ImportTool extends Tool {
       try {
         Runtime.getRuntime().removeShutdownHook(hook);
       } catch (IllegalStateException e) {
-        // The hook is running.
+        // The shutdown hook is already running and cannot be removed.
       }
     }
   }
@@ -148,7 +148,8 @@ public final class ImportTool extends Tool {
         }
       }
     } catch (IOException e) {
-      // As at the end of the input: only --idle-seconds is left.
+      // Treat a read error like the end of standard input: now only --idle-seconds can finish the
+      // import.
     }
   }
 }

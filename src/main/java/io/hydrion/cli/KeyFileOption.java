@@ -10,7 +10,7 @@ import java.nio.file.Path;
 import java.util.List;
 import picocli.CommandLine.Option;
 
-/** The option of the tools that read files which may be encrypted. */
+/** The {@code --key-file} option, shared by the tools that read possibly encrypted files. */
 final class KeyFileOption {
   @Option(
       names = "--key-file",
@@ -19,9 +19,9 @@ final class KeyFileOption {
   private String file = "";
 
   /**
-   * Returns the disk through which to read some files.
+   * Returns a disk for reading the given files, which decrypts if a key file was specified.
    *
-   * @throws EncryptionException when the key is unusable, or missing although they need one
+   * @throws EncryptionException if the key is unusable, or a file is encrypted and no key was given
    */
   Disk open(Disk disk, List<Path> files) throws IOException {
     if (!file.isEmpty()) {

@@ -25,7 +25,7 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ScopeType;
 import picocli.CommandLine.UnmatchedArgumentException;
 
-/** The program that the launcher starts. */
+/** The entry point that the {@code hydrion} launcher script starts. */
 @Command(name = "hydrion", scope = ScopeType.INHERIT, exitCodeOnInvalidInput = 1)
 @SuppressWarnings("UnusedVariable") // picocli reads the options
 public final class Main {
@@ -44,14 +44,15 @@ public final class Main {
   public static void main(String[] args) {
     List<String> words = args.length == 0 ? List.of("--help") : List.of(args);
     List<String> options = words.subList(1, words.size());
-    if (words.getFirst().equals("train") && options.size() == 2) { // for the launcher
+    if (words.getFirst().equals("train") && options.size() == 2) { // internal launcher command
       System.exit(Training.run(System.out, Path.of(options.get(1)), options.get(0).equals("node")));
     }
     if (words.getFirst().equals("serve")) {
       options = Serve.optionsOfServe(options, System.getenv());
     }
     Serve serve = new Serve(System.out, System.err, System.in, options, System.getenv());
-    // A server's options are directives, which config parses. Loading picocli would take 0.2 s.
+    // Bypass picocli when starting a server, because loading it takes 0.2 s. Server options are
+    // directives, which Config parses.
     if (List.of("server", "serve").contains(words.getFirst())
         && words.stream().noneMatch(List.of("-h", "--help", "-v", "--version")::contains)) {
       System.exit(serve.run());
@@ -59,7 +60,7 @@ public final class Main {
     System.exit(execute(commandLine(serve), words));
   }
 
-  /** All tools, for their help. */
+  /** Returns the picocli command line with all tools, for generating their help text. */
   public static CommandLine commandLine() {
     return commandLine(new Serve(System.out, System.err, System.in, List.of(), Map.of()));
   }
@@ -96,7 +97,10 @@ public final class Main {
     return execute(commandLine(tool.out(), tool), Stream.concat(name, args.stream()).toList());
   }
 
-  /** As in redis-cli, {@code -h} names a host, unless it stands alone. */
+  /**
+   * Executes the command line. As in redis-cli, {@code -h} specifies a host, except that it means
+   * {@code --help} when it is the only option.
+   */
   private static int execute(CommandLine line, List<String> words) {
     String[] args = words.toArray(String[]::new);
     if (args.length <= 2 && words.getLast().equals("-h")) {
@@ -129,7 +133,7 @@ public final class Main {
     line.getCommandSpec()
         .version("Hydrion server v=" + Version.text() + " java=" + Runtime.version() + " bits=64");
     for (Tool tool : tools) {
-      // The arguments of a server's command may begin with a minus.
+      // Stop parsing options at the Redis command, whose arguments may begin with a minus sign.
       line.addSubcommand(new CommandLine(tool).setStopAtPositional(tool instanceof ShellTool));
     }
     PrintWriter writer = new PrintWriter(out, true, UTF_8);

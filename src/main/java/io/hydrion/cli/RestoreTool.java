@@ -22,7 +22,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Runs a {@link Restore}. */
+/** The {@code hydrion restore} command, which runs a {@link Restore}. */
 @Command(
     name = "restore",
     sortOptions = false,

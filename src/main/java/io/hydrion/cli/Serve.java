@@ -75,7 +75,10 @@ final class Serve extends Tool {
     this.environment = environment;
   }
 
-  /** Translates the options of {@code serve}, which memstore's users know, to those of a server. */
+  /**
+   * Translates the options of {@code hydrion serve}, an alias for users who migrate from memstore,
+   * into those of {@code hydrion server}.
+   */
   static List<String> optionsOfServe(List<String> args, Map<String, String> environment) {
     List<String> options = new ArrayList<>();
     boolean hasFile = !args.isEmpty() && !args.getFirst().startsWith("--");
@@ -97,7 +100,7 @@ final class Serve extends Tool {
     try {
       config = Config.load(args, environment, in);
       settings = new Settings(config);
-      FilesInUse.checkStart(settings); // before the log is opened, which may be one of them
+      FilesInUse.checkStart(settings); // check for file conflicts before opening the server log
 
     } catch (ConfigException e) {
       err.println(e.report("Hydrion " + Version.text()));
@@ -192,7 +195,10 @@ final class Serve extends Tool {
     stopping.set(server.requestStop(options));
   }
 
-  /** As in Redis, a failure does not stop the server: its disk may be full. */
+  /**
+   * Writes the PID file, if one is configured. As in Redis, a failure such as a full disk does not
+   * stop the server.
+   */
   private static @Nullable PidFile writePid(Settings settings, Logger log) {
     String file = settings.getOrNull(PIDFILE);
     if (file == null) {

@@ -23,7 +23,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Runs a {@link Shell}. */
+/** The {@code hydrion cli} command, which runs a {@link Shell}. */
 @Command(
     name = "cli",
     sortOptions = false,
@@ -84,7 +84,8 @@ public final class ShellTool extends Tool {
 
   @Override
   protected @Nullable String validate() {
-    if (command.stream().anyMatch(word -> word.contains("\ufffd"))) { // the JVM has replaced bytes
+    // U+FFFD replaces invalid UTF-8.
+    if (command.stream().anyMatch(word -> word.contains("\ufffd"))) {
       return "an argument is not UTF-8: pass it with -x, or quoted as \"\\xff\" on standard input";
     }
     if (isPipe && !command.isEmpty()) {
@@ -97,10 +98,12 @@ public final class ShellTool extends Tool {
   }
 
   @Override
-  @SuppressWarnings("SystemConsoleNull") // since Java 25 it is null again without a terminal
+  // Since Java 25, System.console() is null without a terminal.
+  @SuppressWarnings("SystemConsoleNull")
   protected int run() {
     boolean isInteractive = System.console() != null;
-    boolean isWatched = isInteractive || Boolean.getBoolean("hydrion.terminal"); // by the launcher
+    // The launcher script sets this property.
+    boolean isWatched = isInteractive || Boolean.getBoolean("hydrion.terminal");
     ReplyPrinter printer = new ReplyPrinter(out, err, style(isWatched));
     try (ShellSession session = server.open(database)) {
       if (isPipe) {

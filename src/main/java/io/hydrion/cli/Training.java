@@ -20,9 +20,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * The run from which the JVM makes its start-up cache: a server on free ports, and a client that
- * uses it and shuts it down. The client has only a socket, since every class that the run loads
- * takes memory in each later server.
+ * The training run from which the JVM builds its startup cache. It starts a server on free ports,
+ * exercises it and shuts it down. The client uses a plain socket, because every class loaded here
+ * takes memory in each server that uses the cache.
  */
 final class Training {
   private static final int ATTEMPTS = 600;
@@ -74,7 +74,10 @@ final class Training {
 
   private Training() {}
 
-  /** Trains a node of a cluster or a plain server in this folder, and returns the exit status. */
+  /**
+   * Performs the training run for the JVM's startup cache in this folder, as a cluster node or a
+   * standalone server. Returns the exit status.
+   */
   static int run(PrintStream out, Path folder, boolean isNode) {
     int port;
     int httpPort;
@@ -134,8 +137,8 @@ final class Training {
       await(port, "CLUSTER NODES\r\nCLUSTER SLOTS\r\nCLUSTER INFO\r\nQUIT\r\n", "cluster_state:ok");
     }
     exchange(port, COMMANDS.repeat(ROUNDS) + "QUIT\r\n");
-    // What a start with many keys does: it loads a log or a snapshot. And clients shall not wait
-    // for the classes that a snapshot needs while they change keys.
+    // Load an AOF and an RDB snapshot, as a startup with many keys does. Also write keys during a
+    // BGSAVE, so that clients later do not wait for those classes to load.
     StringBuilder writes = new StringBuilder();
     for (int i = 0; i < KEYS; i++) {
       String key = "key:" + i;
@@ -150,9 +153,12 @@ final class Training {
     await(httpPort, HTTP, "result");
   }
 
-  /** Most of what a new cluster does first takes several nodes: gossip, votes and a full sync. */
+  /**
+   * Adds two nodes to the training cluster, because gossip, elections and full syncs only run with
+   * several nodes.
+   */
   private static void addNodes(int port, int busPort, Path folder) throws IOException {
-    for (String name : List.of("second", "third")) { // they end with the process
+    for (String name : List.of("second", "third")) { // these nodes run until the process exits
       Config config =
           Config.builder()
               .port(0)
@@ -178,14 +184,14 @@ final class Training {
           return;
         }
       } catch (IOException e) {
-        // It does not listen yet.
+        // The server is not listening yet, so retry.
       }
       LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(PAUSE_MILLIS));
     }
     throw new IOException("no reply with " + wanted);
   }
 
-  /** Returns all that the server sends until it closes the connection. */
+  /** Sends a request and returns everything the server sends until it closes the connection. */
   private static String exchange(int port, String request) throws IOException {
     try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), port)) {
       socket.setSoTimeout(TIMEOUT_MILLIS);

@@ -1,6 +1,6 @@
 /**
- * The programs of the launcher. {@code Main} runs the server or one of the tools, each on the
- * thread that calls it.
+ * The command-line programs. {@code Main} runs the server or one of the tools on the calling
+ * thread.
  */
 @NullMarked
 package io.hydrion.cli;

@@ -74,16 +74,16 @@ import org.jspecify.annotations.Nullable;
 public final class Cluster implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(Cluster.class);
 
-  /** The error while slots are not served, or no majority agrees. */
+  /** The error reply while slots are not served or no majority of voters is reachable. */
   public static final String DOWN = "CLUSTERDOWN The cluster is down";
 
   /** The error of a replica that lacks its primary's data. */
   static final String NOT_SYNCED = "LOADING This replica is not in sync with its primary";
 
-  /** How long a change may take to be agreed on. */
+  /** The timeout for committing a topology change. */
   private static final long CHANGE_SECONDS_MAX = 10;
 
-  /** How long forgetting an already forgotten node still succeeds. */
+  /** How long after a node's removal a repeated CLUSTER FORGET for it still succeeds. */
   private static final long FORGOTTEN_MILLIS = 60_000;
 
   private static final long ANNOUNCE_SECONDS_MAX = 2;
@@ -105,7 +105,10 @@ public final class Cluster implements AutoCloseable {
   private final Announcement announcement;
   private final ServiceLog log;
 
-  /** Keeps changes of role in the order of the topologies. Taken before this object's lock. */
+  /**
+   * Ensures that role changes are applied in topology order. Acquire it before this object's
+   * monitor.
+   */
   private final Object roleLock = new Object();
 
   private final ClusterInterceptor interceptor;
@@ -119,7 +122,10 @@ public final class Cluster implements AutoCloseable {
   private final AtomicBoolean isResetting = new AtomicBoolean();
   private final Map<String, Long> forgotten = new LinkedHashMap<>();
 
-  /** Changed by the thread that hands slots over. Guarded by this. */
+  /**
+   * The slots whose commands are paused for the final step of a migration. Changed by the migrating
+   * thread; guarded by this.
+   */
   private BitSet held = new BitSet();
 
   private volatile CompletableFuture<Topology> announcing =
@@ -130,10 +136,15 @@ public final class Cluster implements AutoCloseable {
   private volatile TopologyView view;
   private volatile boolean isClosed;
 
-  /** Whether the view follows the topology; until then, a lease may be for a newer one. */
+  /**
+   * Whether {@link #view} receives topology updates yet. Until then the node must not rely on its
+   * lease, which may be for a newer topology.
+   */
   private volatile boolean hasJoined;
 
-  /** Belongs to the timers' thread. */
+  /**
+   * Whether this node had a lease at the previous periodic check. Only the timer thread uses it.
+   */
   private boolean hadMajority;
 
   /**
@@ -191,7 +202,7 @@ public final class Cluster implements AutoCloseable {
                 : "a secret can be changed, but adding or removing one needs a restart");
   }
 
-  /** Announces the node, and follows the topology from now on. */
+  /** Announces this node's address to the cluster, and starts applying topology updates. */
   public void join() {
     quorum.onChange(this::adopt);
     settings.addListener(
@@ -217,21 +228,27 @@ public final class Cluster implements AutoCloseable {
     timers.every(LEASE_CHECK_MILLIS, this::invalidateIfCutOff);
     timers.every(LEASE_CHECK_MILLIS, log::check);
     if (group
-        == null) { // a replication group has its definitions in its data, as a single server does
+        // A replication group keeps store and index definitions in its data, as a single server
+        // does.
+        == null) {
       timers.every(ClusterStores.CHECK_MILLIS, stores::check);
       timers.every(ClusterStores.CHECK_MILLIS, catalog::offer);
       stores.check();
     }
   }
 
-  /** Whether it follows the topology, which it does once its files are loaded. */
+  /**
+   * Whether this node has started applying topology updates, which happens once its data files are
+   * loaded.
+   */
   public boolean hasJoined() {
     return hasJoined;
   }
 
   /** Whether this node may not have its role, slot map and definitions from the cluster yet. */
   boolean isStarting() {
-    // A lease may come while the files load, before the node has taken its role.
+    // A lease alone is not enough: it can arrive while data files are loading, before the node has
+    // assumed its role.
     return !hasJoined || (quorum.isStartingOrStopping() && !hasMajority());
   }
 
@@ -240,7 +257,10 @@ public final class Cluster implements AutoCloseable {
     return !announcing.isDone();
   }
 
-  /** Waits briefly for that. Without a majority, the cluster accepts the change later. */
+  /**
+   * Waits briefly until the cluster has accepted this node's new address or hostname. Without a
+   * majority, the change is accepted later.
+   */
   public void awaitAnnouncement() {
     Topology known = view.topology();
     adopt(
@@ -281,7 +301,7 @@ public final class Cluster implements AutoCloseable {
     return quorum;
   }
 
-  /** Null in a sharded cluster. */
+  /** Returns this node's replication group, or null in a sharded cluster. */
   public @Nullable ReplicationGroup group() {
     return group;
   }
@@ -295,7 +315,7 @@ public final class Cluster implements AutoCloseable {
     return new ClusterRecovery(this, context);
   }
 
-  /** The newest topology, as it concerns this node. */
+  /** Returns the latest cluster topology from this node's perspective. */
   public TopologyView view() {
     return view;
   }
@@ -307,12 +327,18 @@ public final class Cluster implements AutoCloseable {
     return (hasJoined && quorum.hasMajority()) || view.hasLeft();
   }
 
-  /** The epoch of the topology for which this node has a lease; the maximum when it has none. */
+  /**
+   * The epoch of the topology for which this node has a lease; {@code Long.MAX_VALUE} if it has no
+   * lease.
+   */
   public long leaseEpoch() {
     return hasMajority() ? quorum.topology().epoch() : Long.MAX_VALUE;
   }
 
-  /** Whether the cluster may count on this replica's keys, for all that it knows. */
+  /**
+   * Whether the cluster might promote this replica: it is marked as in sync, or has no lease and so
+   * cannot tell.
+   */
   private boolean mayTakeOver() {
     if (!hasMajority()) {
       return true;
@@ -321,7 +347,7 @@ public final class Cluster implements AutoCloseable {
     return self != null && self.isInSync();
   }
 
-  /** Whether all of these slots belong to a node. */
+  /** Whether the given node owns all of the given slots. */
   public boolean owns(String node, BitSet slots) {
     Topology topology = view.topology();
     return slots.stream()
@@ -338,12 +364,15 @@ public final class Cluster implements AutoCloseable {
     return new TopologyChange.Promote(id, true, replication.history().offset());
   }
 
-  /** This node's replicas that may take over. */
+  /** Returns the tracker of this node's in-sync replicas, which are the failover candidates. */
   public InSyncReplicas inSync() {
     return inSync;
   }
 
-  /** Completes with whether the failover candidates received all changes so far in time. */
+  /**
+   * Returns a future that yields true once all failover candidates have acknowledged every change
+   * so far, or false on a timeout.
+   */
   public CompletableFuture<Boolean> confirmInSync() {
     PendingReplies changes = new PendingReplies();
     changes.add(0, 0, replication.history().changedOffset(), false, true);
@@ -352,17 +381,20 @@ public final class Cluster implements AutoCloseable {
     return told;
   }
 
-  /** The users and settings of all nodes; null without cluster-secret: each node has its own. */
+  /**
+   * Returns the cluster-wide ACL users and settings. Null without {@code cluster-secret}, in which
+   * case each node keeps its own.
+   */
   public @Nullable SharedState shared() {
     return shared.isOn() ? shared : null;
   }
 
-  /** The named stores of all nodes. */
+  /** Returns the manager of the cluster-wide named stores. */
   public ClusterStores stores() {
     return stores;
   }
 
-  /** The definitions that all nodes have beside their keys. */
+  /** Returns the cluster-wide catalog of definitions, such as search indexes. */
   public ClusterCatalog catalog() {
     return catalog;
   }
@@ -382,8 +414,8 @@ public final class Cluster implements AutoCloseable {
   }
 
   /**
-   * Why an orchestrator should neither send clients here nor count on this node, as an error reply;
-   * null: it is ready.
+   * The readiness check for orchestrators. Returns an error reply that says why this node is not
+   * ready, or null if it is ready.
    */
   public @Nullable String unready() {
     TopologyView current = view;
@@ -406,13 +438,14 @@ public final class Cluster implements AutoCloseable {
         : null;
   }
 
-  /** Sets what {@link #acceptLoss} calls on a node that has a directory. */
+  /** Sets the callback that implements {@link #acceptLoss} on a node with a data directory. */
   public void setLossAcceptor(BooleanSupplier value) {
     lossAcceptor = value;
   }
 
   /**
-   * Lets this node serve although it may have lost writes that it has acknowledged in sync.
+   * Lets this node serve although it may have lost writes that it acknowledged under synchronous
+   * replication.
    *
    * @return false if it has not lost any
    */
@@ -424,18 +457,20 @@ public final class Cluster implements AutoCloseable {
     return hadLoss;
   }
 
-  /** Whether this node, as a replica, has received the data of its shard. */
+  /** Whether this node, as a replica, has received the data of its primary. */
   public boolean isSynced() {
     return replication.isSynced();
   }
 
-  /** Tells the log that the next change of role has been asked for. */
+  /**
+   * Marks the next role change as planned, so that the server log does not report it as a failure.
+   */
   public void expectSwitchover() {
     log.expectSwitchover();
   }
 
   /**
-   * Changes the topology, and waits until this node has it.
+   * Commits a topology change and waits until this node has applied it.
    *
    * @return the error reply; null on success
    */
@@ -452,7 +487,10 @@ public final class Cluster implements AutoCloseable {
     return change(new TopologyChange.Share(Map.of(), Map.of()));
   }
 
-  /** Returns null if a node owns a slot by now, or else the error reply. Blocks. */
+  /**
+   * Blocks until this node has the latest topology, then checks that the given node owns the slot.
+   * Returns null if so, otherwise an error reply.
+   */
   public @Nullable String confirmOwner(int slot, String node) {
     String error = catchUp();
     return error != null || view.topology().slots(node).get(slot)
@@ -481,7 +519,7 @@ public final class Cluster implements AutoCloseable {
   }
 
   /**
-   * Replaces the file shared by all nodes.
+   * Replaces the cluster configuration file shared by all nodes.
    *
    * @param json the content of a {@link ClusterFile}
    * @return the error reply; null when a majority has it
@@ -514,10 +552,10 @@ public final class Cluster implements AutoCloseable {
   }
 
   /**
-   * Takes this node out of its cluster, and makes it a lone primary without slots.
+   * Removes this node from its cluster and makes it a lone primary without slots (CLUSTER RESET).
    *
-   * @param checked the view in which the caller has found it to be a replica, or empty
-   * @param isHard whether it gets a new id; only then can it go without a majority
+   * @param checked the view in which the caller verified that this node is a replica or has no keys
+   * @param isHard whether the node gets a new ID; only a hard reset works without a majority
    * @return the error reply; null on success
    */
   public @Nullable String reset(TopologyView checked, boolean isHard) {
@@ -550,7 +588,7 @@ public final class Cluster implements AutoCloseable {
     Node self = checked.self();
     Topology topology = checked.topology();
     if (!hasMajority() && !topology.replicas(id).isEmpty()) {
-      return DOWN; // it may have restarted without the keys that its replicas still have
+      return DOWN; // this primary may have restarted without keys that its replicas still have
     }
     String error =
         change(
@@ -572,16 +610,17 @@ public final class Cluster implements AutoCloseable {
   }
 
   /**
-   * Sets this node's share of the slots, compared with the others; 0: it gives all away.
+   * Sets this node's weight, which determines its relative share of the slots. With 0, it gives all
+   * slots away.
    *
-   * @return the error reply; null when all nodes know it
+   * @return the error reply; null once the cluster has the new weight
    */
   public @Nullable String setWeight(int weight) {
     settings.update(CLUSTER_WEIGHT, Integer.toString(weight));
     return change(new TopologyChange.Join(id, announcement.info()));
   }
 
-  /** Whether a node has left recently. */
+  /** Whether the given node was recently removed from the cluster. */
   public boolean hasForgotten(String node) {
     synchronized (forgotten) {
       Long since = forgotten.get(node);
@@ -595,26 +634,27 @@ public final class Cluster implements AutoCloseable {
   }
 
   /**
-   * Returns a way to send commands to other nodes for a client that waits, with its permissions and
-   * in its database. A node that can't be reached gives an error reply.
+   * Returns a function that sends commands to other nodes on behalf of a suspended client, with its
+   * ACL permissions and database. An unreachable node yields an error reply.
    */
   public BiFunction<Node, byte[], CompletableFuture<byte[]>> senderFor(Session session) {
     return proxy.senderFor(session);
   }
 
-  /** See {@link Proxy#beginWait}. */
+  /** Starts a proxy client's wait for a failover; see {@link Proxy#beginWait}. */
   FailoverWait.@Nullable Wait beginWait(Session session) {
     return proxy.beginWait(session);
   }
 
-  // ---- handing slots over
+  // ---- transferring slot ownership
 
   /**
    * Holds all commands on the given slots until {@link #endSwitchover}, which the same thread must
    * call. Returns when none of them is running.
    */
   public void beginSwitchover(BitSet slots) {
-    // A script may use undeclared slots, and cannot be paused midway.
+    // Take the permit for undeclared keys first: a script may access slots that it did not declare,
+    // and cannot be paused midway.
     boolean isAlone = context.keyspace().locks().beginUndeclaredAccess(Long.MAX_VALUE);
     assert isAlone;
     hold(slots);
@@ -657,7 +697,10 @@ public final class Cluster implements AutoCloseable {
     }
   }
 
-  /** Lets the commands that have been waiting run, here or where their slots are now. */
+  /**
+   * Ends the pause for a slot handover. Waiting commands now run here or go to the slots' new
+   * owner.
+   */
   public void endSwitchover() {
     hold(new BitSet());
     context.keyspace().locks().endUndeclaredAccess();
@@ -668,16 +711,16 @@ public final class Cluster implements AutoCloseable {
   synchronized void postpone(Session session) {
     pause.postpone(session);
     if (held.isEmpty()) {
-      pause.tryAgain(); // it has just ended
+      pause.tryAgain(); // the slot handover has just ended
     }
   }
 
-  /** Gets the topology that another node has, unless this one has a newer one. */
+  /** Fetches another node's topology and applies it, unless this node's is newer. */
   public CompletableFuture<Void> learn(String node) {
     return quorum.learn(node).thenAcceptAsync(this::adopt, Thread::startVirtualThread);
   }
 
-  // ---- following the topology
+  // ---- applying topology updates
 
   private void refresh() {
     synchronized (this) {
@@ -695,12 +738,12 @@ public final class Cluster implements AutoCloseable {
         return;
       }
       Topology newest = quorum.topology();
-      next = newest.epoch() > 0 ? newest : known; // which may be of a former cluster
+      next = newest.epoch() > 0 ? newest : known; // "known" may be from a former cluster
       if (changesShard(view, next)) {
         leaveShard(next);
       }
       if (next.hasSlots(id)) {
-        replication.lead(); // before commands are admitted, or they would get READONLY
+        replication.lead(); // become primary before admitting commands, or they would get READONLY
       }
       if (group == null) {
         catalog.adopt(next);
@@ -712,7 +755,8 @@ public final class Cluster implements AutoCloseable {
         BitSet gained = next.slots(id);
         gained.andNot(before.topology().slots(id));
         replication.setCopied(gained, false);
-        context.keyspace().hide(gained, false); // their import may hear of it only later
+        // Unhide gained slots now; the import task may notice only later.
+        context.keyspace().hide(gained, false);
         view = new TopologyView(next, id, settings, held);
         inSync.adopt(view);
       }
@@ -751,7 +795,7 @@ public final class Cluster implements AutoCloseable {
     endSubscriptions();
   }
 
-  /** Whether this node and its primary are no longer in the same shard. */
+  /** Whether the next topology moves this node to a different cluster shard. */
   private static boolean changesShard(TopologyView before, Topology next) {
     Node old = before.self();
     Node self = old != null ? next.node(old.id()) : null;
@@ -769,7 +813,10 @@ public final class Cluster implements AutoCloseable {
     return Objects.requireNonNullElse(node.primary(), node.id());
   }
 
-  /** A replica that has followed a working primary up to now has nothing that this lacks. */
+  /**
+   * Marks this node as unsynced when it moves to another cluster shard. If it was replicating from
+   * a healthy primary, its keys are marked as mere copies, because that primary has them all.
+   */
   private void leaveShard(Topology next) {
     PrimaryLink link = replication.link();
     Node old = view.self();
@@ -782,7 +829,10 @@ public final class Cluster implements AutoCloseable {
     replication.setUnsynced();
   }
 
-  /** Keys that clients have cached may change elsewhere now, or have lost their latest writes. */
+  /**
+   * Invalidates client-side caches for slots that changed owner. Their keys may now be modified on
+   * another node, or may have lost their latest writes.
+   */
   private void invalidateMoved(TopologyView before, Topology next) {
     if (context.tracking().isActive()) {
       BitSet moved = next.slotsMovedSince(before.topology());
@@ -800,7 +850,10 @@ public final class Cluster implements AutoCloseable {
     }
   }
 
-  /** Without a majority, this node would not learn that others have taken over. */
+  /**
+   * Invalidates all client-side caches when this node loses its lease, because it would not learn
+   * that another node has taken over its slots.
+   */
   private void invalidateIfCutOff() {
     boolean hasMajority = hasMajority();
     if (!hasMajority && (hadMajority || context.tracking().keys() > 0)) {
@@ -809,20 +862,26 @@ public final class Cluster implements AutoCloseable {
     hadMajority = hasMajority;
   }
 
-  /** Waits for commands admitted before the slots moved away. */
+  /**
+   * Waits for all running commands to finish by locking each shard once. They may have been
+   * admitted before their slots moved away.
+   */
   private void awaitRunning() {
     Keyspace keyspace = context.keyspace();
     for (int i = 0; i < keyspace.shardCount(); i++) {
       Shard shard = keyspace.shard(i);
       if (shard.isHeld()) {
-        return; // a transaction changes the cluster, and others must not wait for it
+        return; // called from a transaction, which must not wait while holding shard locks
       }
       shard.lock();
       shard.unlock();
     }
   }
 
-  /** Follows the primary that the topology names, or becomes a primary. */
+  /**
+   * Assumes the role that the topology assigns: replicates from the given primary, or becomes a
+   * primary.
+   */
   private void takeRole() {
     TopologyView current = view;
     Node self = current.self();
@@ -838,7 +897,10 @@ public final class Cluster implements AutoCloseable {
     }
   }
 
-  /** As in Redis, a primary whose last slot has left key by key becomes a replica of its owner. */
+  /**
+   * As in Redis, a primary whose last slot was migrated key by key becomes a replica of that slot's
+   * new owner.
+   */
   private void followLastSlot(Topology old, Topology next) {
     if (!old.hasSlots(id)
         || next.hasSlots(id)
@@ -884,7 +946,7 @@ public final class Cluster implements AutoCloseable {
     return Slots.of(name, 0, name.length);
   }
 
-  /** Ends subscriptions to shard channels whose slots have left. */
+  /** Ends SSUBSCRIBE subscriptions to channels whose slots have moved to another cluster shard. */
   private void endSubscriptions() {
     if (pubSub.size(PubSub.Kind.SHARD_CHANNEL) == 0) {
       return;

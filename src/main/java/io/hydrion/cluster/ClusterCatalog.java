@@ -15,11 +15,15 @@ import java.util.random.RandomGenerator;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
-/** Changes the catalog of the cluster, and keeps that of this node equal to it. Thread-safe. */
+/**
+ * Changes the cluster-wide catalog of definitions, such as search indexes, and keeps this node's
+ * catalog in sync with it. Thread-safe.
+ */
 public final class ClusterCatalog {
   /*
-   * Every node follows the topology by itself, and logs nothing. Until the first change, the cluster
-   * has no catalog, and a primary whose files had one offers it.
+   * Each node takes the catalog directly from the topology, and writes nothing to the AOF or the
+   * replication stream. A new cluster has no catalog until the first change, so a primary that
+   * loaded one from its files proposes it.
    */
   private static final Logger LOG = LogManager.getLogger(ClusterCatalog.class);
 
@@ -39,7 +43,7 @@ public final class ClusterCatalog {
     random = context.random();
   }
 
-  /** Follows a topology, before commands see it. */
+  /** Applies the catalog of a new topology, before commands can see that topology. */
   synchronized void adopt(Topology next) {
     String newest = SharedCatalog.revision(next.shared());
     if (!newest.isEmpty() && !newest.equals(revision)) {
@@ -48,7 +52,7 @@ public final class ClusterCatalog {
     }
   }
 
-  /** Offers this node's entries to a cluster without a catalog. Does not block. */
+  /** Proposes this node's catalog entries to a cluster that has no catalog yet. Does not block. */
   void offer() {
     if (!catalog.entries().isEmpty()
         && SharedCatalog.revision(cluster.view().topology().shared()).isEmpty()
@@ -66,10 +70,10 @@ public final class ClusterCatalog {
   }
 
   /**
-   * Replaces the entries by those that a plan makes of the newest ones, and waits until this node
-   * has them. The plan may run several times.
+   * Applies {@code plan} to the cluster's latest catalog entries, commits the result, and waits
+   * until this node has it. The function runs again after a conflict.
    *
-   * @throws CommandError when the plan does, or the cluster does not agree
+   * @throws CommandError if {@code plan} throws it, or the change cannot be committed
    */
   public void change(UnaryOperator<List<CatalogEntry>> plan) {
     String token = Long.toHexString(random.nextLong());
@@ -80,7 +84,7 @@ public final class ClusterCatalog {
       }
       SharedCatalog shared = SharedCatalog.of(cluster.view().topology().shared());
       if (shared.revision().equals(token)) {
-        return; // the change was sent twice, and has conflicted with itself
+        return; // already committed: the conflict came from a resend of this very change
       }
       List<CatalogEntry> next =
           plan.apply(shared.revision().isEmpty() ? catalog.entries() : shared.entries());

@@ -19,7 +19,10 @@ import org.jspecify.annotations.Nullable;
  */
 abstract sealed class ClusterInterceptor implements CommandInterceptor
     permits SlotInterceptor, GroupInterceptor {
-  /** The command must wait; sent only to clients that cannot. */
+  /**
+   * The refusal for a command whose slot is being handed over. The command normally waits; only
+   * clients that cannot wait see this error.
+   */
   static final String HELD = "TRYAGAIN The slot is being handed over";
 
   // Reasons to postpone a command; see Forwarder.
@@ -28,7 +31,10 @@ abstract sealed class ClusterInterceptor implements CommandInterceptor
   static final String NO_LEASE = "TRYAGAIN This node is waiting for a new lease";
   static final String NOT_LISTENING = "TRYAGAIN Other nodes do not send notifications yet";
 
-  /** How long forwarded commands wait for the topology that has routed them. */
+  /**
+   * How long a forwarded command waits for this node to learn the topology that the sender used to
+   * route it.
+   */
   private static final long OUTDATED_NANOS_MAX = 1_000_000_000;
 
   final Cluster cluster;
@@ -41,12 +47,12 @@ abstract sealed class ClusterInterceptor implements CommandInterceptor
     this.settings = settings;
   }
 
-  /** Returns why a command may not run here and now; null if it may. */
+  /** Returns the error that says why this node may not run the command now, or null if it may. */
   abstract @Nullable String check(Request request, TopologyView view);
 
   /**
-   * The error for a client that waits for a key which is served elsewhere now; null: it keeps
-   * waiting.
+   * Returns the error for a client blocked on a key that another node now serves, or null if the
+   * client should stay blocked.
    */
   abstract @Nullable String refuseWaiting(Session session, int slot);
 
@@ -58,9 +64,10 @@ abstract sealed class ClusterInterceptor implements CommandInterceptor
     }
     if (request.mayOffload() && !request.isRetry()) {
       if (forwarder.hasAbandonedWait()) {
-        return Cluster.DOWN; // even if the failover has just ended
+        return Cluster.DOWN; // the client has disconnected, so never run its held command
       }
-      // A message may announce an earlier write, so it waits for all of them.
+      // A published message may announce an earlier write, so pub/sub commands wait for all of the
+      // client's forwarded commands.
       if (request.command().has(CommandFlags.PUBSUB)
           ? !forwarder.isIdle()
           : !forwarder.keepsOrder(view.topology())) {
@@ -105,7 +112,10 @@ abstract sealed class ClusterInterceptor implements CommandInterceptor
     };
   }
 
-  /** A script's own MOVED must not look like a redirection, or it would be run again. */
+  /**
+   * Escapes a script's error reply with a second minus sign. Otherwise the forwarding node could
+   * mistake a MOVED from the script for a redirect, and run the script again.
+   */
   @Override
   public void replied(Request request, RespWriter out, int from) {
     if (out.length() > from
@@ -114,7 +124,7 @@ abstract sealed class ClusterInterceptor implements CommandInterceptor
         && request.command().runsScript()) {
       byte[] error = Arrays.copyOfRange(out.bytes(), from, out.length());
       out.truncate(from + 1);
-      out.raw(error); // see Forwarder.unescape
+      out.raw(error); // Forwarder.unescape removes the extra minus sign
     }
   }
 

@@ -14,13 +14,16 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What an operator can demand when nodes are lost for good, with or without a majority. The methods
- * block, and return the error reply, or null on success.
+ * Operator commands that recover a cluster after nodes are permanently lost, with or without a
+ * majority. The methods block, and return an error reply, or null on success.
  */
 public final class ClusterRecovery {
   private static final long RETRY_MILLIS = 100;
 
-  /** How long it goes on without progress: some leases for a new leader, and this. */
+  /**
+   * The fixed part of the recovery timeout. A few lease periods are added to allow for a leader
+   * election.
+   */
   private static final long TIMEOUT_MILLIS = 30_000;
 
   private static final int TIMEOUT_LEASES = 4;
@@ -57,7 +60,10 @@ public final class ClusterRecovery {
     return repeat(survivors -> repair(survivors, forgets));
   }
 
-  /** Makes sure of a leader and tries a step, until that succeeds or the time is up. */
+  /**
+   * Ensures that there is a Raft leader and attempts a recovery step, retrying until it succeeds or
+   * times out.
+   */
   private @Nullable String repeat(Function<Map<String, Long>, @Nullable String> step) {
     long until =
         context.clock().monotonicMillis()
@@ -85,10 +91,11 @@ public final class ClusterRecovery {
     if (survivors.values().stream().anyMatch(offset -> offset < 0)) {
       return "ERR A node is still loading its data, try again";
     }
-    while (true) { // each change demotes, empties or removes a lost node
+    // Terminates because each topology change demotes, empties or removes a lost node.
+    while (true) {
       Topology topology = cluster.view().topology();
       for (Node node : topology.nodes()) {
-        // A primary that waits for a replica runs, and counts as failed.
+        // A running primary is still marked as failed while it waits for one of its replicas.
         boolean mayWait = node.hasFailed() && !topology.replicas(node.id()).isEmpty();
         if (node.hasFailed() == survivors.containsKey(node.id()) && !mayWait) {
           return "ERR This node and the leader disagree on whether node " + node.id() + " runs";
@@ -103,9 +110,9 @@ public final class ClusterRecovery {
   }
 
   /**
-   * The next change of a recovery; null: it is complete.
+   * Returns the next topology change of a recovery, or null if the recovery is complete.
    *
-   * @param survivors how much data each node that answers has
+   * @param survivors how much data each reachable node has, by node ID
    */
   static @Nullable TopologyChange next(
       Topology topology, Map<String, Long> survivors, boolean forgets) {

@@ -26,21 +26,25 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 
 /**
- * Changes the stores of the cluster, and makes those of this node equal to them. Methods that
- * change them wait for the cluster, and fail with a {@link CommandError} or an {@link
+ * Changes the cluster-wide named stores, and keeps this node's stores in sync with them. Methods
+ * that change them wait for the cluster, and fail with a {@link CommandError} or an {@link
  * IllegalArgumentException}. Thread-safe.
  */
 public final class ClusterStores {
   /*
-   * The topology decides which stores there are. A primary applies that to its own stream, from
-   * which its log and its replicas get it. Keys are deleted only for a tombstone with the id of
-   * their store: that the topology lacks a store proves nothing, so the node offers it instead.
+   * The topology defines which named stores exist. A primary applies differences as commands, which
+   * reach its append log and its replicas. Keys are deleted only if the topology has a tombstone
+   * with their store's ID. A store that is merely missing from the topology is proposed to the
+   * cluster instead.
    */
 
   static final long CHECK_MILLIS = 250;
   private static final int ATTEMPTS_MAX = 20;
 
-  /** How long a node that is asked for its stores waits for its primary's stream, or a lease. */
+  /**
+   * How long {@link #awaitInStep} waits for store definitions to be replicated from the primary, or
+   * for a lease.
+   */
   private static final long CATCH_UP_MILLIS = 2000;
 
   private static final long WAIT_NANOS = 2_000_000;
@@ -50,7 +54,9 @@ public final class ClusterStores {
   private final CommandExecutor executor;
   private final Stores stores;
 
-  /** The {@code store} statements of the configuration that the cluster has yet to get. */
+  /**
+   * The stores declared in this node's configuration that have not been created in the cluster yet.
+   */
   private final List<StoreDefinition> declared;
 
   private final AtomicBoolean isApplying = new AtomicBoolean();
@@ -70,7 +76,7 @@ public final class ClusterStores {
 
   // ---- changing the cluster's stores
 
-  /** STORE.CREATE; returns the number. */
+  /** Implements STORE.CREATE for the whole cluster, and returns the store's database number. */
   public int create(StoreDefinition wanted) {
     catchUp();
     int[] number = {0};
@@ -83,7 +89,7 @@ public final class ClusterStores {
     return number[0];
   }
 
-  /** STORE.ALTER, with the names and values of options. */
+  /** Implements STORE.ALTER for the whole cluster. The options are name-value pairs. */
   public void alter(String name, List<String> options) {
     catchUp();
     change(
@@ -93,7 +99,7 @@ public final class ClusterStores {
         });
   }
 
-  /** STORE.DROP. */
+  /** Implements STORE.DROP for the whole cluster. */
   public void drop(String name) {
     catchUp();
     int[] number = {0};
@@ -146,7 +152,7 @@ public final class ClusterStores {
   }
 
   private static StoreDefinition altered(StoreDefinition old, StoreOptions options) {
-    require( // nobody knows that it is empty on all nodes at once
+    require( // there is no way to verify that the store is empty on all nodes at once
         options.persists() == old.options().persists(), "PERSIST cannot change in a cluster");
     requirePolicy(options);
     return old.with(options);
@@ -176,13 +182,16 @@ public final class ClusterStores {
     }
   }
 
-  /** Sets the entries that follow from the newest catalog, if there are any. */
+  /**
+   * Commits the entries, if any, that {@code plan} derives from the latest store catalog. Retries
+   * after a conflict.
+   */
   private void change(Function<StoreCatalog, Map<String, String>> plan) {
     String revision = Long.toString(newId());
     for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       StoreCatalog catalog = catalog();
       if (catalog.revision().equals(revision)) {
-        return; // the change was sent twice, and has conflicted with itself
+        return; // already committed: the conflict came from a resend of this very change
       }
       Map<String, String> entries = plan.apply(catalog);
       String error = entries.isEmpty() ? null : cluster.change(catalog.change(entries, revision));
@@ -196,14 +205,16 @@ public final class ClusterStores {
     throw new CommandError("ERR Other nodes keep changing the stores, try again");
   }
 
-  // ---- following them
+  // ---- applying the cluster's stores to this node
 
   /** Whether the cluster may still lack a store of this node's configuration. */
   boolean isDeclaring() {
     return !declared.isEmpty();
   }
 
-  /** See {@link NodeProblems}. */
+  /**
+   * Returns the errors from applying the cluster's stores to this node, for {@link NodeProblems}.
+   */
   List<String> problems() {
     return problems;
   }
@@ -212,7 +223,7 @@ public final class ClusterStores {
     return stores.definitions().equals(List.copyOf(catalog.all()));
   }
 
-  /** Begins to apply what has changed. Does not block. */
+  /** Starts a background update if this node's stores differ from the cluster's. Does not block. */
   void check() {
     if ((isDeclaring() || !problems.isEmpty() || !isInStep(catalog()))
         && isApplying.compareAndSet(false, true)) {
@@ -231,10 +242,10 @@ public final class ClusterStores {
   }
 
   /**
-   * Waits until this node has exactly the stores of its topology.
+   * Waits until this node's named stores match its topology.
    *
    * @return their {@link StoreCatalog#revision}
-   * @throws IOException if it cannot have them, or not yet
+   * @throws IOException if they cannot be applied, or the wait times out
    */
   public String awaitInStep() throws IOException {
     long until = context.clock().monotonicMillis() + CATCH_UP_MILLIS;
@@ -252,7 +263,8 @@ public final class ClusterStores {
   }
 
   private synchronized void apply() {
-    // In this order: a node without a lease may see any old topology.
+    // Check the lease before reading the view: without a lease, the topology may be arbitrarily
+    // old.
     if (cluster.isClosed() || !cluster.hasMajority() || cluster.view().self() == null) {
       return;
     }
@@ -265,7 +277,8 @@ public final class ClusterStores {
     for (StoreDefinition store : declared) {
       attempt(store, found, () -> declare(store));
     }
-    if (!mayWrite()) { // a replica gets them from its primary, unless it lacks a plug-in
+    // A replica gets its stores by replication; only check for missing policy plug-ins.
+    if (!mayWrite()) {
       for (StoreDefinition store : catalog().all()) {
         if (stores.find(store.name()) == null) {
           attempt(store, found, () -> requirePolicy(store.options()));
@@ -277,7 +290,10 @@ public final class ClusterStores {
     problems = List.copyOf(found);
   }
 
-  /** Whether this node's own changes may enter its stream just now. */
+  /**
+   * Whether this node may write store changes to its replication stream now, as a primary that is
+   * not paused.
+   */
   private boolean mayWrite() {
     TopologyView view = cluster.view();
     Node self = view.self();
@@ -298,7 +314,7 @@ public final class ClusterStores {
     }
   }
 
-  /** Gives the cluster a store that only this node's files know. */
+  /** Proposes to the cluster a named store that exists only in this node's data files. */
   private void offer(StoreDefinition own) {
     boolean hasId = own.id() != StoreDefinition.NO_ID || own.number() == 0;
     change(
@@ -360,7 +376,10 @@ public final class ClusterStores {
     worker.retire();
   }
 
-  /** STORE.CREATE also gives an existing store another id. */
+  /**
+   * Creates or updates a store on this node and propagates the change. A changed store ID is
+   * propagated as STORE.CREATE, even for an existing store.
+   */
   private void put(Worker worker, StoreDefinition store) {
     NamedStore old = stores.find(store.name());
     boolean isKnown = old != null && old.definition().id() == store.id();

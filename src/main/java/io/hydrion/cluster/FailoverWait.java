@@ -8,21 +8,28 @@ import io.hydrion.execution.session.Session;
 import io.hydrion.util.time.Clock;
 import java.util.function.LongSupplier;
 
-/** Decides for how long a node's proxy holds commands that no node can run. Thread-safe. */
+/**
+ * Decides how long the proxy holds commands during an outage, waiting for a failover. Thread-safe.
+ */
 final class FailoverWait {
   /*
-   * The limit applies to each command, and also to the outage as a whole, as in a circuit breaker.
-   * Otherwise a shard that stays down would delay every command by the full limit, and clients with
-   * shorter timeouts would never see the error. An outage counts as over when the topology changes,
-   * or when no command has met it for one cluster-node-timeout, and at least a second.
+   * The time limit for holding commands applies to each command, and also to the outage as a whole,
+   * as in a circuit breaker. Otherwise a shard that stays down would delay every command by the
+   * full limit, and clients with shorter timeouts would never see the error. An outage counts as
+   * over when the topology changes, or when no command has run into it for one
+   * cluster-node-timeout, and at least a second.
    */
 
   /**
-   * How often a held command is tried. All clients wait at once, and the election needs the CPU.
+   * The retry interval for a command held during a failover. It is not shorter because all clients
+   * retry at once, and the election needs CPU time.
    */
   static final long POLL_MILLIS = 20;
 
-  /** The limit, in units of cluster-node-timeout. A failover takes two if the leader fails too. */
+  /**
+   * The longest wait for a failover, in multiples of cluster-node-timeout. A failover takes two
+   * timeouts if the Raft leader has failed too.
+   */
   private static final int TIMEOUTS_MAX = 3;
 
   private static final long QUIET_MILLIS_MIN = 1000;
@@ -41,7 +48,7 @@ final class FailoverWait {
   private long outageSeenMillis;
 
   /**
-   * @param epoch that of the node's current topology
+   * @param epoch supplies the epoch of this node's current topology
    */
   FailoverWait(Settings settings, Clock clock, LongSupplier epoch) {
     this.settings = settings;
@@ -50,8 +57,8 @@ final class FailoverWait {
   }
 
   /**
-   * Whether an error says that a node has refused a command before running it, for a reason that a
-   * failover or the end of a restart removes.
+   * Whether an error means that the command did not run, and may succeed once a failover or restart
+   * completes.
    */
   static boolean isOutage(String error) {
     return error.startsWith(Cluster.DOWN)
@@ -60,7 +67,7 @@ final class FailoverWait {
         || error.startsWith("LOADING ");
   }
 
-  /** Begins the wait of a client. */
+  /** Starts timing a client's wait for a failover. */
   Wait begin(Session session) {
     return new Wait(session, clock.monotonicMillis());
   }
@@ -76,7 +83,7 @@ final class FailoverWait {
     return outageBeganMillis;
   }
 
-  /** The wait of one client. */
+  /** Tracks how long one client has been waiting for a failover. */
   final class Wait {
     private final Session session;
     private final long beganMillis;
@@ -86,12 +93,15 @@ final class FailoverWait {
       this.beganMillis = beganMillis;
     }
 
-    /** Whether the client has gone. Its held writes must not run later, when it expects nothing. */
+    /**
+     * Whether the client has disconnected. Its held writes must then be dropped rather than run
+     * unexpectedly later.
+     */
     boolean isAbandoned() {
       return session.isClosing() || session.cluster().hasEndedInput();
     }
 
-    /** Records a failed attempt, and returns whether to make another. */
+    /** Records a failed attempt to run the held command, and returns whether to retry. */
     boolean mayRetry() {
       long now = clock.monotonicMillis();
       long timeout = settings.get(CLUSTER_NODE_TIMEOUT);

@@ -25,18 +25,20 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs a read that names no keys on all shards of a cluster, so that it covers every slot or fails.
- * Each primary gets the client's command with a mark, finds its {@link Part} in it, and replies in
- * whatever form the coordinator can merge. Used by one thread at a time.
+ * Runs a keyless read on all cluster shards, so that it covers every slot or fails. The
+ * coordinating node sends each primary the client's command with extra marker arguments. From these
+ * the primary derives its {@link Part}, the slots to answer for, and replies in a form that the
+ * coordinator can merge. Used by one thread at a time.
  */
 public final class FanOut {
   /*
-   * The slots of a part follow from the coordinator's topology. A node answers only if it has that
-   * very topology, with a lease and no handover, both before and after it has read its keys. If one
-   * has not, both learn the newer topology, and all parts are asked for again.
+   * The coordinator's topology determines which slots each node answers for. A node answers only if
+   * it has exactly that topology, holds a lease and is not handing over slots, both before and
+   * after reading its keys. Otherwise the two nodes exchange the newer topology, and the whole
+   * fan-out is retried.
    *
-   * A slot that moves key by key is on two nodes. Its target is asked after its owner has answered,
-   * so a key that moves in between is found twice rather than never.
+   * A slot that migrates key by key is on two nodes. The target is queried after the owner has
+   * answered, so a key that moves in between is found twice rather than missed.
    */
   private static final String MARK = "_part";
   private static final int MARK_WORDS = 4;
@@ -53,7 +55,7 @@ public final class FanOut {
   private final BiFunction<Node, byte[], CompletableFuture<byte[]>> sender;
 
   /**
-   * Prepares it in a command's handler.
+   * Prepares a fan-out; call this from the command's handler.
    *
    * @throws CommandError in a transaction or script, which cannot wait for other nodes
    */
@@ -70,8 +72,8 @@ public final class FanOut {
   }
 
   /**
-   * Whether a command of a transaction or script can do without other nodes: this one has all keys,
-   * and the command's locks keep them here.
+   * Whether a command in a transaction or script can run without a fan-out, because this node owns
+   * all slots and the command's locks prevent them from moving.
    */
   public static boolean isNeedless(Request request, Cluster cluster) {
     TopologyView view = cluster.view();
@@ -82,13 +84,14 @@ public final class FanOut {
   }
 
   /**
-   * Asks all primaries, with the client's permissions and in its database. It blocks, so it is for
-   * the task of {@link Suspension#await}. For a client of the proxy, it waits for a failover.
+   * Sends the command to all primaries, with the client's permissions and in its database. It
+   * blocks, so call it from the task passed to {@link Suspension#await}. For a client of the proxy,
+   * it waits for a failover.
    *
-   * @param command its words, to which the mark is added
+   * @param command the command's arguments, to which the fan-out marker is appended
    * @param budget counts the replies, and may end the wait
    * @return their replies, in the client's protocol version. A key of a slot that {@linkplain
-   *     Part#isMoving moves} may be in two; the later is newer.
+   *     Part#isMoving moves} may appear in two replies; the later is newer.
    * @throws CommandError with CLUSTERDOWN, TRYAGAIN, or the error of a node
    * @throws NoMemoryException when the budget lacks the memory
    */
@@ -166,7 +169,7 @@ public final class FanOut {
     return reply[0] == '-' ? Bytes.string(reply, 1, reply.length - 3) : null;
   }
 
-  /** Waits for another node's reply, for as long as a budget allows. */
+  /** Waits for another node's reply until the command's budget times out or is cancelled. */
   public static byte[] await(CompletableFuture<byte[]> reply, Budget budget) {
     while (true) {
       try {
@@ -195,7 +198,7 @@ public final class FanOut {
     return owners;
   }
 
-  /** One attempt, under one topology. */
+  /** One attempt to query all primaries, using a fixed topology. */
   private final class Round {
     final List<byte[]> replies = new ArrayList<>();
     private final Topology topology;
@@ -208,7 +211,10 @@ public final class FanOut {
       this.budget = budget;
     }
 
-    /** False if a node has another topology. */
+    /**
+     * Sends the command to the given nodes and collects their replies. Returns false if a node has
+     * a different topology.
+     */
     boolean ask(List<Node> nodes, boolean isForImports) {
       RespWriter out = new RespWriter();
       out.array(command.size() + MARK_WORDS);
@@ -229,7 +235,8 @@ public final class FanOut {
           continue;
         }
         if (error.equals(Forwarder.IN_DOUBT)) {
-          throw new CommandError(ForwardingTransport.UNREACHABLE); // a read leaves no doubt
+          // A read is safe to retry, so it is never INDOUBT.
+          throw new CommandError(ForwardingTransport.UNREACHABLE);
         } else if (!error.equals(SlotInterceptor.SLOTS_MOVING)) {
           throw new CommandError(error);
         }
@@ -237,16 +244,16 @@ public final class FanOut {
         isComplete = false;
       }
       budget.reserve(
-          replyBytes); // not earlier: it may wait for memory that this node's own part needs
+          replyBytes); // reserve last, or we could wait for memory that the local subquery needs
       return isComplete;
     }
   }
 
   /**
-   * The part of a command that a coordinator asks this node for.
+   * Returns the slots that a fan-out coordinator asks this node to answer for.
    *
-   * @return null if the command is a client's own
-   * @throws CommandError when this node cannot answer just now
+   * @return null if the command came directly from a client
+   * @throws CommandError if this node cannot answer right now
    */
   public static @Nullable Part part(Request request, Cluster cluster) {
     int mark = request.argc() - MARK_WORDS;
@@ -275,7 +282,10 @@ public final class FanOut {
     return part;
   }
 
-  /** The slots that one node answers for. It may have keys of others, too. Thread-safe. */
+  /**
+   * The slots that one node answers for in a fan-out. The node may also hold keys of other slots.
+   * Thread-safe.
+   */
   public static final class Part {
     private final Cluster cluster;
     private final long epoch;
@@ -291,7 +301,7 @@ public final class FanOut {
       this.argc = argc;
     }
 
-    /** How many words the command has without the mark. */
+    /** The command's argument count, excluding the fan-out marker. */
     public int argc() {
       return argc;
     }
@@ -310,8 +320,8 @@ public final class FanOut {
     }
 
     /**
-     * Checks that the slots have been here throughout. Call it after the last key has been read,
-     * and before the reply is written.
+     * Checks that this node has owned the slots for the whole read. Call it after the last key has
+     * been read, and before the reply is written.
      *
      * @throws CommandError if not; the coordinator then asks again
      */

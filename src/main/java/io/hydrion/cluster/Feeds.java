@@ -12,26 +12,34 @@ import java.util.Map;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Listens to the changes of all other nodes while clients of the proxy want them. Thread-safe. */
+/**
+ * Subscribes to the keyspace notifications or cache invalidations of all other nodes, for as long
+ * as proxy clients need them. Each such subscription is called a feed. Thread-safe.
+ */
 final class Feeds {
   /*
-   * Each node reports only the changes that begin on it, not those that it replays as a replica or
-   * imports with a slot. So this node listens to all others, whatever their roles, and nothing has to
-   * be switched in a failover or a move.
+   * Each node reports only changes that originate on it, not those it replays as a replica or
+   * imports with a slot. This node therefore subscribes to all others regardless of role, and needs
+   * no resubscription after a failover or slot migration.
    */
   private static final ForwardedClient NODE = ForwardedClient.node(new NoOutput(), true);
   private static final long TICK_MILLIS = 250;
 
-  /** How long the feeds outlast the latest {@link #start}, whose command waits for them. */
+  /**
+   * How long subscriptions to other nodes stay open after the last {@link #start}, so that the
+   * command waiting for them has time to run.
+   */
   private static final long LINGER_MILLIS = 2000;
 
   /** How long a command waits for a node that neither answers nor is known to have failed. */
   private static final long WAIT_MILLIS_MAX = 10_000;
 
-  /** A feed whose heartbeat has had no reply for so long counts as broken. */
+  /**
+   * A subscription to another node counts as broken if its heartbeat goes unanswered for this long.
+   */
   private static final long SILENT_MILLIS_MAX = 2000;
 
-  /** What the feeds are for. */
+  /** Receives the push messages of other nodes and passes them on to proxy clients. */
   interface Relay {
     /** The option of REPLCONF that asks a node for its push messages. */
     String option();
@@ -40,18 +48,21 @@ final class Feeds {
 
     void deliver(byte[] push);
 
-    /** Messages of a node may have been lost. Repeated until its feed works, and once more then. */
+    /**
+     * Called when messages from a node may have been lost. The call repeats until the subscription
+     * to that node works again, and happens once more then.
+     */
     default void missed(Node node) {}
   }
 
-  /** The messages of one node. */
+  /** The subscription to one node's push messages. */
   private final class Feed {
     final Node node;
     final long sinceMillis = now();
     ForwardingTransport.@Nullable Link link;
     long askedMillis;
 
-    /** Whether the first attempt has succeeded or failed. */
+    /** Whether the first attempt to subscribe to the node has finished, successfully or not. */
     volatile boolean isSettled;
 
     volatile boolean isAsking;
@@ -61,7 +72,10 @@ final class Feeds {
       this.node = node;
     }
 
-    /** Asking again changes nothing, but serves as a heartbeat. */
+    /**
+     * Subscribes to the node's push messages. Repeating the request is harmless and serves as a
+     * heartbeat.
+     */
     void ask() {
       ForwardingTransport.Link current = link;
       if (isAsking) {
@@ -106,9 +120,9 @@ final class Feeds {
   private final Supplier<TopologyView> view;
   private final Scheduler timers;
 
-  // Guarded by this:
+  // The following fields are guarded by this.
 
-  /** By the id and the address of their nodes. */
+  /** The subscriptions to other nodes, keyed by node ID and address. */
   private Map<String, Feed> feeds = Map.of();
 
   private boolean isActive;
@@ -132,9 +146,10 @@ final class Feeds {
   }
 
   /**
-   * Starts to listen.
+   * Starts subscribing to the other nodes.
    *
-   * @return false while a command should wait, lest its client misses what it does next
+   * @return false while subscriptions are pending; the command should then wait, or its client
+   *     could miss notifications of its own next writes
    */
   synchronized boolean start() {
     long now = now();
@@ -165,7 +180,7 @@ final class Feeds {
     }
   }
 
-  /** Follows the topology, and replaces broken connections. */
+  /** Updates the subscriptions to match the topology's nodes, and replaces broken connections. */
   synchronized void refresh() {
     if (!isActive) {
       return;

@@ -9,9 +9,9 @@ import io.hydrion.security.acl.User;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The client for which another node runs commands, as it was when it sent them.
+ * A snapshot of a client's state, taken when its commands are forwarded to another node.
  *
- * @param rules null: it may do everything
+ * @param rules the client's ACL permissions; null if unrestricted
  * @param selects whether its commands may select another database
  * @param writer see {@link Tracker#writerId}
  */
@@ -24,7 +24,10 @@ public record ForwardedClient(
     int database,
     boolean selects,
     long writer) {
-  /** The caller for commands that must run whatever a client's permissions are. */
+  /**
+   * Returns an unrestricted identity for internal commands, which must run regardless of any
+   * client's ACL permissions.
+   */
   public static ForwardedClient node(ClientOutput output, boolean isResp3) {
     return new ForwardedClient(output, isResp3, "", null, ClusterState.Acks.DEFAULT, 0, false, 0);
   }

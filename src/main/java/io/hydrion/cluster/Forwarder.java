@@ -50,13 +50,16 @@ final class Forwarder implements ClusterState.Forwarding {
   private static final int ATTEMPTS_MAX = 100;
   private static final long RETRY_MILLIS = 20;
 
-  /** A read may itself be what breaks its links, as with a reply that exceeds the memory. */
+  /**
+   * The number of broken connections after which a forwarded read is no longer retried. The read
+   * itself may be the cause, for example if its reply does not fit in memory.
+   */
   private static final int BROKEN_LINKS_MAX = 3;
 
-  /** The client's next command waits while its earlier ones take this much memory. */
+  /** A client's next command waits while its in-flight forwarded commands use this much memory. */
   private static final long IN_FLIGHT_BYTES_MAX = 1 << 20;
 
-  /** What a call takes besides its commands. */
+  /** The estimated memory overhead of a forwarded call, excluding its command bytes. */
   private static final int CALL_BYTES = 256;
 
   private static final byte[] ASKING = RespWriter.command("ASKING");
@@ -64,21 +67,24 @@ final class Forwarder implements ClusterState.Forwarding {
   private static final byte[] UNBLOCKED = Bytes.of(":1\r\n");
   static final byte[] NO_MEMORY = Bytes.of("-" + Errors.OUT_OF_MEMORY + "\r\n");
 
-  /** Not CLUSTERDOWN, after which some client libraries repeat a command by themselves. */
+  /**
+   * The error for a forwarded command whose outcome is unknown. It is not CLUSTERDOWN, which some
+   * client libraries retry automatically.
+   */
   static final String IN_DOUBT =
       "INDOUBT The connection to the other node broke. The command may or may not have run";
 
   private static final OwnedBytes NO_REPLY = OwnedBytes.wrap(Bytes.of("-" + IN_DOUBT + "\r\n"));
 
-  /** What a command needs from its connection. */
+  /** The kind of connection that a forwarded command needs. */
   enum Kind {
-    /** Nothing: it takes constant time. */
+    /** A constant-time command, which can share a pooled connection with other clients. */
     BRIEF,
-    /** No other client must wait behind it. */
+    /** A possibly slow command, behind which no other client's commands may be queued. */
     LONG,
-    /** It may block the connection. */
+    /** A blocking command, which needs a dedicated connection. */
     BLOCKING,
-    /** EXEC must use the same connection. */
+    /** A WATCH, which needs a dedicated connection that the later EXEC also uses. */
     WATCH;
 
     boolean isPooled() {
@@ -87,12 +93,12 @@ final class Forwarder implements ClusterState.Forwarding {
   }
 
   /**
-   * A command, or a transaction.
+   * A command or transaction to forward.
    *
-   * @param node where it runs, or on the successor of that node; null: on the owner of the slot
-   * @param isRepeatable whether it does no harm to run it twice
+   * @param node the destination, or its successor after a failover; null for the slot's owner
+   * @param isRepeatable whether running it twice is harmless
    * @param count the number of commands
-   * @param then gets the reply to the last one
+   * @param then receives the reply to the last command
    */
   record Call(
       ForwardedClient caller,
@@ -122,21 +128,30 @@ final class Forwarder implements ClusterState.Forwarding {
     }
   }
 
-  /** A call without a final reply. It belongs to the thread that sends it or has its reply. */
+  /**
+   * A forwarded call that has no final reply yet. Only the thread that is sending it or handling
+   * its reply may access it.
+   */
   private static final class Pending {
-    /** Its position among the client's commands. The parts of one command share it. */
+    /**
+     * The call's sequence number among the client's commands. The parts of a split command share
+     * one number.
+     */
     final long order;
 
     Call call;
     boolean asks;
 
-    /** The ID of the node that it was last meant for. */
+    /** The ID of the node that the call was last routed to. */
     String node = "";
 
-    /** While it is held for a failover, the error that it gets if the wait ends. */
+    /** While the call is held for a failover, the error to return if the wait times out. */
     @Nullable OwnedBytes refusal;
 
-    /** How many links have broken under it. They may still be reading its commands. */
+    /**
+     * The number of connections that broke while carrying this call. They may still be reading its
+     * command buffer.
+     */
     int brokenLinks;
 
     Pending(long order, Call call, boolean asks) {
@@ -158,28 +173,33 @@ final class Forwarder implements ClusterState.Forwarding {
   private volatile @Nullable Watch watch;
 
   /**
-   * How many waits {@link #checkPermissions} may end. A late attempt ends the client's next one.
+   * The number of outstanding unblock requests sent by {@link #checkPermissions}. A request that
+   * arrives late unblocks the client's next blocking command instead.
    */
   private final AtomicInteger ownUnblocks = new AtomicInteger();
 
-  /** The connections on which the client is blocked. */
+  /** The connections to other nodes on which the client's forwarded command is blocked. */
   private final Map<ForwardingTransport.Link, Node> waits = new ConcurrentHashMap<>();
 
-  /** The command on keys that the client is blocked in; null: none. */
+  /** The forwarded command in which the client is blocked on keys, or null. */
   private volatile @Nullable Call blocked;
 
   private volatile boolean hasWritten;
   private volatile boolean isClosed;
 
   /**
-   * Null unless the client's oldest command has met an outage. Changed under this object's lock.
+   * The client's wait for a failover; null unless its oldest command has hit an outage. Changed
+   * under this object's lock.
    */
   private volatile FailoverWait.@Nullable Wait wait;
 
-  // Guarded by this.
+  // The following fields are guarded by this.
   private final List<Pending> retries = new ArrayList<>();
 
-  /** By node ID, the order of the last call that may have run there while others were waiting. */
+  /**
+   * For each node ID, the sequence number of the last call that may have run on that node while
+   * other calls were held.
+   */
   private final Map<String, Long> lastRun = new HashMap<>();
 
   private long sent;
@@ -218,19 +238,25 @@ final class Forwarder implements ClusterState.Forwarding {
     return newest.get();
   }
 
-  // ---- memory
+  // ---- memory accounting
 
   @Override
   public long heldBytes() {
     return heldBytes.get();
   }
 
-  /** Whether no further command should be sent before the earlier ones have their replies. */
+  /**
+   * Whether the client's forwarded commands have reached their memory limit, so that further
+   * commands must wait for replies.
+   */
   boolean isFull() {
     return heldBytes.get() >= IN_FLIGHT_BYTES_MAX;
   }
 
-  /** Counts part of a reply until {@link #release}; false if the client will never get it. */
+  /**
+   * Charges bytes of a forwarded command or reply to the client until {@link #release}. Returns
+   * false if the client has been disconnected.
+   */
   boolean hold(long bytes) {
     if (heldBytes.addAndGet(bytes) >= IN_FLIGHT_BYTES_MAX) {
       memory.update(session);
@@ -242,19 +268,25 @@ final class Forwarder implements ClusterState.Forwarding {
     heldBytes.addAndGet(-bytes);
   }
 
-  // ---- order
+  // ---- command ordering
 
-  /** Whether all commands have their replies. */
+  /** Whether all of the client's forwarded commands have been answered. */
   synchronized boolean isIdle() {
     return inFlight == 0 && !isRetrying;
   }
 
-  /** Whether a command that is routed by this topology cannot overtake one on its slot. */
+  /**
+   * Whether a command routed with this topology is certain not to overtake an in-flight command on
+   * the same slot.
+   */
   synchronized boolean keepsOrder(Topology topology) {
     return isIdle() || (epoch == topology.epoch() && !isRetrying);
   }
 
-  /** Makes the client's current command run again when all earlier ones have their replies. */
+  /**
+   * Postpones the client's current command until all its earlier forwarded commands have been
+   * answered.
+   */
   void postpone() {
     session.setHalt(Session.Halt.POSTPONED);
     synchronized (this) {
@@ -276,7 +308,7 @@ final class Forwarder implements ClusterState.Forwarding {
     return mayWait;
   }
 
-  /** Records that a command of the client runs on this node, so that it no longer waits. */
+  /** Ends the client's wait for a failover, because one of its commands now runs on this node. */
   void endWait() {
     if (wait != null) {
       synchronized (this) {
@@ -287,7 +319,7 @@ final class Forwarder implements ClusterState.Forwarding {
     }
   }
 
-  /** Whether the client has gone while its command was waiting. */
+  /** Whether the client disconnected while its command was waiting for a failover. */
   boolean hasAbandonedWait() {
     FailoverWait.Wait current = wait;
     return current != null && current.isAbandoned();
@@ -304,7 +336,10 @@ final class Forwarder implements ClusterState.Forwarding {
     send(List.of(call), topology, asks);
   }
 
-  /** Sends the parts of one command, which may run in any order. */
+  /**
+   * Forwards the parts of a command that was split across nodes or slots. They may run in any
+   * order.
+   */
   void send(List<Call> parts, Topology topology, boolean asks) {
     for (Call call : parts) {
       hold(call.bytes());
@@ -312,7 +347,7 @@ final class Forwarder implements ClusterState.Forwarding {
     long order;
     synchronized (this) {
       order = ++sent;
-      if (isRetrying) { // it has begun since the caller has checked the order
+      if (isRetrying) { // a retry round started after the caller checked the ordering
         parts.forEach(call -> retries.add(new Pending(order, call, asks)));
         return;
       }
@@ -329,7 +364,7 @@ final class Forwarder implements ClusterState.Forwarding {
     Node target = pending.asks ? topology.target(call.slot) : null;
     Node to = target == null ? call.destination(topology) : target;
     pending.node = to == null ? "" : to.id();
-    if (to == null || to.hasFailed()) { // it may accept the connection, and never answer
+    if (to == null || to.hasFailed()) { // a failed node may accept a connection but never answer
       take(pending, NOT_SENT);
       return;
     }
@@ -358,7 +393,7 @@ final class Forwarder implements ClusterState.Forwarding {
       checkPermissions();
     }
     if (isClosed) {
-      close(); // a blocking command must not take an element for nobody
+      close(); // a blocking pop must not consume an element for a disconnected client
     }
     link.send(
         call.caller,
@@ -397,7 +432,7 @@ final class Forwarder implements ClusterState.Forwarding {
     return reply.array()[0] == '-' ? Bytes.string(reply.array(), 1, reply.length() - 3) : "";
   }
 
-  /** The error of a script comes with a second minus sign. */
+  /** Removes the second minus sign with which the remote node escapes a script's error reply. */
   private static OwnedBytes unescape(OwnedBytes reply) {
     byte[] a = reply.array();
     return a[0] == '-' && a[1] == '-'
@@ -405,7 +440,7 @@ final class Forwarder implements ClusterState.Forwarding {
         : reply;
   }
 
-  /** Handles the outcome of an attempt; null: the connection has broken. */
+  /** Handles the reply to a forwarded call. A null reply means that the connection broke. */
   private void take(Pending pending, @Nullable OwnedBytes received) {
     pending.brokenLinks += received == null ? 1 : 0;
     OwnedBytes reply =
@@ -436,9 +471,9 @@ final class Forwarder implements ClusterState.Forwarding {
   }
 
   /**
-   * Plans the next attempt once no call is in flight.
+   * Schedules the pending retries once no forwarded call is in flight.
    *
-   * @param isHeld whether the last reply has told of an outage
+   * @param isHeld whether the last reply indicated an outage
    * @return whether the client's postponed command may run now
    */
   private synchronized boolean endRound(boolean isHeld) {
@@ -466,9 +501,9 @@ final class Forwarder implements ClusterState.Forwarding {
   }
 
   /**
-   * Sends the calls that have to be repeated, and fails those that cannot be.
+   * Resends the calls that await a retry, and fails those that can no longer be retried.
    *
-   * @param isHeld whether the outage is known to last, so that only the oldest call is tried
+   * @param isHeld whether the outage is still going on, in which case only the oldest call is tried
    */
   private void sendAgain(boolean isHeld) {
     List<Pending> failed = new ArrayList<>();
@@ -500,13 +535,16 @@ final class Forwarder implements ClusterState.Forwarding {
     }
   }
 
-  /** Sends a command to a node once, whatever its slots. The client must wait for the reply. */
+  /**
+   * Sends a command to a specific node, without slot routing or retries. The client must wait for
+   * the reply.
+   */
   void ask(
       ForwardedClient caller, Node node, boolean mayBlock, byte[] command, Consumer<byte[]> then) {
     Consumer<byte @Nullable []> answer =
         reply -> then.accept(reply == null ? NO_REPLY.array() : reply);
     if (!mayBlock) {
-      // The other node may not know the client's store yet.
+      // Pass our topology epoch, because the other node may not know the client's named store yet.
       long known = caller.database() == 0 ? 0 : newest().epoch();
       transport.pooled(caller, node, false).send(caller, known, command, 1, answer);
       return;
@@ -541,12 +579,16 @@ final class Forwarder implements ClusterState.Forwarding {
     Watch before = watch;
     if (before != null && before.link != next.link) {
       unwatch();
-      session.watched().setDirty(true); // changes to the earlier keys may have gone unnoticed
+      // Changes to keys watched on the old connection may have been missed.
+      session.watched().setDirty(true);
     }
     watch = next;
   }
 
-  /** Sends a transaction to the node that watches its keys. It aborts if that node refuses it. */
+  /**
+   * Sends a transaction over the connection on which its keys are watched. The transaction aborts
+   * if that node refuses it.
+   */
   void exec(Call call) {
     Watch current = watch;
     watch = null;
@@ -599,7 +641,10 @@ final class Forwarder implements ClusterState.Forwarding {
     return result;
   }
 
-  /** Ends the wait, which may not have begun yet; the command is then sent again. */
+  /**
+   * If the client's ACL permissions have changed, unblocks its forwarded blocking command so that
+   * it is sent again with the new ones. Retries, because the command may not have blocked yet.
+   */
   @Override
   public void checkPermissions() {
     Call call = blocked;

@@ -12,20 +12,24 @@ public interface ForwardingTransport {
   /** The error for commands that have not run, because their node cannot be reached. */
   String UNREACHABLE = "CLUSTERDOWN The node that has the key cannot be reached";
 
-  /** The reply to commands of which nothing has been written to a connection. */
+  /**
+   * The error reply for commands that were never written to a connection, and so have certainly not
+   * run.
+   */
   OwnedBytes NOT_SENT = OwnedBytes.wrap(Bytes.of("-" + UNREACHABLE + "\r\n"));
 
-  /** A way to another node. */
+  /** Sends commands to one other node. */
   interface Sender {
     /**
-     * Sends commands, after those that their client has sent this way.
+     * Sends commands, in order with the same client's earlier commands on this sender.
      *
      * @param caller the client on whose behalf they run
-     * @param epoch that of the topology which has routed them; 0: none has
-     * @param commands borrowed until a reply has come, which is pooled only if they are
-     * @param count the number of commands; only the reply to the last one is returned
-     * @param then gets the reply, on any thread; {@link #NOT_SENT}: the commands have not run;
-     *     null: the connection has broken, and they may have run
+     * @param epoch the epoch of the topology used to route them, or 0 if none was used
+     * @param commands the encoded commands, borrowed until the reply arrives; the reply uses a
+     *     pooled buffer only if they do
+     * @param count the number of commands; only the last one's reply is returned
+     * @param then receives the reply, on any thread: {@link #NOT_SENT} if the commands have not
+     *     run, or null if the connection broke and they may have run
      */
     void send(
         ForwardedClient caller,
@@ -34,7 +38,10 @@ public interface ForwardingTransport {
         int count,
         Consumer<@Nullable OwnedBytes> then);
 
-    /** As above, with arrays that are not reused. */
+    /**
+     * Sends commands like the overload that takes {@link OwnedBytes}, but with plain, unpooled
+     * arrays.
+     */
     default void send(
         ForwardedClient caller,
         long epoch,
@@ -61,23 +68,27 @@ public interface ForwardingTransport {
   }
 
   /**
-   * The way for a client's commands that leave no state in their connection. Other clients never
-   * wait behind more than a few of them.
+   * Returns a pooled sender for commands that leave no state in their connection. Other clients
+   * never queue behind more than a few of them.
    *
-   * @param isBrief whether they take constant time; otherwise nobody else waits behind them
+   * @param isBrief whether the commands take constant time; if not, no other client queues behind
+   *     them
    */
   Sender pooled(ForwardedClient caller, Node to, boolean isBrief);
 
-  /** A connection that no other client uses. */
+  /** Returns a connection to another node that only this client uses. */
   Link dedicated(ForwardedClient caller, Node to);
 
-  /** The way for published messages, which keeps those of all clients in order. */
+  /** Returns the sender for pub/sub messages, which keeps the messages of all clients in order. */
   Sender forMessages(Node to);
 
   /** A new connection in RESP3, whose push messages go to a consumer on an event loop. */
   Link listen(Node to, Consumer<byte[]> pushes);
 
-  /** Closes the connections on which only this client waits; it has disconnected. */
+  /**
+   * Called when a client disconnects. Closes the forwarding connections on which only that client
+   * is waiting.
+   */
   void forget(ClientOutput output);
 
   /** Closes the connections to a node; commands that wait on them get no reply. */

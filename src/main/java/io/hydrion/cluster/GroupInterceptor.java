@@ -80,8 +80,8 @@ final class GroupInterceptor extends ClusterInterceptor {
   }
 
   /**
-   * A change of role waits for the commands that hold locks, so a script is checked once more when
-   * it takes its first one. It is never stopped after that.
+   * Rechecks that this node is the primary when a script takes its first shard lock. No later check
+   * is needed, because a role change waits for commands that hold locks.
    */
   private static @Nullable String checkNested(Request request, TopologyView view) {
     Worker worker = request.worker();
@@ -95,7 +95,8 @@ final class GroupInterceptor extends ClusterInterceptor {
   }
 
   /**
-   * Checks a command on data that a client has sent to a node that does not serve as the primary.
+   * Checks a data command that a client has sent to a node other than the serving primary. Returns
+   * the error, or null if the command may run.
    */
   private @Nullable String checkClient(Request request, TopologyView view) {
     Node self = view.self();
@@ -104,7 +105,7 @@ final class GroupInterceptor extends ClusterInterceptor {
     } else if (self == null || self.isPrimary()) {
       return outage(view);
     } else if (group.isDemoting() || (flags.restrictions() & ServerFlags.READ_ONLY) == 0) {
-      return NO_LEASE; // its role is changing
+      return NO_LEASE; // this node's role is changing
     } else if (group.expectsPrimary(request.session())) {
       return Cluster.DOWN;
     } else if (request.isWrite()) {
@@ -117,7 +118,7 @@ final class GroupInterceptor extends ClusterInterceptor {
   private @Nullable String route(Request request, TopologyView view) {
     Node primary = view.topology().owner(0);
     if (request.command().has(CommandTrait.BINDS_CONNECTION)) {
-      return null; // a replica has the messages and events for a subscription too
+      return null; // subscriptions run locally, since replicas also receive messages and events
     } else if (isOutdated(request, view)) {
       return OUTDATED;
     }
@@ -127,8 +128,8 @@ final class GroupInterceptor extends ClusterInterceptor {
   }
 
   /**
-   * Whether a command cannot be forwarded, and needs messages or stores, which only replication
-   * brings to a node.
+   * Whether a command cannot be forwarded and depends on replicated state: a subscription needs
+   * pub/sub messages, and SELECT of a named store needs its definition.
    */
   private boolean needsReplication(Request request) {
     return switch (request.command().fullName()) {
@@ -164,14 +165,16 @@ final class GroupInterceptor extends ClusterInterceptor {
   }
 
   /**
-   * A client that is refused for good is also disconnected, so that it looks for the primary again.
+   * Holds or forwards a refused command. A client that gets CLUSTERDOWN is also disconnected, so
+   * that it rediscovers the primary.
    */
   @Override
   public boolean forward(Request request, String refusal) {
     if (request.session().isRespClient() && refusal.equals(Cluster.DOWN)) {
       request.session().closeAfterReply();
       if (request.session().isSentinel()) {
-        return true; // after an error reply, some libraries would not try the next Sentinel
+        // Close without a reply: after an error, some libraries skip the other Sentinels.
+        return true;
       }
     }
     return super.forward(request, refusal);

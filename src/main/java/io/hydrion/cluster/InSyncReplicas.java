@@ -24,11 +24,11 @@ import org.jspecify.annotations.Nullable;
 /** The replicas of this node that have all acknowledged changes, and may take over. Thread-safe. */
 public final class InSyncReplicas {
   /*
-   * A replica joins in two steps. Once it has caught up, replies start waiting for it; once it also
-   * has everything acknowledged before that, the cluster is notified. It leaves in reverse order:
-   * when it hangs, the cluster is notified, and replies keep waiting for it until the topology says
-   * it can no longer take over. Any replica that takes over therefore has every change acknowledged
-   * to a client.
+   * A replica joins the in-sync set in two steps. Once it has caught up, replies start waiting for
+   * it; once it also has everything acknowledged before that, the cluster is notified. It leaves in
+   * reverse order: when it hangs, the cluster is notified, and replies keep waiting for it until
+   * the topology says it can no longer take over. Any replica that takes over therefore has every
+   * change acknowledged to a client.
    *
    * Replies in asynchronous mode wait in the same way, but only while one of these replicas lacks a
    * change that is more than LAG_NANOS_MAX old. That bounds what a failover loses, whatever has
@@ -38,7 +38,10 @@ public final class InSyncReplicas {
 
   private static final long LAG_NANOS_MAX = 1_000_000_000;
 
-  /** More than there are reports within {@link #SILENCE_MILLIS_MAX}. */
+  /**
+   * The maximum number of replication offset samples. It exceeds the number of reports made within
+   * {@link #SILENCE_MILLIS_MAX}.
+   */
   private static final int SAMPLES_MAX = 256;
 
   /** For how long a replica may be silent, or lack a change, before it is out of sync. */
@@ -51,12 +54,10 @@ public final class InSyncReplicas {
   private final ServerFlags flags;
   private final Scheduler timers;
 
-  /** By the ids of their nodes. */
+  /** The sync state of each replica, by node ID. */
   private final Map<String, Member> members = new HashMap<>();
 
-  /**
-   * Recent offsets of the stream, and for each the last time at which there was no later change.
-   */
+  /** Maps recent replication offsets to the last time at which each was still the newest offset. */
   private final TreeMap<Long, Long> samples = new TreeMap<>();
 
   private TopologyView view;
@@ -64,21 +65,24 @@ public final class InSyncReplicas {
   private static final class Member {
     @Nullable Replica connection;
 
-    /** The next stream offset that it must reach. */
+    /** The next replication offset that the replica must acknowledge. */
     long target;
 
-    /** When it was last known to have reached its target. */
+    /** The time at which the replica was last seen to have reached its target offset. */
     long reachedNanos;
 
-    /** It has all changes from before this time. */
+    /** The replica has all changes made before this time. */
     long completeNanos;
 
     long heardNanos;
 
-    /** Whether replies wait for it. */
+    /** Whether replies to clients wait for this replica's acknowledgement. */
     boolean isAwaited;
 
-    /** Whether it also has what was acknowledged before. */
+    /**
+     * Whether the replica also has all writes that were acknowledged before replies began to wait
+     * for it.
+     */
     boolean isWhole;
 
     private Member(long target, long nowNanos) {
@@ -99,15 +103,16 @@ public final class InSyncReplicas {
   }
 
   /**
-   * The ids of the replicas that may take over; call several times per lease.
+   * Returns the IDs of the replicas that are eligible for failover. Call this several times per
+   * lease period.
    *
    * @param leaseEpoch see {@link Cluster#leaseEpoch}. Until this node has applied that topology, it
-   *     may have missed that a replica was taken to be in sync.
+   *     may not know that the cluster considers a replica in sync.
    */
   public synchronized Set<String> report(long leaseEpoch) {
     long now = clock.nanos();
     long offset = history.changedOffset();
-    samples.tailMap(offset, true).clear(); // any beyond it are of another stream
+    samples.tailMap(offset, true).clear(); // higher offsets belong to a former replication stream
     samples.put(offset, now);
     if (samples.size() > SAMPLES_MAX) {
       samples.pollFirstEntry();
@@ -121,19 +126,21 @@ public final class InSyncReplicas {
           && clock.millis() - replica.lastContactMillis() <= SILENCE_MILLIS_MAX) {
         Member member = members.computeIfAbsent(name, any -> new Member(offset, now));
         member.heardNanos = now;
-        if (member.connection != replica) { // it may have restarted
+        if (member.connection != replica) { // a new connection: the replica may have restarted
           member.connection = replica;
           member.isWhole = false;
           member.target = offset;
         }
-        // Keys from before the first replica are in the copy, but at offset 0.
+        // Offset 0 does not mean "no data": keys written before the first replica connected are in
+        // the full sync at offset 0. So use -1 until the replica has acknowledged.
         long acknowledged = replica.hasAcknowledged() ? replica.acknowledged() : -1;
         if (isInSync(member, acknowledged, offset, now)) {
           told.add(name);
         }
       }
     }
-    // After this long, a lease must have been granted for a report that has left the replica out.
+    // Forget a silent replica only after a full lease period. By then, the current lease must have
+    // been granted for a report that omitted the replica.
     long graceNanos =
         TimeUnit.MILLISECONDS.toNanos(
             Math.max(settings.get(CLUSTER_NODE_TIMEOUT), view.topology().longestLeaseMillis()));
@@ -160,7 +167,8 @@ public final class InSyncReplicas {
       member.reachedNanos = now;
     }
     if (acknowledged < offset) {
-      timers.after(0, () -> replicas.askFor(offset)); // it may wait for the disk
+      // deferred, since askFor may wait for the disk.
+      timers.after(0, () -> replicas.askFor(offset));
     }
     boolean isLate = now - member.reachedNanos > TimeUnit.MILLISECONDS.toNanos(SILENCE_MILLIS_MAX);
     return member.isWhole && !isLate;
@@ -175,7 +183,7 @@ public final class InSyncReplicas {
             .orElse(ServerFlags.NO_DEADLINE));
   }
 
-  /** Called with each new topology. */
+  /** Applies a new topology, dropping the replicas that it no longer lists as in sync. */
   synchronized void adopt(TopologyView next) {
     for (String name : view.replicasInSync()) {
       if (!next.replicasInSync().contains(name)) {
@@ -186,7 +194,10 @@ public final class InSyncReplicas {
     updateLagDeadline(clock.nanos());
   }
 
-  /** This node's replicas in the topology. Other followers can never take over. */
+  /**
+   * The IDs of this node's replicas in the topology. Other replication clients are never failover
+   * candidates.
+   */
   private Set<String> listed() {
     Set<String> names = new HashSet<>();
     Node self = view.self();
@@ -199,8 +210,8 @@ public final class InSyncReplicas {
   }
 
   /**
-   * How much of the stream all of them have, in bytes; -1 when this node is not a primary, or does
-   * not know.
+   * The replication offset that all failover candidates have reached; -1 if this node is not a
+   * primary or the offset is unknown.
    */
   synchronized long offset() {
     Node self = view.self();
@@ -211,7 +222,10 @@ public final class InSyncReplicas {
     return awaited.isEmpty() ? Long.MAX_VALUE : replicas.leastOf(awaited);
   }
 
-  /** The replicas that may take over, or soon may. */
+  /**
+   * The IDs of the replicas that replies wait for: the failover candidates, and those about to
+   * become candidates.
+   */
   private Set<String> awaited() {
     Set<String> awaited = new HashSet<>(view.replicasInSync());
     members.forEach(

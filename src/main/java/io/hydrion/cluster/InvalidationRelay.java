@@ -9,9 +9,12 @@ import io.hydrion.execution.tracking.Tracking;
 import java.util.BitSet;
 import java.util.function.Supplier;
 
-/** Tells clients of the proxy that cache keys of the changes on other nodes. Thread-safe. */
+/**
+ * Relays invalidation messages from other nodes to proxy clients that use client-side caching.
+ * Thread-safe.
+ */
 record InvalidationRelay(Tracking tracking, Supplier<TopologyView> view) implements Feeds.Relay {
-  /** Whether a command turns tracking on. */
+  /** Whether the command is CLIENT TRACKING ON. */
   static boolean isNeededBy(Request request) {
     return request.command().fullName().equals("client|tracking") && request.is(2, "on");
   }
@@ -31,7 +34,10 @@ record InvalidationRelay(Tracking tracking, Supplier<TopologyView> view) impleme
     tracking.receive(push);
   }
 
-  /** Invalidates all that the node may have changed: its slots, and those that it imports. */
+  /**
+   * After messages from a node were lost, invalidates cached keys in all slots that the node owns
+   * or is importing.
+   */
   @Override
   public void missed(Node from) {
     if (!isWanted()) {

@@ -20,18 +20,23 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is wrong with this node, and what ends it. Each text continues a sentence that begins with
- * the node's address. Thread-safe.
+ * Describes this node's problems and their remedies for operators. Each text continues a sentence
+ * that begins with the node's address. Thread-safe.
  */
 public final class NodeProblems {
-  /** After how many node timeouts a state that usually passes is a problem. */
+  /**
+   * The number of node timeouts after which a normally transient state is reported as a problem.
+   */
   private static final int LASTING_TIMEOUTS = 5;
 
   private final Cluster cluster;
   private final ServerContext context;
   private final Replication replication;
 
-  /** Since when slots of this node have been open. Confined to {@link #check}. */
+  /**
+   * For each of this node's slots with an unfinished key-by-key migration, the time when that was
+   * first seen. Only {@link #check} uses it.
+   */
   private final Map<Integer, Long> openMillis = new HashMap<>();
 
   private volatile @Nullable String openSlot;
@@ -43,7 +48,7 @@ public final class NodeProblems {
     this.replication = replication;
   }
 
-  /** Does not block. */
+  /** Returns descriptions of this node's current problems. Does not block. */
   public List<String> list() {
     Stream<String> own =
         Stream.of(
@@ -57,12 +62,15 @@ public final class NodeProblems {
     return Stream.concat(own, cluster.stores().problems().stream()).toList();
   }
 
-  /** Looks at the slots, which takes too long for each report. One thread calls it regularly. */
+  /**
+   * Scans the slots for unfinished migrations and orphaned keys. This is too slow to do for every
+   * report, so one thread calls it periodically.
+   */
   public void check() {
     TopologyView view = cluster.view();
     openSlot = findOpenSlot(view);
     String found = findOrphanKeys(view);
-    if (view == cluster.view()) { // or the keys may have come with their slot
+    if (view == cluster.view()) { // if the topology changed, this node may own the keys by now
       orphanKeys = found;
     }
   }
@@ -121,7 +129,10 @@ public final class NodeProblems {
     return found;
   }
 
-  /** Keys in slots of other nodes that no move accounts for, and that so are never deleted. */
+  /**
+   * Describes any orphaned keys: local keys in other nodes' slots that no migration accounts for,
+   * and that will therefore never be deleted.
+   */
   private @Nullable String findOrphanKeys(TopologyView view) {
     Node self = view.self();
     if (!(self != null && self.isPrimary() && cluster.hasMajority())) {

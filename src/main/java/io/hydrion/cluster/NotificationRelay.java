@@ -18,12 +18,12 @@ import org.apache.logging.log4j.Logger;
 record NotificationRelay(ServerContext context) implements Feeds.Relay {
   private static final Logger LOG = LogManager.getLogger(NotificationRelay.class);
 
-  /** How the channels of all notifications begin. */
+  /** The prefixes of all keyspace notification channels. */
   private static final List<String> PREFIXES = List.of("__key", "__subkey");
 
   private static final int PREFIX_MAX = 8;
 
-  /** Whether a command may subscribe to notifications. */
+  /** Whether a command may subscribe to keyspace notifications. */
   static boolean isNeededBy(Request request) {
     String name = request.command().name();
     boolean isPattern = name.equals("psubscribe");
@@ -38,7 +38,7 @@ record NotificationRelay(ServerContext context) implements Feeds.Relay {
     return false;
   }
 
-  /** Whether a channel, or one that fits a pattern, may be that of a notification. */
+  /** Whether a channel name or pattern may match a keyspace notification channel. */
   private static boolean mayNotify(byte[] name, boolean isPattern) {
     for (String prefix : PREFIXES) {
       int same = 0;

@@ -47,10 +47,10 @@ final class Proxy {
 
   private static final byte[] DOWN = Bytes.of("-" + Cluster.DOWN + "\r\n");
 
-  /** With more arguments, even MGET is not brief. */
+  /** A forwarded command with more arguments than this is treated as slow, even MGET. */
   private static final int BRIEF_ARGUMENTS_MAX = 8;
 
-  /** How long a client waits for a node that does not confirm its message. */
+  /** How long a publishing client waits for another node to confirm its pub/sub message. */
   private static final long BROADCAST_MILLIS_MAX = 1000;
 
   private final Cluster cluster;
@@ -92,8 +92,8 @@ final class Proxy {
   }
 
   /**
-   * Whether a client relies on the nodes to route its commands: by the proxy port, HTTP or a call.
-   * The proxy port of a replication group relays whole connections instead.
+   * Whether this proxy routes the client's commands, which is the case for the proxy port, HTTP and
+   * in-process calls. The proxy port of a replication group relays whole connections instead.
    */
   boolean serves(Session session) {
     return transport != null
@@ -102,7 +102,10 @@ final class Proxy {
         && session.peer() == Session.Peer.CLIENT;
   }
 
-  /** Whether a refused command may be queued, so that EXEC decides for the whole transaction. */
+  /**
+   * Whether a command that this node would refuse may still be queued after MULTI, so that EXEC
+   * routes the whole transaction.
+   */
   boolean mayQueue(Request request, String refusal) {
     return request.session().peer() == Session.Peer.NODE
         || (serves(request.session()) && isRedirection(refusal));
@@ -114,7 +117,7 @@ final class Proxy {
         || refusal.startsWith("TRYAGAIN ");
   }
 
-  /** The forwarder of a client that this proxy {@link #serves}. */
+  /** Returns a proxy client's {@link Forwarder}, creating it on first use. */
   Forwarder forwarder(Session session) {
     if (session.cluster().forwarding() instanceof Forwarder known) {
       return known;
@@ -127,7 +130,10 @@ final class Proxy {
     return made;
   }
 
-  /** See {@link Cluster#senderFor}. */
+  /**
+   * Returns a function that sends commands to other nodes on a client's behalf; see {@link
+   * Cluster#senderFor}.
+   */
   BiFunction<Node, byte[], CompletableFuture<byte[]>> senderFor(Session session) {
     if (transport == null) {
       return (node, command) -> CompletableFuture.completedFuture(DOWN);
@@ -141,7 +147,10 @@ final class Proxy {
     };
   }
 
-  /** Whether a command has to wait until other nodes send their notifications or invalidations. */
+  /**
+   * Whether a subscription or CLIENT TRACKING must wait until this node has subscribed to the other
+   * nodes' notifications or invalidations.
+   */
   boolean awaitsFeeds(Request request) {
     Session session = request.session();
     Feeds needed = null;
@@ -156,21 +165,24 @@ final class Proxy {
     return needed != null && !needed.start() && request.mayOffload() && !session.isInTransaction();
   }
 
-  /** Runs a client's current command again in a moment. */
+  /** Retries the client's current command after the given delay. */
   void postponeBy(long millis, Session session) {
     session.setHalt(Session.Halt.POSTPONED);
     timers.after(millis, session.output()::resume);
   }
 
-  /** Begins the wait of a command for a failover; null for a client that routes by itself. */
+  /**
+   * Starts timing a command's wait for a failover. Returns null for a client that does its own
+   * routing.
+   */
   FailoverWait.@Nullable Wait beginWait(Session session) {
     return serves(session) ? failover.begin(session) : null;
   }
 
   /**
-   * Postpones a command that cannot run for now, while a failover or a new lease may change that.
+   * Holds a command during an outage that a failover or a new lease may end.
    *
-   * @return false if the client gets the error
+   * @return false if the command cannot wait, and the client gets the error
    */
   private boolean hold(Request request) {
     Session session = request.session();
@@ -189,11 +201,13 @@ final class Proxy {
   }
 
   /**
-   * Whether slots are down because nobody has assigned them, which no failover changes. An outage
-   * that has ended since a command was refused does not count: that command has to run again.
+   * Whether slots are down only because they are unassigned, in which case waiting for a failover
+   * is pointless. Returns false if the outage has already ended, so that the refused command is
+   * retried.
    */
   private boolean lacksOnlyAssignments() {
-    boolean hasLease = cluster.hasMajority(); // first, since the slot map comes before the lease
+    // Read the lease first, since it is granted after the slot map.
+    boolean hasLease = cluster.hasMajority();
     Topology topology = cluster.view().topology();
     List<Node> owners = ScatterGather.primaries(topology);
     return hasLease
@@ -202,7 +216,10 @@ final class Proxy {
             < Slots.COUNT;
   }
 
-  /** Sends a refused command to the node that can run it, or holds it; false when it fails. */
+  /**
+   * Forwards a locally refused command to the node that can run it, or holds it. Returns false if
+   * the client should get the refusal instead.
+   */
   boolean forward(Request request, String refusal) {
     Session session = request.session();
     if (FailoverWait.isOutage(refusal)) {
@@ -234,7 +251,7 @@ final class Proxy {
       execWatched(request, forwarder);
     } else if (request.isWrite()
         && (isCutOff() || ScatterGather.needsFailedNode(cluster.view().topology(), request))) {
-      if (!hold(request)) { // sent now, it would be done in part
+      if (!hold(request)) { // sending the write now would apply it on only some nodes
         delivery(request, true).accept(OwnedBytes.wrap(DOWN));
       }
     } else {
@@ -258,7 +275,8 @@ final class Proxy {
     request.route((each, i) -> found[0] = slot(each, i));
     int slot = found[0];
     Kind kind = kind(request);
-    // In these cases, the client's other commands on the slot may take another path.
+    // Wait for all earlier replies if the client's other commands on this slot may take a different
+    // route: on a dedicated connection, during a migration, or when the slot is local.
     boolean isAlone =
         !kind.isPooled() || topology.target(slot) != null || view.isSelf(topology.owner(slot));
     if (isAlone ? !forwarder.isIdle() : forwarder.isFull() || !forwarder.keepsOrder(topology)) {
@@ -294,7 +312,7 @@ final class Proxy {
     return command.isBrief() && request.argc() <= BRIEF_ARGUMENTS_MAX ? Kind.BRIEF : Kind.LONG;
   }
 
-  /** Ends a transaction whose keys or watched keys are on another node. */
+  /** Handles EXEC for a transaction whose keys or watched keys are on another node. */
   private void execWatched(Request request, Forwarder forwarder) {
     Session session = request.session();
     BitSet slots = new BitSet();
@@ -336,7 +354,8 @@ final class Proxy {
     Consumer<OwnedBytes> delivery = delivery(request, true);
     Consumer<OwnedBytes> then =
         reply -> {
-          if (reply.array()[0] == '*' && reply.array()[1] != '-') { // the transaction has run
+          // An array reply means that EXEC ran.
+          if (reply.array()[0] == '*' && reply.array()[1] != '-') {
             session.selectDatabase(selected);
           }
           delivery.accept(reply);
@@ -362,7 +381,7 @@ final class Proxy {
     return onlyReads[0];
   }
 
-  /** Records a command for client-side caching, before another node can run it. */
+  /** Registers a command's keys for client-side caching before the command is forwarded. */
   private void track(Request request) {
     Session session = request.session();
     if (!tracking.isActive()) {
@@ -374,7 +393,10 @@ final class Proxy {
     }
   }
 
-  /** The database of the client after a transaction with SELECT; otherwise unknown. */
+  /**
+   * Returns the database that the client will have selected after its transaction, or {@code
+   * UNKNOWN} if the transaction has no effective SELECT.
+   */
   private int selectedAfter(Request request) {
     if (!request.session().isInTransaction()) {
       return StoreCheck.UNKNOWN;
@@ -388,7 +410,8 @@ final class Proxy {
               selected[0] = named;
             } else if (selected[0] == StoreCheck.UNKNOWN
                 && !request.keyspace().stores().isSingle()) {
-              selected[0] = request.session().database(); // the other node may know better
+              // The remote node may know a store that we do not.
+              selected[0] = request.session().database();
             }
           }
         });
@@ -406,7 +429,10 @@ final class Proxy {
     return command.has(CommandTrait.BINDS_CONNECTION);
   }
 
-  /** Follows a change of the topology. */
+  /**
+   * Applies a topology change: disconnects from failed nodes and updates the subscriptions to other
+   * nodes.
+   */
   void adopt(Topology before, Topology next) {
     disconnectFailed(before, next);
     if (notifications != null && invalidations != null) {
@@ -429,7 +455,10 @@ final class Proxy {
     }
   }
 
-  /** Writes a command, or all of a transaction. */
+  /**
+   * Encodes a command in RESP for forwarding. For EXEC, it is preceded by MULTI and the queued
+   * commands.
+   */
   private static void write(Request request, RespWriter out) {
     Transaction transaction = request.session().transaction();
     if (transaction != null) {
@@ -463,7 +492,8 @@ final class Proxy {
   }
 
   /**
-   * Where the reply to a client's command goes; the client is suspended until then if necessary.
+   * Returns the callback that delivers a forwarded command's reply to the client. If necessary, the
+   * client is suspended until then.
    */
   private static Consumer<OwnedBytes> delivery(Request request, boolean suspends) {
     Session session = request.session();
@@ -480,7 +510,8 @@ final class Proxy {
   void broadcast(Request request) {
     ForwardingTransport current = transport;
     Session.Peer peer = request.session().peer();
-    // Outside a forwarded transaction, what a node sends is a copy that it spreads itself.
+    // A PUBLISH from another node is already being broadcast by that node, unless it is part of a
+    // forwarded transaction or script.
     if (current == null
         || !(peer == Session.Peer.CLIENT || (peer == Session.Peer.NODE && request.isNested()))) {
       return;
@@ -490,7 +521,7 @@ final class Proxy {
     AtomicInteger pending = new AtomicInteger(1);
     Consumer<@Nullable OwnedBytes> then =
         reply -> {
-          if (reply != null) { // a link that has failed may still be reading them
+          if (reply != null) { // after a failure, the link may still be reading the buffer
             bytes.release();
           }
           if (pending.decrementAndGet() == 0) {
@@ -507,7 +538,8 @@ final class Proxy {
     }
     bytes.release();
     then.accept(null);
-    // The client's next message may begin on another node, and must not overtake this one.
+    // The client's next message may be published on another node, and must not overtake this
+    // message.
     Session client = Objects.requireNonNullElse(request.worker().current(), request.session());
     if (client.peer() == Session.Peer.NODE) {
       client.output().flushAfter(withTimeout(delivered));
@@ -520,7 +552,10 @@ final class Proxy {
     return delivered.completeOnTimeout(null, BROADCAST_MILLIS_MAX, TimeUnit.MILLISECONDS);
   }
 
-  /** Postpones a command that may publish elsewhere, until the client's messages have arrived. */
+  /**
+   * Postpones a script or transaction, which might publish on another node, until the client's
+   * earlier pub/sub messages have reached all nodes.
+   */
   private static boolean awaitsBroadcast(Request request) {
     Session session = request.session();
     CompletableFuture<Void> delivered = session.cluster().broadcast();

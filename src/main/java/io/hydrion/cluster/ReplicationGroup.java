@@ -39,7 +39,10 @@ public final class ReplicationGroup {
   private final AtomicInteger demotions = new AtomicInteger();
   private volatile Runnable spreadTopology = () -> {};
 
-  /** Whether the {@code store} statements of the configuration need nothing more. */
+  /**
+   * Whether the stores declared in the configuration file have been dealt with, which must happen
+   * before this node serves as primary.
+   */
   private volatile boolean hasStores;
 
   /** Clients with a lower id have connected before this node last became a replica. */
@@ -135,21 +138,25 @@ public final class ReplicationGroup {
     return demotions.get() > 0;
   }
 
-  /** Whether a client of this replica may take it for the primary. */
+  /** Whether a client of this replica may believe that it is connected to the primary. */
   boolean expectsPrimary(Session session) {
     return !session.cluster().isDirect() || session.id() < firstReplicaClientId;
   }
 
-  /** Called with each new topology, before commands see it. */
+  /**
+   * Starts this node's demotion if the new topology makes it a replica. Called before commands can
+   * see that topology.
+   */
   void adopt(TopologyView before, Topology next) {
     if (isReplica(before.self()) || !isReplica(next.node(cluster.id()))) {
       return;
     }
     demotions.incrementAndGet();
-    // Libraries repeat a blocking command after a disconnect, but pass an UNBLOCKED error on.
+    // Drop blocked clients without a reply: client libraries retry a blocking command after a
+    // disconnect, but would pass an UNBLOCKED error to the application.
     context.sessions().all().stream().filter(Session::isRespClient).forEach(blocking::forget);
     if (before.self() != null && !before.topology().hasSlots(cluster.id())) {
-      endDemotion(); // no Sentinel has named this new node
+      endDemotion(); // no need to wait: no Sentinel has ever reported this node as primary
       return;
     }
     Thread.startVirtualThread(
@@ -187,7 +194,8 @@ public final class ReplicationGroup {
     boolean isCutOff = isCutOff();
     if (isCutOff && !wasCutOff) {
       boolean wasPrimary = view.topology().hasSlots(cluster.id());
-      // No replica will confirm the replies that are held.
+      // Disconnect without sending the held replies, because no replica will acknowledge their
+      // writes.
       disconnect(false, session -> session.isSentinel() || (wasPrimary && isServedHere(session)));
     }
     wasCutOff = isCutOff;
@@ -199,7 +207,10 @@ public final class ReplicationGroup {
     }
   }
 
-  /** An operator's command that is under way, such as CLUSTER LEAVE, still gets its reply. */
+  /**
+   * Disconnects the matching clients, except those running an admin command such as CLUSTER LEAVE,
+   * which should still get its reply.
+   */
   private void disconnect(boolean sendsReplies, Predicate<Session> which) {
     for (Session session : context.sessions().all()) {
       CommandSpec running = session.isServedInBackground() ? session.lastCommand() : null;

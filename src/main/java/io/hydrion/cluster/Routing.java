@@ -9,16 +9,19 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.util.Bytes;
 
-/** Where a command, or a transaction, has to run. Determined under the locks of its keys. */
+/**
+ * Decides on which node a command or transaction must run. Used while the command's keys are
+ * locked.
+ */
 final class Routing implements Request.Route {
   private static final int NONE = -1;
 
-  /** What a node is to do with a command. */
+  /** The routing decision for a command: run it here, redirect it, or reject it. */
   enum Verdict {
     RUN,
-    /** Another node has the slot. */
+    /** Redirect with MOVED, because another node owns the slot. */
     MOVED,
-    /** Another node has the key, though not yet the slot. */
+    /** Redirect with ASK, because the slot is migrating and the key belongs on the target node. */
     ASK,
     /** The keys are on two nodes, while their slot is being moved. */
     TRY_AGAIN,
@@ -41,7 +44,7 @@ final class Routing implements Request.Route {
   private boolean hasSeveral;
   private boolean isChannel;
 
-  // The name of the first key, within its command.
+  // The location of the first key's name in its command's buffer.
   private byte[] first = Bytes.EMPTY;
   private int firstOffset;
   private int firstLength;
@@ -53,7 +56,7 @@ final class Routing implements Request.Route {
     this.view = view;
   }
 
-  /** The slot of the keys; negative when there are none. */
+  /** The hash slot of the command's keys; negative if it has no keys. */
   int slot() {
     return slot;
   }
@@ -96,7 +99,7 @@ final class Routing implements Request.Route {
   }
 
   /**
-   * Decides, once all keys have been added.
+   * Makes the routing decision, once all of the command's keys have been added.
    *
    * @param isUp whether the node may serve its slots at all
    * @param isSynced whether, as a replica, it has the data of its primary
@@ -131,7 +134,7 @@ final class Routing implements Request.Route {
           || request.command().has(CommandFlags.ASKING)) {
         return Verdict.RUN;
       } else if (usesOtherDatabase(request)) {
-        return Verdict.TRY_AGAIN; // as in Valkey: the key may be on either node there
+        return Verdict.TRY_AGAIN; // as in Valkey: the other database's key may be on either node
       } else if (view.isSelf(owner)) {
         return missing == 0 ? Verdict.RUN : existing > 0 ? Verdict.TRY_AGAIN : Verdict.ASK;
       } else if (request.session().isAsking()) {

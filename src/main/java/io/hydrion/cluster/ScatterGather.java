@@ -34,15 +34,21 @@ import org.jspecify.annotations.Nullable;
 
 /** Runs commands that span several nodes: each node does its part, and the replies are merged. */
 final class ScatterGather {
-  /** Merges the partial replies, given the number of the part that each key is in. */
+  /**
+   * Merges the replies to a split command. {@code partOfKey} gives the index of the reply that
+   * covers each key.
+   */
   private interface Merge {
     OwnedBytes merge(List<OwnedBytes> replies, int[] partOfKey);
   }
 
-  /** Commands that count their keys, which may be in any slots. */
+  /** Multi-key commands that are split by slot, and whose integer replies are summed. */
   private static final Set<String> COUNTING = Set.of("del", "unlink", "exists", "touch");
 
-  /** Commands about all keys. */
+  /**
+   * Commands on the whole keyspace, which run on every primary, mapped to how their replies are
+   * merged.
+   */
   private static final Map<String, Merge> BY_NODE =
       Map.of(
           "dbsize", ScatterGather::sum,
@@ -51,7 +57,10 @@ final class ScatterGather {
           "keys", ScatterGather::all,
           "randomkey", ScatterGather::any);
 
-  /** Commands about code, which every primary must have. */
+  /**
+   * Script and function commands, which must run on every primary, mapped to how their replies are
+   * merged.
+   */
   private static final Map<String, Merge> CODE =
       Map.of(
           "script|load", ScatterGather::first,
@@ -61,15 +70,18 @@ final class ScatterGather {
           "function|delete", ScatterGather::first,
           "function|flush", ScatterGather::first);
 
-  /** Commands that wait for the client's writes, wherever they went. */
+  /** WAIT and WAITAOF, which must cover the client's writes on all nodes. */
   private static final Set<String> WAITS = Set.of("wait", "waitaof");
 
   private static final String SCAN = "scan";
 
-  /** What the command for one slot takes on its way, besides its words. */
+  /**
+   * The estimated memory overhead of forwarding one slot's part of a split command, excluding its
+   * arguments.
+   */
   private static final int PART_BYTES = 1024;
 
-  /** The most that a header and a line end add to a word. */
+  /** The maximum RESP framing overhead (length header and CRLF) per argument. */
   private static final int FRAMING_MAX = 16;
 
   private static final OwnedBytes NO_MEMORY = OwnedBytes.wrap(Forwarder.NO_MEMORY);
@@ -78,14 +90,17 @@ final class ScatterGather {
       OwnedBytes.wrap(Bytes.of("-INDOUBT A node is down. The command has run on the others\r\n"));
 
   /*
-   * SCAN walks the slots in order, wherever they are, so it misses no slot that moves meanwhile. A
-   * node's cursor has the slot in its lowest bits, and then a position within the slot. Positions
-   * differ between nodes, so they hold only within an epoch, whose mark follows. The whole fits into
-   * a double, which is how some clients keep it.
+   * A cluster-wide SCAN walks the slots in order, whichever node owns them, so it misses no slot
+   * that moves meanwhile. From the lowest bits up, the cursor holds the slot, a position within the
+   * slot, and a tag for the topology epoch. Positions differ between nodes, so they are valid only
+   * within that epoch. The whole cursor fits into a double, which is how some clients store it.
    */
   private static final int CURSOR_BITS = 43;
 
-  /** Epochs are marked from 1 to this: a cursor without a mark would be taken for a local one. */
+  /**
+   * The epoch tag in a cluster-wide SCAN cursor ranges from 1 to this value. A cursor with tag 0
+   * would be mistaken for a single node's cursor.
+   */
   private static final int MARKS = (1 << 10) - 1;
 
   private ScatterGather() {}
@@ -104,7 +119,7 @@ final class ScatterGather {
   }
 
   /**
-   * Whether all nodes together can run a command.
+   * Whether a command can be run by scattering it across nodes.
    *
    * @param maySplit whether a normally atomic command may be split ({@code cluster-split-commands})
    */
@@ -134,7 +149,10 @@ final class ScatterGather {
         .anyMatch(node -> node == null || node.hasFailed());
   }
 
-  /** Runs a command while its client waits. */
+  /**
+   * Scatters a command across nodes and passes the merged reply to {@code then}. The client is
+   * suspended meanwhile.
+   */
   static void run(
       Forwarder forwarder, TopologyView view, Request request, Consumer<OwnedBytes> then) {
     try {
@@ -144,7 +162,10 @@ final class ScatterGather {
     }
   }
 
-  /** Sends nothing before all parts have found space on the heap. */
+  /**
+   * Builds and sends the parts of a scattered command. All parts are allocated first, so that
+   * running out of memory cannot leave the command partly sent.
+   */
   private static void send(
       Forwarder forwarder, TopologyView view, Request request, Consumer<OwnedBytes> then) {
     Topology topology = view.topology();
@@ -166,7 +187,8 @@ final class ScatterGather {
       for (int i = 0; i < nodes.size(); i++) {
         Consumer<OwnedBytes> part = gathering.part(i);
         Node node = nodes.get(i);
-        if (WAITS.contains(name)) { // a successor knows nothing of the client's writes
+        // No retry on failover: a new primary does not track this client's writes.
+        if (WAITS.contains(name)) {
           forwarder.ask(caller, node, true, command, reply -> part.accept(OwnedBytes.wrap(reply)));
         } else {
           calls.add(
@@ -200,7 +222,7 @@ final class ScatterGather {
     }
   }
 
-  /** The command for the keys of one slot. */
+  /** The part of a split command that covers the keys of one slot. */
   private static final class Part {
     final int number;
     final int slot;
@@ -215,10 +237,11 @@ final class ScatterGather {
   }
 
   /**
-   * Makes a command for each slot, and notes which one each key is in.
+   * Splits a command into one command per slot, and records which part each key is in.
    *
-   * @param step the number of words for each key
-   * @param end where the words begin that every part gets, such as the path of JSON.MGET
+   * @param step the number of arguments per key
+   * @param end the index of the first trailing argument that every part gets, such as the path of
+   *     JSON.MGET
    */
   private static List<Part> split(Request request, int step, int end, int[] partOfKey) {
     Map<Integer, Part> bySlot = new LinkedHashMap<>();
@@ -241,7 +264,8 @@ final class ScatterGather {
     long bytes =
         parts.stream().mapToLong(part -> part.bytes).sum()
             + (PART_BYTES + commonBytes) * parts.size();
-    if (bytes > Heap.UNCHECKED_MAX && !Heap.fits(bytes)) { // nobody checks short parts
+    // Check the total, as small allocations are unchecked.
+    if (bytes > Heap.UNCHECKED_MAX && !Heap.fits(bytes)) {
       throw NoMemoryException.forWork(bytes);
     }
     List<RespWriter> commands = new ArrayList<>();
@@ -272,8 +296,9 @@ final class ScatterGather {
   }
 
   /**
-   * The nodes that need scripts or functions. A primary with slots must not miss a function, but
-   * clients send a missing script again. Scripts without keys run here, also on a replica.
+   * Returns the nodes to which a SCRIPT or FUNCTION command is sent. Functions must reach every
+   * primary with slots, whereas clients resend a missing script. Scripts also go to this node, even
+   * if it is a replica, because keyless scripts run locally.
    */
   private static List<Node> runningCode(TopologyView view, Request request) {
     boolean isFunction = request.command().has(CommandFlags.WRITE);
@@ -319,7 +344,8 @@ final class ScatterGather {
         reply -> {
           if (reply.array()[0] == '-') {
             then.accept(reply);
-          } else if (forwarder.newest().epoch() != topology.epoch()) { // the range may have changed
+          } else if (forwarder.newest().epoch() != topology.epoch()) {
+            // The node's slots may have changed, so repeat this page.
             then.accept(page(cursor == 0 ? 1L << CURSOR_BITS : cursor, 0, List.of()));
           } else {
             then.accept(continued(reply, mark, end));
@@ -343,7 +369,7 @@ final class ScatterGather {
     return (int) cursor & Slots.COUNT - 1;
   }
 
-  /** The first slot after this one that has another owner. */
+  /** Returns the first slot after the given one that has a different owner. */
   private static int endOfRange(Topology topology, int slot) {
     int end = slot + 1;
     while (end < Slots.COUNT && topology.owner(end) == topology.owner(slot)) {
@@ -352,7 +378,10 @@ final class ScatterGather {
     return end;
   }
 
-  /** A node's reply, with the cluster-wide cursor, and only with the keys before a slot. */
+  /**
+   * Rewrites a node's SCAN reply: substitutes the cluster-wide cursor, and keeps only keys in slots
+   * below {@code endSlot}.
+   */
   private static OwnedBytes continued(OwnedBytes reply, long mark, int endSlot) {
     int digits = afterLine(reply, afterLine(reply, 0));
     int list = afterLine(reply, digits);
@@ -392,7 +421,10 @@ final class ScatterGather {
     return replies.getFirst();
   }
 
-  /** One of the random keys; they also make the choice random. */
+  /**
+   * Picks one of the nodes' RANDOMKEY replies, using a hash of the returned keys as the source of
+   * randomness.
+   */
   private static OwnedBytes any(List<OwnedBytes> replies, int[] partOfKey) {
     List<OwnedBytes> found =
         replies.stream().filter(r -> r.array()[0] == '$' && r.array()[1] != '-').toList();
@@ -404,7 +436,7 @@ final class ScatterGather {
                 found.size()));
   }
 
-  /** The smallest integer; for arrays of integers, the smallest one at each position. */
+  /** Merges integer replies by taking the minimum, element by element for arrays. */
   private static OwnedBytes least(List<OwnedBytes> replies, int[] partOfKey) {
     List<String[]> lines =
         replies.stream().map(r -> Bytes.string(r.toBytes()).split("\r\n")).toList();
@@ -434,7 +466,9 @@ final class ScatterGather {
             .toList());
   }
 
-  /** Elements in the order of their keys. */
+  /**
+   * Merges array replies, as of MGET, so that the elements are in the order of the original keys.
+   */
   private static OwnedBytes inPlace(List<OwnedBytes> replies, int[] partOfKey) {
     int[] next = replies.stream().mapToInt(reply -> afterLine(reply, 0)).toArray();
     byte[] head = Bytes.of("*" + partOfKey.length + "\r\n");
@@ -455,7 +489,10 @@ final class ScatterGather {
     return all;
   }
 
-  /** An array that begins with a head; null if there is no memory for it. */
+  /**
+   * Allocates a buffer that starts with {@code head} and has space for {@code more} bytes. Returns
+   * null if memory is short.
+   */
   private static @Nullable OwnedBytes allocate(byte[] head, long more) {
     long length = head.length + more;
     byte[] all = length < Integer.MAX_VALUE - 16 ? BufferPool.tryTakeTight((int) length) : null;
@@ -468,7 +505,10 @@ final class ScatterGather {
 
   private record Range(OwnedBytes reply, int from, int end) {}
 
-  /** A line, followed by parts of replies; an error if there is no memory for that. */
+  /**
+   * Builds a reply from a header line and ranges of other replies. Returns an OOM error if memory
+   * is short.
+   */
   private static OwnedBytes join(String line, List<Range> ranges) {
     byte[] head = Bytes.of(line + "\r\n");
     OwnedBytes all = allocate(head, ranges.stream().mapToLong(each -> each.end - each.from).sum());
@@ -483,7 +523,10 @@ final class ScatterGather {
     return all;
   }
 
-  /** Waits for the replies to all parts, which count as memory of the client. */
+  /**
+   * Collects the replies to all parts of a scattered command, and charges their memory to the
+   * client.
+   */
   private static final class Gathering {
     private final Forwarder client;
     private final OwnedBytes[] replies;
@@ -540,7 +583,10 @@ final class ScatterGather {
       return merge.merge(List.of(replies), partOfKey);
     }
 
-    /** A refusal tells the client that nothing has run, so it must hold for all parts. */
+    /**
+     * Returns the reply for a scattered write that a node refused. A refusal implies that nothing
+     * ran, so it becomes INDOUBT unless all parts were refused.
+     */
     private OwnedBytes outcomeOfRefusedWrite(OwnedBytes refusal) {
       OwnedBytes outcome = refusal;
       for (OwnedBytes reply : replies) {

@@ -26,7 +26,10 @@ final class SentinelEvents {
     name = settings.get(SENTINEL_PRIMARY_NAME);
   }
 
-  /** Publishes how a topology differs from that of the last call. */
+  /**
+   * Publishes Sentinel events for the differences between this topology and the previously
+   * published one.
+   */
   void publish(Topology next) {
     Topology before = published;
     published = next;

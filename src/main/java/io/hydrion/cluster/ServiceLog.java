@@ -14,17 +14,19 @@ import org.jspecify.annotations.Nullable;
 final class ServiceLog {
   private static final Logger LOG = LogManager.getLogger(ServiceLog.class);
 
-  /** It is no news that a node does not serve so soon after its start. */
+  /**
+   * For this long after startup, it is normal that the node is not serving, so that is not logged.
+   */
   private static final long START_MILLIS = 10_000;
 
-  /** How long a switchover may take. */
+  /** How long after a planned switchover was requested a role change is still attributed to it. */
   private static final long SWITCHOVER_MILLIS = 15_000;
 
   private final Cluster cluster;
   private final Clock clock;
   private volatile long switchoverUntilMillis = Long.MIN_VALUE;
 
-  // Confined to check:
+  // The following fields are used only by check().
   private @Nullable Long firstCheckMillis;
   private boolean isServing;
   private @Nullable String loggedReason;
@@ -34,7 +36,7 @@ final class ServiceLog {
     this.clock = clock;
   }
 
-  /** One thread calls it several times a second. */
+  /** Logs when this node starts or stops serving. One thread calls this several times a second. */
   void check() {
     long now = clock.monotonicMillis();
     firstCheckMillis = Objects.requireNonNullElse(firstCheckMillis, now);
@@ -55,7 +57,10 @@ final class ServiceLog {
     }
   }
 
-  /** Whether commands wait for the next lease, or the node is shutting down. */
+  /**
+   * Whether the missing lease is not worth logging, because commands are just waiting for its
+   * renewal or the node is shutting down.
+   */
   private boolean isBrief() {
     return isServing
         && !cluster.hasMajority()
@@ -78,7 +83,8 @@ final class ServiceLog {
     } else {
       reason = "the slots of " + String.join(", ", failed) + " are down";
     }
-    // Other problems come from the leader, and are logged if they last.
+    // Mention a problem here only while the cluster is forming. Other problems are reported by the
+    // leader, and are logged if they persist.
     boolean isForming = topology.slots().isEmpty() && !problems.isEmpty();
     return isForming ? reason + ". " + problems.getFirst() : reason;
   }
@@ -95,7 +101,7 @@ final class ServiceLog {
     switchoverUntilMillis = clock.monotonicMillis() + SWITCHOVER_MILLIS;
   }
 
-  /** Called with each new topology. */
+  /** Logs this node's role change, if any, and its reason. Called with each new topology. */
   void roleChanged(TopologyView before, Topology next) {
     Node old = before.self();
     Node self = old != null ? next.node(old.id()) : null;

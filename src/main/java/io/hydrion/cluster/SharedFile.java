@@ -16,7 +16,7 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
-/** This node's copy of the file shared by all nodes. Thread-safe. */
+/** This node's copy of the cluster configuration file that all nodes share. Thread-safe. */
 final class SharedFile {
   private static final Logger LOG = LogManager.getLogger(SharedFile.class);
 
@@ -28,12 +28,15 @@ final class SharedFile {
     this.settings = settings;
   }
 
-  /** Whether the file no longer has an entry for this node. */
+  /** Whether the cluster configuration file no longer lists this node. */
   boolean excludesThisNode() {
     return excludesThisNode;
   }
 
-  /** Saves and applies the cluster file; null if the cluster has none. */
+  /**
+   * Saves and applies the cluster configuration file. The content is null if the cluster has no
+   * such file.
+   */
   synchronized void adopt(@Nullable String content) {
     String path = settings.get(CLUSTER_FILE);
     if (content == null || path.isEmpty() || content.equals(written)) {

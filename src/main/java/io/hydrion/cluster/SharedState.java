@@ -46,7 +46,10 @@ public final class SharedState {
           "cluster-split-commands",
           "min-replicas-sync");
 
-  /** On the ordinary port of a sharded cluster, it is one node's setting, as in Redis. */
+  /**
+   * This setting is normally cluster-wide, but applies to one node only, as in Redis, when it is
+   * set through the ordinary port of a sharded cluster.
+   */
   private static final String NOTIFICATIONS = "notify-keyspace-events";
 
   private final Cluster cluster;
@@ -54,7 +57,7 @@ public final class SharedState {
   private final Settings settings;
   private final AuditLog audit;
 
-  /** Guarded by this. */
+  /** The shared users and settings that this node has applied. Guarded by this. */
   private Map<String, String> applied = Map.of();
 
   SharedState(Cluster cluster, Users users, Settings settings, AuditLog audit) {
@@ -64,12 +67,15 @@ public final class SharedState {
     this.settings = settings;
   }
 
-  /** Without a secret, anybody who reaches the port of the cluster could add a user. */
+  /**
+   * Whether users and settings are shared between nodes. That requires {@code cluster-secret},
+   * since otherwise anybody who reaches the cluster bus could add a user.
+   */
   boolean isOn() {
     return !settings.get(CLUSTER_SECRET).isEmpty();
   }
 
-  /** Applies the entries that have changed. */
+  /** Applies the shared users and settings that have changed in the topology. */
   synchronized void adopt() {
     Map<String, String> before = applied;
     applied = cluster.view().topology().shared();
@@ -104,7 +110,10 @@ public final class SharedState {
     return share(cluster, new TopologyChange.Share(values, expected));
   }
 
-  /** Makes a change unless it is too large. */
+  /**
+   * Commits a change to the shared state, unless it is too large for a Raft entry. Returns an error
+   * reply, or null on success.
+   */
   static @Nullable String share(Cluster cluster, TopologyChange.Share change) {
     return Topology.sharedBytes(change.values()) + Topology.sharedBytes(change.expected())
             > CHANGE_MAX
@@ -158,7 +167,10 @@ public final class SharedState {
     return share(values, Map.of());
   }
 
-  /** The entries among the names and values that CONFIG SET has just set on this node. */
+  /**
+   * Selects the cluster-wide entries from the name-value pairs that CONFIG SET has just applied on
+   * this node.
+   */
   public Map<String, String> entries(List<String> pairs, Session author) {
     Map<String, String> values = new HashMap<>();
     for (int i = 0; i < pairs.size(); i += 2) {
@@ -175,7 +187,7 @@ public final class SharedState {
     return values;
   }
 
-  /** Gives {@link #entries} to all nodes. */
+  /** Propagates the settings returned by {@link #entries} to all nodes. */
   public @Nullable String publish(Map<String, String> entries) {
     String error = share(entries, Map.of());
     return error == null ? null : error + "; the new value may hold on this node only";

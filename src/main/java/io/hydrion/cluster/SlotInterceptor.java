@@ -25,7 +25,10 @@ final class SlotInterceptor extends ClusterInterceptor {
   static final String CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
   static final String NOT_SERVED = "CLUSTERDOWN Hash slot not served";
 
-  /** The view in which a script or a transaction began, and its declared slot; negative: none. */
+  /**
+   * The topology view with which a script or transaction started, and the slot of its declared keys
+   * (negative if it has none).
+   */
   private record Admitted(TopologyView view, int slot) implements CommandInterceptor.Admission {}
 
   private final StoreCheck stores;
@@ -35,7 +38,10 @@ final class SlotInterceptor extends ClusterInterceptor {
     stores = new StoreCheck(cluster, context.keyspace().stores());
   }
 
-  /** Whether another node's SCAN may expect keys that are not here. */
+  /**
+   * Whether a forwarded SCAN could miss keys, because the sender's topology differs from this
+   * node's or slots are being handed over.
+   */
   private static boolean mayMissKeys(Request request, TopologyView view) {
     ClusterState.Epoch known = request.session().cluster().peerEpoch();
     return known != null
@@ -48,7 +54,7 @@ final class SlotInterceptor extends ClusterInterceptor {
     return !request.isNested() && request.command().name().equals("scan");
   }
 
-  /** Slots may have left while SCAN ran. */
+  /** Replaces a forwarded SCAN's reply with TRYAGAIN if slots may have moved away while it ran. */
   @Override
   public void replied(Request request, RespWriter out, int from) {
     if (mayReplaceReply(request) && mayMissKeys(request, cluster.view())) {
@@ -122,7 +128,7 @@ final class SlotInterceptor extends ClusterInterceptor {
       return null;
     }
     if (request.isRetry() && request.command().has(CommandTrait.EXTERNAL_STATE)) {
-      return null; // it has been done; after MOVED, the client would do it again
+      return null; // the command has already taken effect; MOVED would make the client repeat it
     }
     if (request.command().keySpecs().isEmpty() && proxy.awaitsFeeds(request)) {
       return NOT_LISTENING;
@@ -137,18 +143,18 @@ final class SlotInterceptor extends ClusterInterceptor {
     Transaction transaction = request.session().transaction();
     if (proxy.serves(request.session()) && !isCalledByScript && !request.isRetry()) {
       if (transaction != null && transaction.hasFailed()) {
-        return null; // EXEC will say so
+        return null; // EXEC will report that the transaction was aborted
       } else if (view.hasAllSlots()
           ? ScatterGather.continuesScan(request)
           : ScatterGather.isForAll(request)) {
-        return CROSS_SLOT; // each node does its part, which a transaction cannot arrange
+        return CROSS_SLOT; // makes the proxy scatter the command, or fails it inside a transaction
       }
     }
     if (transaction != null
         && request.command().has(CommandFlags.LOCKS_QUEUED)
         && request.session().cluster().forwarding() instanceof Forwarder forwarder
         && forwarder.watchedSlot() >= 0) {
-      return CROSS_SLOT; // unless the node that watches the keys can run it
+      return CROSS_SLOT; // makes the proxy try EXEC on the node that has the watched keys
     }
     if (mayMissKeys(request, view)) {
       return SLOTS_MOVING;
@@ -172,7 +178,7 @@ final class SlotInterceptor extends ClusterInterceptor {
       return HELD;
     } else if ((verdict != Routing.Verdict.RUN || (routing.slot() < 0 && request.isWrite()))
         && isOutdated(request, view)) {
-      return OUTDATED; // FLUSHALL, too: this replica may have been promoted
+      return OUTDATED; // keyless writes wait too, as this replica may have been promoted
     } else if (verdict.isDown() && !cluster.hasJoined()) {
       return Errors.LOADING;
     } else if (verdict.isDown()
@@ -199,8 +205,9 @@ final class SlotInterceptor extends ClusterInterceptor {
   }
 
   /**
-   * Checks a command of a script. What happens to the cluster while it runs must not stop it
-   * half-way: if this node is deposed meanwhile, the new primary has all of its writes or none.
+   * Checks a command called by a script. Topology changes must not abort a running script halfway:
+   * if this node is demoted meanwhile, the new primary has either all of the script's writes or
+   * none.
    */
   private @Nullable String refuseCall(Request request, TopologyView current) {
     Routing routing = new Routing(current);
@@ -209,7 +216,8 @@ final class SlotInterceptor extends ClusterInterceptor {
       boolean isUp = current.isUp() && cluster.hasMajority();
       return scriptError(request, decide(request, routing, isUp), routing.slot());
     }
-    // Only the declared slot is locked from the start; any other may have been migrated.
+    // Only the script's declared slot has been locked from the start; any other slot may have
+    // migrated since.
     Node self = current.self();
     if (routing.slot() == admission.slot || (self != null && !self.isPrimary())) {
       routing = new Routing(admission.view);
@@ -227,7 +235,10 @@ final class SlotInterceptor extends ClusterInterceptor {
         settings.get(CLUSTER_ALLOW_PUBSUBSHARD_WHEN_DOWN));
   }
 
-  /** A node that starts or stops has no lease, but probably a good slot map. */
+  /**
+   * Whether to redirect a client although this node has no lease. A node that is starting or
+   * stopping probably still has a correct slot map.
+   */
   private boolean redirectsWithoutLease(TopologyView view, int slot) {
     Node owner = view.topology().owner(slot);
     return cluster.hasJoined()
@@ -254,7 +265,10 @@ final class SlotInterceptor extends ClusterInterceptor {
     };
   }
 
-  /** Scripts that declare their requirements are bound to the slot of their first key. */
+  /**
+   * Returns an error if a script that is restricted to one slot accesses another. A script with a
+   * shebang line is normally restricted to the slot of its first key.
+   */
   private static @Nullable String otherSlotError(Session script, int slot) {
     if (slot < 0 || script.cluster().onlySlot() == ClusterState.ANY_SLOT) {
       return null;

@@ -13,16 +13,19 @@ import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps commands out of databases that are not what the topology says: those of a store that this
- * node has yet to create, or to drop. Thread-safe.
+ * Rejects commands on a database that does not match the topology yet, because this node has still
+ * to create or drop its named store. Thread-safe.
  */
 final class StoreCheck {
-  /** Clients repeat the command. A proxy does not, since later ones may have run meanwhile. */
+  /**
+   * The error for a store that is not ready. Clients retry the command, but the proxy does not,
+   * because later commands may have run meanwhile.
+   */
   private static final String NOT_READY = "CLUSTERDOWN The store is not ready on this node";
 
   private static final int NAME_MAX = 128;
 
-  /** What an argument names that is no database. */
+  /** The result for an argument that does not name an existing database. */
   static final int UNKNOWN = -1;
 
   private final Cluster cluster;
@@ -33,7 +36,10 @@ final class StoreCheck {
     this.stores = stores;
   }
 
-  /** The error for a command that has come to the right node; null: it may run. */
+  /**
+   * Returns an error if a correctly routed command uses a store that is not ready, or null if it
+   * may run.
+   */
   @Nullable String refuse(Request request, Topology topology) {
     if (request.db().index() == 0
         && !stores.isUsed()
@@ -59,7 +65,10 @@ final class StoreCheck {
     return isReady[0] ? null : NOT_READY;
   }
 
-  /** An operator can select, count and flush a store of this node that is in the way. */
+  /**
+   * Whether a command may use a local store that conflicts with the cluster's. This lets an
+   * operator select, count and flush such a store.
+   */
   private static boolean mayUseOwnStore(Request request, Request command) {
     return request.session().cluster().isDirect()
         && request.session().peer() == Session.Peer.CLIENT
@@ -84,7 +93,10 @@ final class StoreCheck {
     return wanted == null && (stores.exists(database) || knowsAllStores(request, topology));
   }
 
-  /** Whether it is safe to tell a client that there is no such store. */
+  /**
+   * Whether this node's list of stores is up to date, so that it can safely tell a client that a
+   * store does not exist.
+   */
   private boolean knowsAllStores(Request request, Topology topology) {
     ClusterState.Epoch known = request.session().cluster().peerEpoch();
     return cluster.hasMajority()
@@ -103,7 +115,7 @@ final class StoreCheck {
         });
   }
 
-  /** Which argument of a command names a database; 0: none. */
+  /** Returns the index of the argument that names a database, or 0 if there is none. */
   private static int databaseArgument(Request request) {
     return switch (request.command().name()) {
       case "select" -> 1;

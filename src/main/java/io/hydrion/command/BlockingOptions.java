@@ -13,7 +13,10 @@ public final class BlockingOptions {
 
   private BlockingOptions() {}
 
-  /** An argument in seconds, possibly with a fraction, as milliseconds rounded up. */
+  /**
+   * Parses a timeout argument in seconds, possibly fractional, and returns it in milliseconds,
+   * rounded up.
+   */
   public static long seconds(Request request, int i) {
     if (request.isLong(i) && request.longAt(i) >= 0 && request.longAt(i) <= PLAIN_SECONDS_MAX) {
       return checked(request, request.longAt(i) * 1000);
@@ -23,13 +26,13 @@ public final class BlockingOptions {
       throw new CommandError(Errors.TIMEOUT_NOT_FLOAT);
     }
     long millis = seconds.times(1000).ceil();
-    if (!seconds.negative() && millis < 0) { // more than a long can hold
+    if (!seconds.negative() && millis < 0) { // the timeout overflowed a long
       throw new CommandError(Errors.TIMEOUT_TOO_LARGE);
     }
     return checked(request, millis);
   }
 
-  /** An argument in milliseconds. */
+  /** Parses a timeout argument in milliseconds. */
   public static long millis(Request request, int i) {
     return checked(request, request.integer(i, Errors.TIMEOUT_NOT_INTEGER));
   }

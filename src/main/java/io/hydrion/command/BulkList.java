@@ -13,12 +13,15 @@ import java.util.Deque;
 /** Copies bulk strings for a reply whose length is only known at the end. */
 public final class BulkList {
   /*
-   * Stored as they will be sent, in pages of growing size; each page is released once written.
+   * The strings are stored in RESP encoding, in pages of growing size. Each page is released once
+   * it has been written.
    */
   private static final int FIRST_PAGE_BYTES = 512;
   private static final int PAGE_BYTES_MAX = 128 * 1024;
 
-  /** What surrounds a string besides the digits of its length. */
+  /**
+   * The RESP framing bytes of a bulk string ({@code $} and two CRLFs), excluding the length digits.
+   */
   private static final int FRAME_BYTES = 5;
 
   private final Request request;
@@ -30,18 +33,18 @@ public final class BulkList {
   private boolean full;
 
   /**
-   * @param request reserves the memory
+   * @param request the request against whose budget the list's memory is reserved
    */
   public BulkList(Request request) {
     this.request = request;
   }
 
-  /** Whether there is no memory for more. */
+  /** Whether the list has run out of memory and ignores further strings. */
   public boolean isFull() {
     return full;
   }
 
-  /** Fails if the list is full. */
+  /** Throws if the list ran out of memory and is therefore incomplete. */
   public void requireWhole() {
     if (full) {
       throw NoMemoryException.forWork(bytes());
@@ -61,7 +64,8 @@ public final class BulkList {
     if (full) {
       return;
     }
-    // Exact, so that the page of one long string is full, and is not copied when it is closed.
+    // Compute the exact size, so that a page allocated for one long string is completely full and
+    // needs no trimming copy.
     int framed = len + FRAME_BYTES + Bytes.decimalLength(len);
     if (page.length - length < framed) {
       nextPage(framed);
@@ -109,7 +113,7 @@ public final class BulkList {
     writeAll(out);
   }
 
-  /** As {@link #writeTo}, but writes a set. */
+  /** Writes all strings as a RESP set and clears the list. */
   public void writeSetTo(RespWriter out) {
     out.set(count);
     writeAll(out);
@@ -117,7 +121,8 @@ public final class BulkList {
 
   private void writeAll(RespWriter out) {
     for (byte[] full = pages.poll(); full != null; full = pages.poll()) {
-      request.budget().release(full.length); // it counts as the client's now
+      // The page now counts towards the client's output buffer.
+      request.budget().release(full.length);
       out.raw(full);
     }
     out.raw(page, 0, length);
@@ -132,7 +137,7 @@ public final class BulkList {
     count = 0;
   }
 
-  /** Writes the only string, or null, and clears the list. */
+  /** Writes the list's single string, or a null reply if the list is empty, and clears the list. */
   public void writeOneTo(RespWriter out) {
     assert count <= 1;
     if (count == 0) {

@@ -20,8 +20,8 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How commands change the definitions of a single server or of a cluster: the {@link Catalog}, and
- * the stores. Thread-safe.
+ * Applies a command's changes to the {@link Catalog} (such as search indexes) or to the named
+ * stores, on a single server or in a cluster. Thread-safe.
  */
 public final class CatalogChanges {
   private final boolean isClustered;
@@ -38,9 +38,9 @@ public final class CatalogChanges {
   }
 
   /**
-   * The flags for the row of such a command, which also needs the ACL category write; and for the
-   * catalog, {@link CommandTrait#USES_DATABASE}. In a cluster it changes the topology, which a
-   * replica may do too.
+   * The command flags for a command that changes the catalog or the stores. It also needs the ACL
+   * category {@code write} and, for the catalog, {@link CommandTrait#USES_DATABASE}. In a cluster
+   * the command changes the topology, so a replica may run it too.
    */
   public int flags() {
     return (isClustered ? CommandFlags.MAY_REPLICATE : CommandFlags.WRITE)
@@ -48,9 +48,10 @@ public final class CatalogChanges {
   }
 
   /**
-   * Replaces the entries of all databases by what a plan makes of them, and replies OK. A single
-   * server logs the command, unless it has named other effects. In a cluster, the reply waits until
-   * all nodes that answer have the change.
+   * Replaces the catalog entries of all databases with the result of applying {@code plan} to them,
+   * and replies OK. A single server propagates the command as sent, unless the handler has
+   * specified other effects. In a cluster, the reply waits until all nodes that answer have the
+   * change.
    *
    * @param plan has no side effects, and fails with a {@link CommandError}; it may run several
    *     times, after the request has ended
@@ -76,16 +77,19 @@ public final class CatalogChanges {
     }
   }
 
-  /** Whether the cluster decides on a change, so that it has to be made {@link #inCluster}. */
+  /**
+   * Whether a catalog or store change must be committed by the cluster, through {@link #inCluster}.
+   */
   public boolean isForCluster(Request request) {
     return isClustered && !request.isReplaying();
   }
 
   /**
-   * Makes a change while its client waits, and replies once all nodes that answer have it.
+   * Makes a cluster-wide change while the client is suspended, and replies once all reachable nodes
+   * have it.
    *
-   * @param what is changed, in the plural, for an error
-   * @param change returns its reply, or fails with a {@link CommandError}
+   * @param what a plural noun for the things being changed, used in error messages
+   * @param change makes the change and returns its reply, or throws a {@link CommandError}
    */
   public void inCluster(
       Request request,

@@ -14,8 +14,8 @@ public final class ElementScan {
   @FunctionalInterface
   public interface Walk {
     /**
-     * Passes elements from a cursor on to the scan, at least one if there are any and only a few
-     * more, and returns the next cursor; 0 at the end.
+     * Passes a few elements to the scan, starting at the cursor; at least one if any are left.
+     * Returns the next cursor, or 0 at the end.
      */
     long step(long cursor, ElementScan scan);
   }
@@ -35,7 +35,9 @@ public final class ElementScan {
     this.options = options;
   }
 
-  /** Runs the command; its key is the first argument, its cursor the second. */
+  /**
+   * Runs SSCAN, HSCAN or ZSCAN, with the key as the first argument and the cursor as the second.
+   */
   public static void run(Request request, RespWriter out, ValueType type, Value value) {
     ScanOptions.Of what =
         switch (type) {
@@ -104,7 +106,9 @@ public final class ElementScan {
     }
   }
 
-  /** Counts an element that is not returned: these count towards a call's limit too. */
+  /**
+   * Counts an element that was visited but not returned. It still counts towards the scan's COUNT.
+   */
   public void skipped() {
     visited++;
   }

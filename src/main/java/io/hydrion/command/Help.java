@@ -12,7 +12,10 @@ import java.util.Objects;
 public final class Help {
   private Help() {}
 
-  /** The handler of a container's HELP: the syntax and the summary of each subcommand's row. */
+  /**
+   * Handles the HELP subcommand of a container command, listing the syntax and summary of each
+   * subcommand.
+   */
   public static void subcommands(Request request, RespWriter out) {
     CommandSpec container = Objects.requireNonNull(request.command().parent());
     StringBuilder lines = new StringBuilder();

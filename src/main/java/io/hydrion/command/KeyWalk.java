@@ -22,9 +22,9 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Walks the keys of this node that match a pattern and that a client may read, a page at a time,
- * and changes nothing about them. It meets no key twice, and each that exists throughout once. Used
- * by one thread at a time.
+ * Iterates page by page over this node's keys that match a pattern and that a client may read,
+ * without modifying or touching them. No key is visited twice, and every key that exists throughout
+ * is visited. Used by one thread at a time.
  */
 public final class KeyWalk {
   public static final String MOVING = "TRYAGAIN Slots are moving, or not served";
@@ -32,15 +32,16 @@ public final class KeyWalk {
   /** How many units of work are done under a lock. A bucket and a key each count as 1. */
   public static final int STEP = 512;
 
-  /** So many bytes are a unit of work. */
+  /** The number of bytes that count as one unit of scan work. */
   public static final int BYTES_A_UNIT = 256;
 
-  /** The units of work for reading from the disk. */
+  /** The units of scan work charged for one disk read. */
   public static final int DISK_READ = 64;
 
   /*
-   * A cursor is the slot, above it 32 bits for the bucket, and above those a hash of the seed:
-   * a bucket means nothing to another node, or after a restart.
+   * From the lowest bits up, a cursor holds the slot, a 32-bit bucket, and a fingerprint of the
+   * hash seed. The fingerprint is needed because a bucket is meaningless on another node or after a
+   * restart.
    */
   private static final int SLOT_BITS = 14;
   private static final int MARK_SHIFT = SLOT_BITS + Integer.SIZE;
@@ -57,9 +58,10 @@ public final class KeyWalk {
   private final long mark;
 
   /**
-   * Checks the client's permissions. It needs SCAN, which tells as much as a cursor does.
+   * Creates the walk and checks the user's ACL permissions. SCAN permission is required, because
+   * the cursor reveals as much as SCAN does.
    *
-   * @param command a key is left out unless the user may run this command on it
+   * @param command keys on which the user may not run this command are skipped
    */
   public KeyWalk(Request request, byte[] glob, String command, @Nullable Cluster cluster) {
     this.cluster = cluster;
@@ -85,36 +87,41 @@ public final class KeyWalk {
     return Math.max(firstSlot(), (int) cursor & (Slots.COUNT - 1));
   }
 
-  /** What reads the keys of one page. */
+  /** The visitor for the keys of one page of a {@link KeyWalk}. */
   public abstract static class Reader {
     private long work;
     private long now;
 
-    /** Gets a key under its lock; it may not {@linkplain Partition#withValue have its value}. */
+    /**
+     * Visits a key under its shard lock. The key's value may not be {@linkplain Partition#withValue
+     * loaded}.
+     */
     protected abstract void visit(Partition partition, Entry key);
 
-    /** Is called before each step, without a lock. Returns whether the page may go on. */
+    /**
+     * Called without a lock before each step of the key walk. Returns false to end the page early.
+     */
     protected boolean beforeStep() {
       return true;
     }
 
-    /** Counts units of work besides those of the walk. */
+    /** Charges the reader's own work to the page's work limit. */
     protected final void addWork(long units) {
       work += units;
     }
 
-    /** The time at which the current key has not expired, in ms. */
+    /** The time, in milliseconds, at which the current key was found to be unexpired. */
     protected final long now() {
       return now;
     }
   }
 
   /**
-   * Reads the page at a cursor, which ends before any slot that this node does not serve. The
-   * caller holds no lock.
+   * Reads the page of keys at a cursor. The page ends before any slot that this node does not
+   * serve. The caller must hold no lock.
    *
-   * @param work the page ends with the step that reaches so many units
-   * @return the cursor with which to continue; 0: this is the end
+   * @param work the page ends after the step that reaches this many units of work
+   * @return the cursor to continue from, or 0 at the end
    */
   public long read(long cursor, long work, Reader reader) {
     Position at = new Position(cursor, reader);
@@ -128,19 +135,23 @@ public final class KeyWalk {
       } catch (TierException e) {
         throw new CommandError(String.valueOf(e.getMessage()));
       }
-      if (keyspace.shardOfSlot(slot).isContended()) { // the lock is not fair
+      // The shard lock is unfair, so pause to let waiters in.
+      if (keyspace.shardOfSlot(slot).isContended()) {
         LockSupport.parkNanos(HANDOVER_NANOS);
       }
     }
     return at.slot > at.last ? 0 : (mark << MARK_SHIFT) | (at.bucket << SLOT_BITS) | at.slot;
   }
 
-  /** Under the slot's lock, this means that all its keys are here. */
+  /**
+   * Whether this node serves the slot. Under the slot's shard lock, that guarantees that all its
+   * keys are here.
+   */
   private boolean serves(int slot) {
     return cluster == null || (cluster.view().serves(slot) && cluster.hasMajority());
   }
 
-  /** How far a page has come. */
+  /** The current slot and bucket while a page of keys is read. */
   private final class Position {
     final Reader reader;
     final int last = lastSlot();

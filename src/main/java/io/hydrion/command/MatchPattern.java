@@ -12,7 +12,7 @@ public final class MatchPattern {
   private int length;
   private boolean matchesAll = true;
 
-  /** Sets the pattern; the last of several counts. */
+  /** Sets the glob pattern, replacing any earlier one. */
   public void set(byte[] a, int off, int len) {
     pattern = a;
     offset = off;

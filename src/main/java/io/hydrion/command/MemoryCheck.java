@@ -21,9 +21,9 @@ public final class MemoryCheck {
   private MemoryCheck() {}
 
   /**
-   * Checks for memory to store the arguments, before the first of them is.
+   * Checks that there is enough memory to store all of a command's arguments, before any is stored.
    *
-   * @throws NoMemoryException when there is none
+   * @throws NoMemoryException if there is not
    */
   public static void forArguments(Request request) {
     if (request.byteCount() > LARGE) {
@@ -38,8 +38,8 @@ public final class MemoryCheck {
   }
 
   /**
-   * As {@link #forArguments}, for a value that is about to be built piece by piece. What another
-   * server has stored is always tried.
+   * Checks that there is enough memory for a value that will be built incrementally. Replayed and
+   * replicated writes are always attempted.
    */
   public static void forValue(Request request, long bytes) {
     if (request.db().wouldEmptyTheCache(bytes)) {
@@ -49,7 +49,10 @@ public final class MemoryCheck {
     }
   }
 
-  /** Refuses a value of this many bytes if its store would evict all keys for it, and then it. */
+  /**
+   * Rejects a value that is too large for its store, which would otherwise evict all other keys and
+   * then the value itself.
+   */
   public static void forStore(Request request, long bytes) {
     NamedStore store = request.keyspace().stores().of(request.db().index());
     if (store != null && !store.canHold(bytes) && !request.isReplaying()) {
@@ -58,7 +61,10 @@ public final class MemoryCheck {
     }
   }
 
-  /** Checks that an object may grow to so many bytes, of which some are yet to be allocated. */
+  /**
+   * Checks that a value may grow to {@code totalBytes}, of which {@code newBytes} are still to be
+   * allocated.
+   */
   public static void forGrowth(Request request, long totalBytes, long newBytes) {
     if (totalBytes > valueBytesMax(request)) {
       throw new CommandError(Errors.OUT_OF_MEMORY);
@@ -67,7 +73,10 @@ public final class MemoryCheck {
     forValue(request, newBytes);
   }
 
-  /** The most that one value may take. A larger one would evict all keys, and then itself. */
+  /**
+   * The maximum size of one value in bytes. A larger value would evict all other keys, and then be
+   * evicted itself.
+   */
   public static long valueBytesMax(Request request) {
     return request.isReplaying() || request.session().isPrimary()
         ? Long.MAX_VALUE

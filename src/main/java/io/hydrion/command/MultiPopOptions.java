@@ -6,13 +6,14 @@ import io.hydrion.protocol.Errors;
 
 /**
  * The arguments of commands that pop elements from the first non-empty of several keys: {@code
- * numkeys key [key ...] END [COUNT count]}, where END is one of two words.
+ * numkeys key [key ...] END [COUNT count]}, where END is one of two keywords, such as LEFT or
+ * RIGHT.
  */
 public final class MultiPopOptions {
   /*
-   * The parsed options are packed into a long, so that nothing is allocated: the count in the lower
-   * 31 bits, limited to these since no reply has more elements, then a bit for the first of the two
-   * words, then the number of keys.
+   * The parsed options are packed into a long to avoid allocation. The low 31 bits hold the count
+   * (no reply has more elements), the next bit is set for the first keyword (LEFT or MIN), and the
+   * rest hold the number of keys.
    */
   private static final int COUNT_BITS = 31;
   private static final long COUNT_MAX = (1L << COUNT_BITS) - 1;
@@ -20,10 +21,10 @@ public final class MultiPopOptions {
   private MultiPopOptions() {}
 
   /**
-   * Parses the arguments from the number of keys on.
+   * Parses the arguments starting at {@code numkeys}, and returns them packed into a long.
    *
-   * @param first one of the two words, in lower case
-   * @param second the other one
+   * @param first the lower-case keyword for one end, such as {@code left}
+   * @param second the keyword for the other end
    */
   public static long of(Request request, int numkeysAt, String first, String second) {
     if (!request.isLong(numkeysAt) || request.longAt(numkeysAt) < 1) {
@@ -51,17 +52,20 @@ public final class MultiPopOptions {
     return keys << COUNT_BITS + 1 | (isFirst ? 1L << COUNT_BITS : 0) | Math.max(count, 1);
   }
 
-  /** How many keys there are; the first follows their number. */
+  /**
+   * Extracts the number of keys from the packed options. The keys directly follow the {@code
+   * numkeys} argument.
+   */
   public static int keys(long options) {
     return (int) (options >>> COUNT_BITS + 1);
   }
 
-  /** Whether the first of the two words was given. */
+  /** Whether the command gave the first of its two end keywords, such as LEFT rather than RIGHT. */
   public static boolean isFirst(long options) {
     return (options >>> COUNT_BITS & 1) != 0;
   }
 
-  /** The maximum number of elements, at least 1. */
+  /** Extracts the maximum number of elements to pop, at least 1, from the packed options. */
   public static long count(long options) {
     return options & COUNT_MAX;
   }

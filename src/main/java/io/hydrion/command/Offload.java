@@ -19,9 +19,9 @@ public final class Offload {
   private Offload() {}
 
   /**
-   * Lets another node run a command with the client's permissions, and replies what that replies.
+   * Runs a command on another node with the user's ACL permissions, and relays that node's reply.
    *
-   * @param from the argument of the request with which the command begins
+   * @param from the index of the request argument at which the command begins
    */
   public static void toNode(Request request, Cluster cluster, Node node, int from) {
     RespWriter command = new RespWriter();
@@ -47,7 +47,10 @@ public final class Offload {
             (again, out) -> out.raw(reply.join()));
   }
 
-  /** Runs a long task, without blocking other clients if the client can wait. */
+  /**
+   * Runs a long task in the background while its client is suspended, or inline if the client
+   * cannot be suspended, as in a transaction.
+   */
   public static <T> void run(
       Request request, RespWriter out, Supplier<T> task, BiConsumer<T, RespWriter> replies) {
     if (!request.mayBlock()) {
@@ -62,7 +65,10 @@ public final class Offload {
             (then, reply) -> replies.accept(result.join(), reply));
   }
 
-  /** As {@link #run}, for a task that returns an error reply, or null for OK. */
+  /**
+   * Runs a long task like {@link #run}, and replies with the error that it returns, or with OK if
+   * it returns null.
+   */
   public static void replyOk(Request request, RespWriter out, Supplier<@Nullable String> task) {
     run(
         request,

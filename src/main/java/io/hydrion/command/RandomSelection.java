@@ -28,7 +28,7 @@ public final class RandomSelection {
     this.random = random;
   }
 
-  /** Whether to select the next element. */
+  /** Decides randomly whether the iteration's next element is part of the sample. */
   public boolean takesNext() {
     boolean takes = random.nextLong(left) < wanted;
     left--;

@@ -20,7 +20,7 @@ public final class ScanOptions {
   /** The limit for COUNT: about the maximum number of keys or elements that a call scans. */
   private static final int COUNT_MAX = 10_000;
 
-  /** A call ends once it has found this many bytes, whatever its COUNT. */
+  /** A scan call returns once it has collected this many bytes, regardless of COUNT. */
   public static final int REPLY_BYTES = 4 << 20;
 
   private static final int DEFAULT_COUNT = 10;
@@ -35,7 +35,7 @@ public final class ScanOptions {
   private int slot = -1;
 
   /**
-   * @param cursorAt the position of the cursor; the options follow it
+   * @param cursorAt the argument index of the cursor, which the scan options follow
    */
   public ScanOptions(Request request, Of what, int cursorAt) {
     this.request = request;
@@ -43,14 +43,14 @@ public final class ScanOptions {
     this.cursorAt = cursorAt;
   }
 
-  /** Whether the cursor is valid. */
+  /** Throws unless the cursor argument is valid. */
   public void checkCursor() {
     if (!isCursor()) {
       throw new CommandError("ERR invalid cursor");
     }
   }
 
-  /** Parses the options. */
+  /** Parses the scan options that follow the cursor, such as MATCH and COUNT. */
   public void read() {
     String error = null;
     for (int i = cursorAt + 1; i < request.argc() && error == null; i++) {
@@ -112,7 +112,7 @@ public final class ScanOptions {
     return (int) Math.min(count, COUNT_MAX);
   }
 
-  /** The name of the wanted type; null for any. */
+  /** The type name given with the TYPE option, or null for any type. */
   public @Nullable String type() {
     return type;
   }
@@ -160,7 +160,7 @@ public final class ScanOptions {
     return order > 0 || (order == 0 && digit > 5);
   }
 
-  /** The cursor, which has been checked. */
+  /** Parses the cursor argument, which {@link #checkCursor} must have validated. */
   public long cursor() {
     long value = 0;
     boolean isNegative = false;

@@ -1,8 +1,8 @@
 /**
- * What the command families share. Each family has a subpackage, with a table of definitions at the
- * top of each file and the handlers below in the same order. A handler reads its arguments, works
- * on its keys and writes the reply. It does not lock its keys, write to the log or send
- * notifications; the executor does.
+ * Helpers shared by the command families. Each family has a subpackage, with a table of definitions
+ * at the top of each file and the handlers below in the same order. A handler reads its arguments,
+ * works on its keys and writes the reply. It does not lock its keys, write to the append log or
+ * send notifications; the executor does.
  */
 @NullMarked
 package io.hydrion.command;

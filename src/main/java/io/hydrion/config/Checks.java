@@ -3,7 +3,10 @@ package io.hydrion.config;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Validates single strings; each check returns Redis's error, or null. */
+/**
+ * Validators for string settings. Each returns Redis's error message, or null if the value is
+ * valid.
+ */
 final class Checks {
   private static final String BAD_TEMPLATE =
       "template format is invalid or contains unknown variables";
@@ -22,7 +25,9 @@ final class Checks {
     return null;
   }
 
-  /** Every node of a cluster stores the zones of all others. */
+  /**
+   * Limits the length of a zone name, because every cluster node stores the zones of all others.
+   */
   static @Nullable String zone(String text) {
     return text.length() > HOSTNAME_MAX ? "Zones must be less than 256 characters" : null;
   }
@@ -45,7 +50,7 @@ final class Checks {
     }
   }
 
-  /** Texts are always compared by their bytes. */
+  /** Accepts only C and POSIX locales, because strings are always compared bytewise. */
   static @Nullable String locale(String text) {
     return Set.of("", "C", "POSIX", "C.UTF-8", "C.utf8").contains(text)
         ? null
@@ -96,7 +101,10 @@ final class Checks {
     return null;
   }
 
-  /** Sentinel's events separate their fields by blanks, and its INFO by commas. */
+  /**
+   * Validates the Sentinel primary name. It must not contain spaces or commas, which separate
+   * fields in Sentinel's events and INFO.
+   */
   static @Nullable String primaryName(String text) {
     return text.matches("[\\w.:-]{1,128}")
         ? null
@@ -104,8 +112,8 @@ final class Checks {
   }
 
   /**
-   * A template has known variables in braces, and doubled braces for literal ones; it must not be
-   * empty when all optional variables are.
+   * Validates a process title template. It may contain known variables in braces and doubled braces
+   * as literals, and must not expand to nothing when all optional variables are empty.
    */
   static @Nullable String titleTemplate(String text) {
     StringBuilder title = new StringBuilder();

@@ -21,7 +21,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What all nodes of a cluster have in common, as one JSON file that is the same on each: {@code
+ * The cluster configuration file, a JSON file that is identical on all nodes: {@code
  * {"ClusterName": …, "Nodes": [{"Host": {"Name", "IP", "Port"}, "Path": {"Data"}, "Entities":
  * [{"Name"}]}]}}.
  *
@@ -37,22 +37,22 @@ public record ClusterFile(String name, List<Member> members) {
           .build();
 
   /**
-   * A node.
+   * A node's entry in the cluster file.
    *
-   * @param host the name by which it finds its own entry
-   * @param port for RESP
-   * @param data its data directory; empty: as its other settings say
-   * @param entities names that applications have for what is stored there
+   * @param host the name by which the node finds its own entry
+   * @param port the RESP port
+   * @param data the data directory; empty to use the node's other settings
+   * @param entities application-defined names for the data stored on the node
    */
   public record Member(String host, String ip, int port, String data, List<String> entities) {
-    /** Where clients and other nodes find it. */
+    /** The {@code ip:port} at which clients and other nodes reach this node. */
     public String address() {
       return ip + ":" + port;
     }
   }
 
   /**
-   * Reads the file.
+   * Reads a cluster configuration file.
    *
    * @throws ConfigException when it does not exist, is empty, cannot be written, or is invalid
    */
@@ -71,7 +71,7 @@ public record ClusterFile(String name, List<Member> members) {
   }
 
   /**
-   * Reads the content of such a file.
+   * Parses the JSON of a cluster configuration file.
    *
    * @throws ConfigException when it is invalid; the message names the field
    */
@@ -128,7 +128,7 @@ public record ClusterFile(String name, List<Member> members) {
     return CLUSTER_FILE.error(message);
   }
 
-  /** The file's content. */
+  /** Serializes the cluster configuration as JSON. */
   public String toJson() {
     ObjectNode root = MAPPER.createObjectNode();
     root.put("ClusterName", name);
@@ -143,7 +143,7 @@ public record ClusterFile(String name, List<Member> members) {
     return root.toPrettyString() + "\n";
   }
 
-  /** The entry of a node; null when it has none. */
+  /** Returns the entry of the node with this host name, or null if there is none. */
   public @Nullable Member member(String host) {
     return members.stream()
         .filter(member -> Addresses.isSameHost(member.host, host))
@@ -151,7 +151,10 @@ public record ClusterFile(String name, List<Member> members) {
         .orElse(null);
   }
 
-  /** The fields in which another file differs, with both values; empty: it is the same. */
+  /**
+   * Lists the fields that differ in another cluster file, with both values. Empty if the files are
+   * equal.
+   */
   public List<String> differences(ClusterFile other) {
     List<String> found = new ArrayList<>();
     compare(found, "ClusterName", name, other.name);

@@ -29,7 +29,7 @@ final class CommandLine {
     return file;
   }
 
-  /** Whether there is a dash: more configuration is read from standard input. */
+  /** Whether a {@code -} argument was given, which reads more configuration from standard input. */
   boolean stdin() {
     return stdin;
   }
@@ -54,7 +54,8 @@ final class CommandLine {
         line.append(arg, 2, arg.length()).append(' ');
         complete = isWithValue(arg);
         if (!complete && arg.equalsIgnoreCase("--save") && (last || isFlag(raw.get(i + 1)))) {
-          // An empty list of save points, which scripts write that build their arguments from one.
+          // Treat --save without a value as no save points. Scripts produce that when they expand
+          // an empty list.
           line.append("\"\"");
           complete = true;
         }
@@ -67,7 +68,7 @@ final class CommandLine {
     return new CommandLine(first == 1 ? args.getFirst() : null, stdin, List.copyOf(lines));
   }
 
-  /** Passes on each flag as a statement. */
+  /** Passes each command-line flag to the consumer as a configuration line. */
   void forEach(Consumer<SourceLine> consumer) {
     for (String line : lines) {
       ConfigParser.parseLine(ConfigParser.trim(line), SOURCE, null, 0, consumer);

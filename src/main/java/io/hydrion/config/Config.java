@@ -84,7 +84,10 @@ public final class Config {
     return warnings;
   }
 
-  /** Collects sources; the order of calls matters only among {@link #set} calls. */
+  /**
+   * Collects the sources of a configuration. The order of calls matters only among {@link #set}
+   * calls.
+   */
   public static final class Builder {
     private final List<SourceLine> statements = new ArrayList<>();
     private List<String> arguments = List.of();
@@ -186,7 +189,9 @@ public final class Config {
       return this;
     }
 
-    /** The input that a dash among the arguments refers to. */
+    /**
+     * Sets the stream from which configuration is read when the command line contains {@code -}.
+     */
     public Builder stdin(InputStream in) {
       stdin = in;
       return this;

@@ -24,9 +24,12 @@ public final class ConfigException extends RuntimeException {
     return directive;
   }
 
-  /** Also names the directive, but not its arguments, which may be secret. */
+  /**
+   * Returns the message and the directive's name. The arguments are left out, since they may be
+   * secret.
+   */
   @Override
-  @SuppressWarnings("OverrideThrowableToString") // the message is that of Redis
+  @SuppressWarnings("OverrideThrowableToString") // getMessage() must match Redis's text
   public String toString() {
     return super.toString() + (directive == null ? "" : " (directive '" + directive + "')");
   }

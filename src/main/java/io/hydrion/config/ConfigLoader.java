@@ -38,7 +38,10 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Applies statements in order of precedence. For one load only. */
+/**
+ * Applies configuration statements in order of precedence. An instance loads one configuration
+ * only.
+ */
 final class ConfigLoader {
   static final String FILE = "configuration file";
   static final String STDIN = "standard input";
@@ -121,7 +124,7 @@ final class ConfigLoader {
     line.forEach(this::apply);
   }
 
-  /** A statement of the builder; its save points replace the previous ones. */
+  /** Applies a statement from {@link Config.Builder}. Its save points replace the previous ones. */
   void statement(SourceLine line) {
     if (line.name().equalsIgnoreCase("save")) {
       savePointsGiven = false;
@@ -349,7 +352,10 @@ final class ConfigLoader {
     }
   }
 
-  /** What the cluster's file says of this node holds where nothing else has been said. */
+  /**
+   * Applies this node's settings from the cluster-file, except for directives that are set
+   * explicitly.
+   */
   private void applyClusterFile() {
     String name = (String) values[CLUSTER_FILE.index()];
     if (name.isEmpty()) {
@@ -415,7 +421,10 @@ final class ConfigLoader {
     return value.equals(values[directive.index()]);
   }
 
-  /** Whether the value requests more than a server without the feature does anyway. */
+  /**
+   * Whether a directive's value asks for an unsupported feature, rather than for what the server
+   * does anyway.
+   */
   private boolean asksForMore(Directive<?> directive) {
     Object value = values[directive.index()];
     return directive.kind() instanceof ListKinds.Save

@@ -25,7 +25,7 @@ final class ConfigParser {
     return Stream.of(".json", ".yaml", ".yml").anyMatch(Bytes.lower(file)::endsWith);
   }
 
-  /** Passes on each statement of {@code content}. */
+  /** Parses {@code content} and passes each statement to the consumer. */
   static void parse(
       byte[] content, String source, @Nullable String file, Consumer<SourceLine> consumer) {
     int number = 0;
@@ -42,7 +42,7 @@ final class ConfigParser {
     }
   }
 
-  /** Passes on the statement in a line, whose characters are bytes, if there is one. */
+  /** Parses one line, with one byte per char, and passes its statement, if any, to the consumer. */
   static void parseLine(
       String line,
       String source,

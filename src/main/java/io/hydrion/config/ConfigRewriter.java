@@ -40,7 +40,9 @@ final class ConfigRewriter implements Kind.RewriteSink {
   }
 
   /**
-   * @param all whether to write values too that are the default
+   * Rewrites the configuration file.
+   *
+   * @param all whether to also write directives that have their default value
    */
   static void rewrite(
       Path file, Settings values, Map<String, Supplier<List<String>>> lineOwners, boolean all)
@@ -67,7 +69,10 @@ final class ConfigRewriter implements Kind.RewriteSink {
     AtomicFile.write(file, rewriter.content().getBytes(StandardCharsets.ISO_8859_1));
   }
 
-  /** Lines of this directive add up, so it moves behind all includes and is cleared first. */
+  /**
+   * Moves a directive whose lines accumulate after all includes, and starts it with a line that
+   * clears the included values.
+   */
   private void overrideIncludes(Directive<?> directive, Settings values) {
     String name = directive.name();
     Deque<Integer> old = linesOf.remove(name);

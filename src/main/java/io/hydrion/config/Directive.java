@@ -20,30 +20,33 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Directive<T> {
 
-  /** When a value may change. */
+  /** When a directive's value may be changed. */
   public enum Mutability {
-    /** By CONFIG SET. */
+    /** The directive can be changed by CONFIG SET. */
     MUTABLE,
-    /** Only at startup. */
+    /** The directive can only be set at startup. */
     IMMUTABLE,
-    /** By CONFIG SET, if {@code enable-protected-configs} permits the client. */
+    /**
+     * The directive can be changed by CONFIG SET if {@code enable-protected-configs} permits the
+     * client.
+     */
     PROTECTED
   }
 
-  /** Which effect a value has. */
+  /** How far Hydrion implements a directive. */
   public enum Support {
-    /** The same as in Redis. */
+    /** The directive has the same effect as in Redis. */
     SUPPORTED,
-    /** It is stored and shown, but has no effect, or not yet. */
+    /** The directive is stored and shown by CONFIG GET, but currently has no effect. */
     STORED,
     /**
-     * It requests a feature that does not exist yet: stored and shown, with a warning unless it is
-     * the default.
+     * The directive belongs to an unimplemented feature. It is stored and shown, with a warning
+     * unless it has the default value.
      */
     ACCEPTED,
     /**
-     * It requests a safeguard that does not exist yet: any value but the default stops the start,
-     * and CONFIG SET refuses it.
+     * The directive belongs to an unimplemented security feature. Any value but the default fails
+     * startup and is refused by CONFIG SET.
      */
     REFUSED
   }
@@ -65,7 +68,7 @@ public final class Directive<T> {
   private boolean isWrittenFile;
   private boolean notWhileLoading;
 
-  /** Its place in the table of all; set when that is built. */
+  /** This directive's index in the table of all directives. Set when the table is built. */
   private int index = -1;
 
   private final Object defaultValue;
@@ -84,8 +87,8 @@ public final class Directive<T> {
   }
 
   /**
-   * Adds choices that Redis 8.0 lacks. Its error for a wrong choice, which lists the others, stays
-   * as it is.
+   * Adds choices that Redis 8.0 lacks. They are left out of the error for an invalid choice, so
+   * that it still matches Redis.
    */
   Directive<T> alsoAccepts(String... choices) {
     ((Kind.Choice) kind).add(choices);
@@ -128,15 +131,17 @@ public final class Directive<T> {
   }
 
   /**
-   * Runs hooks even if the value stays the same, since it names a file whose content may have
-   * changed.
+   * Makes CONFIG SET run the hooks even for an unchanged value, since the value names a file whose
+   * content may have changed.
    */
   Directive<T> reappliedAlways() {
     reapplied = true;
     return this;
   }
 
-  /** It names a file or folder that the server writes, replaces or deletes. */
+  /**
+   * Marks the directive as naming a file or directory that the server writes, replaces or deletes.
+   */
   Directive<T> writtenFile() {
     isWrittenFile = true;
     return this;
@@ -208,17 +213,20 @@ public final class Directive<T> {
     return sensitive;
   }
 
-  /** Whether CONFIG GET shows it only when asked for its full name. */
+  /** Whether CONFIG GET shows this directive only when asked for its exact name. */
   public boolean hidden() {
     return hidden;
   }
 
-  /** Whether it takes several arguments, or one that is split. */
+  /** Whether this directive takes several arguments, or one that is split at spaces. */
   public boolean multiArgument() {
     return kind.multiArgument();
   }
 
-  /** Whether it is a statement of a file, such as {@code include}, rather than a value. */
+  /**
+   * Whether this is a configuration file statement, such as {@code include}, rather than a setting
+   * with a value.
+   */
   public boolean statement() {
     return kind instanceof Kind.Statement;
   }
@@ -257,14 +265,18 @@ public final class Directive<T> {
     return defaultValue;
   }
 
-  /** Why the server must not run with a value, as its kind stores it; null: it may. */
+  /**
+   * Returns why the server must not run with this parsed value, or null if the value is acceptable.
+   */
   @Nullable String refusal(Object value) {
     return support == Support.REFUSED && !value.equals(defaultValue)
         ? "'" + name + "' is a security setting that Hydrion cannot honour"
         : null;
   }
 
-  /** A value as its kind stores it, in the declared type. */
+  /**
+   * Converts a value from the form that its {@link Kind} stores to this directive's declared type.
+   */
   T read(Object value) {
     return reader.apply(value);
   }

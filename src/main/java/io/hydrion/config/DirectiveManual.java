@@ -14,19 +14,19 @@ import java.util.List;
  * reference. A running server never loads it.
  *
  * <p>Types and defaults come from the declarations, and meanings from {@code directives.txt}. There
- * {@code # Title} begins a section, and {@code ## name [arguments] [= default]} an entry; the last
- * two are for what the declaration cannot tell. The next line is the meaning, whose first sentence
- * must make sense alone. Indented lines may follow.
+ * {@code # Title} begins a section, and {@code ## name [arguments] [= default]} an entry; the
+ * optional parts supply what the declaration does not. The next line is the meaning, whose first
+ * sentence must make sense alone. Indented lines may follow.
  */
 public final class DirectiveManual {
   /** Directives of one topic. */
   public record Section(String title, List<Entry> entries) {}
 
   /**
-   * A directive.
+   * The manual's entry for one directive.
    *
-   * @param defaults the arguments of each line that sets the default; none for a statement
-   * @param details lines to show as they are, such as examples
+   * @param defaults the arguments of each line that sets the default; empty for a statement
+   * @param details lines to show verbatim, such as examples
    */
   public record Entry(
       Directive<?> directive,
@@ -51,7 +51,7 @@ public final class DirectiveManual {
     return sections;
   }
 
-  /** A line for each directive, as an option of the server. */
+  /** Returns the {@code --help} text, which lists each directive as a command-line option. */
   public static String help() {
     StringBuilder out = new StringBuilder();
     for (Section section : sections()) {

@@ -36,9 +36,10 @@ import java.util.Set;
  */
 public final class Directives {
   /*
-   * A stored directive is kept and shown but has no effect; an accepted one belongs to a feature
-   * that does not exist yet; a refused one, to a safeguard that does not. Those that Redis has only in
-   * some builds are included too, so that every file that Redis accepts is understood here.
+   * Three markers denote directives without effect: stored() is only kept and shown, accepted()
+   * belongs to an unimplemented feature, and refused() to an unimplemented security feature.
+   * Directives that only some Redis builds have are included too, so that every file that Redis
+   * accepts is understood here.
    */
   private static final long MIB = 1 << 20;
   private static final long INT_MAX = Integer.MAX_VALUE;
@@ -432,10 +433,11 @@ public final class Directives {
       integer("stream-idmp-duration", 1, 86_400, 100);
   public static final Directive<Integer> STREAM_IDMP_MAXSIZE =
       integer("stream-idmp-maxsize", 1, 10_000, 100);
+  // Payloads are always sanitized.
   public static final Directive<String> SANITIZE_DUMP_PAYLOAD =
-      choice("sanitize-dump-payload", "no", "no", "yes", "clients").stored(); // always done
+      choice("sanitize-dump-payload", "no", "no", "yes", "clients").stored();
 
-  // ---- observation
+  // ---- monitoring
 
   public static final Directive<Long> SLOWLOG_MAX_LEN =
       number("slowlog-max-len", 0, LONG_MAX, 128).alias("commandlog-slow-execution-max-len");

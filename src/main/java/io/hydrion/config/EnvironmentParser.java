@@ -35,7 +35,7 @@ final class EnvironmentParser {
   private EnvironmentParser() {}
 
   /**
-   * Passes on each variable as a statement.
+   * Converts each HYDRION_ environment variable to a statement for the consumer.
    *
    * @param warn receives a message about each ignored variable
    */

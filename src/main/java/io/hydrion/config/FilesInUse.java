@@ -31,10 +31,11 @@ import org.jspecify.annotations.Nullable;
  */
 public final class FilesInUse {
   /*
-   * Some files show who uses them: the directory is the working directory of Redis, the PID file
-   * and the last lines of the log have its ID, and the socket accepts connections. The ACL file
-   * does not, and neither does the directory of a process that the system hides. These count as
-   * used if our configuration file names them, and a Redis appears to run with that file.
+   * Some files reveal that a Redis is using them: the data directory is its working directory, the
+   * PID file and the last lines of its server log contain its PID, and its socket accepts
+   * connections. The ACL file reveals nothing, nor does the directory of a process that the OS
+   * hides from us. These count as in use if our configuration file names them and a Redis appears
+   * to run with that file.
    */
 
   private static final List<Directive<String>> FILES =
@@ -43,7 +44,7 @@ public final class FilesInUse {
 
   private final Settings settings;
 
-  /** A line of the message for each directive that has to change. */
+  /** One line of the error message for each directive that conflicts with a running server. */
   private final Map<String, String> conflicts = new TreeMap<>();
 
   private boolean isInferred;
@@ -68,7 +69,8 @@ public final class FilesInUse {
       try {
         alone.file(file.toString(), null);
       } catch (ConfigException e) {
-        // The file has been edited since the start. The lines before the error still count.
+        // The file was edited after startup and no longer parses. Use the values read before the
+        // error.
       }
       running.stream()
           .filter(redis -> runsWith(redis, file, alone, base))
@@ -132,7 +134,7 @@ public final class FilesInUse {
    * Whether a Redis appears to have been started with a configuration file.
    *
    * @param alone the values of that file, without our own options
-   * @param base the directory that a file has without an absolute {@code dir}
+   * @param base the directory that applies if the file sets no absolute {@code dir}
    */
   private static boolean runsWith(RedisProcess redis, Path file, ConfigLoader alone, Path base) {
     Path directory = alone.get(DIR);

@@ -17,7 +17,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Keeps the server from writing to its keys and certificates. */
+/** Prevents the server from overwriting its encryption keys, TLS keys and certificates. */
 final class KeyFiles {
   private static final List<Directive<String>> KEYS =
       List.of(
@@ -36,9 +36,9 @@ final class KeyFiles {
   }
 
   /**
-   * Says which key the values would destroy; null: none.
+   * Returns an error if the settings would overwrite a key or certificate file, or null otherwise.
    *
-   * @param startValues those of the start, when {@code dir} may have been another
+   * @param startValues the settings at startup, when {@code dir} may have been different
    */
   static @Nullable String conflict(Object[] values, Object[] startValues) {
     for (Directive<String> key : KEYS) {
@@ -66,13 +66,13 @@ final class KeyFiles {
       boolean isRotated = written == LOGFILE || written == AUDIT_LOGFILE;
       return file.startsWith(target)
           || (isRotated && file.toString().replaceFirst("\\.\\d+$", "").equals(target.toString()))
-          || Files.isSameFile(file, target); // a hard link
+          || Files.isSameFile(file, target); // detects hard links
     } catch (IOException | InvalidPathException missing) {
       return false;
     }
   }
 
-  /** A path without symbolic links, as far as it exists. */
+  /** Resolves symbolic links in the part of a path that exists. */
   private static Path real(Path path) {
     try {
       return path.toRealPath();

@@ -53,7 +53,7 @@ abstract class Kind {
   /** The value as CONFIG GET shows it. */
   abstract String format(Object value);
 
-  /** Which values there are, for the manual. */
+  /** Describes the allowed values, for the manual. */
   String type() {
     return "text";
   }
@@ -306,7 +306,10 @@ abstract class Kind {
     private final Map<String, String> shown = new LinkedHashMap<>();
     private final List<String> listed;
 
-    /** The choices in order; {@code name=shown} means that one is shown as another. */
+    /**
+     * Takes the allowed choices in order. An entry {@code name=shown} accepts {@code name}, but
+     * CONFIG GET reports {@code shown}.
+     */
     Choice(String... choices) {
       add(choices);
       listed = List.copyOf(shown.keySet());
@@ -393,7 +396,7 @@ abstract class Kind {
     }
   }
 
-  /** Any string. */
+  /** A directive value that is a free-form string. */
   static final class Text extends Kind {
     /** Returns what is wrong with a string, or null. */
     interface Check {

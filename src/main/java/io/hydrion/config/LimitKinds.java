@@ -9,15 +9,20 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** Kinds for the limits of clients: lists of words. */
+/**
+ * Value kinds for the directives that limit clients, such as lists of IP ranges or per-user rates.
+ */
 final class LimitKinds {
   private LimitKinds() {}
 
-  /** Several lines of a file add up, so that none is lost unnoticed; an empty one clears. */
+  /**
+   * A list of entries. Repeated lines in a file accumulate, so that none is silently lost; an empty
+   * value clears the list.
+   */
   abstract static class Words extends ListKinds.MultiArgument {
     private static final int COUNT_MAX = 10_000;
 
-    /** Parses a word to something whose text is that word. */
+    /** Parses one list entry into an object whose {@code toString} returns that entry. */
     abstract Object parse(String word) throws BadValue;
 
     @Override
@@ -80,7 +85,7 @@ final class LimitKinds {
     }
   }
 
-  /** Words like {@code user=100}. */
+  /** A list of per-user rate limits, such as {@code user=100}. */
   static final class UserRates extends Words {
     private static final Pattern RATE = Pattern.compile("(\\S+)=([0-9]{1,9})");
 

@@ -19,7 +19,7 @@ import java.util.List;
 import java.util.OptionalLong;
 import java.util.StringJoiner;
 
-/** Kinds for single directives with their own syntax. */
+/** Value kinds for individual directives that have their own syntax, such as save and bind. */
 final class ListKinds {
   private ListKinds() {}
 
@@ -339,7 +339,10 @@ final class ListKinds {
     }
   }
 
-  /** dir: an existing directory, kept as its absolute path; relative ones start at the current. */
+  /**
+   * dir: an existing directory, stored as its absolute path. A relative path is resolved against
+   * the current value.
+   */
   static final class WorkingDirectory extends Kind {
     @Override
     Object parse(List<String> args, Object current) throws BadValue {

@@ -13,17 +13,18 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * What Redis 8.8 and Valkey 9.1 have beyond Redis 8.0, and has no effect here. It is known so that
- * their files work, and hidden so that {@code CONFIG GET *} does not offer it.
+ * Directives of Redis 8.8 and Valkey 9.1 that Redis 8.0 lacks and that have no effect here. They
+ * are recognized so that those servers' configuration files load, but hidden from {@code CONFIG GET
+ * *}.
  */
 final class NewerDirectives {
   static final List<Directive<?>> ALL =
       List.of(
-          // Safeguards.
+          // Unimplemented security features: non-default values are refused.
           textOrNone("unixsocketgroup").immutable().refused(),
           count("tls-auto-reload-interval", 0).refused(),
 
-          // Features.
+          // Unimplemented features: non-default values cause a warning.
           count("aof-load-corrupt-tail-max-size", 0).accepted(),
           textOrNone("cluster-announce-client-ipv4").accepted(),
           textOrNone("cluster-announce-client-ipv6").accepted(),
@@ -40,7 +41,7 @@ final class NewerDirectives {
           count("slowlog-entry-max-argc", 32).accepted(),
           count("slowlog-entry-max-string-len", 128).accepted(),
 
-          // The tuning of their internals.
+          // Tuning of Redis and Valkey internals: stored but ignored.
           count("active-defrag-cycle-us", 500).stored(),
           count("array-slice-size", 4096).stored(),
           count("array-sparse-kmax", 10).stored(),
@@ -69,7 +70,7 @@ final class NewerDirectives {
           words("rdma-bind", "").stored(),
           count("rdma-completion-vector", -1).immutable().stored(),
           count("rdma-rx-size", 1 << 20).immutable().stored(),
-          text("slot-migration-max-failover-repl-bytes", "0").stored(), // bytes, or -1
+          text("slot-migration-max-failover-repl-bytes", "0").stored(), // a size in bytes, or -1
           bool("vset-force-single-threaded-execution", "no").stored());
 
   static {
@@ -86,12 +87,18 @@ final class NewerDirectives {
     return row(name, new ListKinds.Addresses(), byDefault, value -> value);
   }
 
-  /** Whether a name that we lack is one of Redis's search or time series, which have dozens. */
+  /**
+   * Whether an unknown directive is one of the dozens that belong to Redis's search or time series
+   * module.
+   */
   static boolean isOfMissingModule(String name) {
     return name.startsWith("search-") || name.startsWith("ts-");
   }
 
-  /** Valkey's {@code log-format} is about the server's log, and ours about the append log. */
+  /**
+   * Whether {@code log-format} has one of Valkey's values. In Valkey it configures the server log,
+   * in Hydrion the append log.
+   */
   static boolean isValkeysLogFormat(List<String> arguments) {
     return arguments.size() == 1
         && Set.of("legacy", "logfmt", "json").contains(Bytes.lower(arguments.getFirst()));

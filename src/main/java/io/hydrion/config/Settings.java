@@ -52,9 +52,9 @@ public final class Settings implements SettingsView {
   }
 
   /**
-   * As above.
+   * Creates settings from a configuration.
    *
-   * @param temporaryDirectory takes the place of {@code dir}; null: nothing does
+   * @param temporaryDirectory replaces {@code dir}, unless null
    */
   public Settings(Config config, @Nullable Path temporaryDirectory) {
     this.config = config;
@@ -68,7 +68,7 @@ public final class Settings implements SettingsView {
   }
 
   /** The value of a directive. This is cheap enough for every command. */
-  @SuppressWarnings("unchecked") // each directive has put its own type there
+  @SuppressWarnings("unchecked") // each element has its directive's type
   public <T> T get(Directive<T> directive) {
     return (T) typed[directive.index()];
   }
@@ -115,14 +115,17 @@ public final class Settings implements SettingsView {
   /**
    * Where the value of a directive comes from.
    *
-   * @param source that of an {@link Origin}; "default"; or "runtime" if it is no longer the value
-   *     that the server has started with
+   * @param source the source of its {@link Origin}; "default"; or "runtime" if it is no longer the
+   *     value that the server has started with
    * @param location the file and line; empty: none
    */
   public record Source(
       String name, String source, String location, String defaultValue, boolean isMutable) {}
 
-  /** CONFIG SOURCES: those of the directives that match, also hidden ones, without aliases. */
+  /**
+   * Implements CONFIG SOURCES: returns where each matching directive was set, including hidden
+   * directives but not aliases.
+   */
   public List<Source> sources(List<String> patterns) {
     List<String> pairs = get(patterns, true);
     return IntStream.range(0, pairs.size() / 2)
@@ -207,15 +210,18 @@ public final class Settings implements SettingsView {
     return threads > 0 ? threads : Runtime.getRuntime().availableProcessors();
   }
 
-  /** How many event loops serve clients on this machine: half, unless io-threads names a number. */
+  /**
+   * Returns how many event loops serve clients on the same machine: half of the I/O threads, or all
+   * if io-threads is set explicitly.
+   */
   public int localIoThreads() {
     return get(IO_THREADS) > 0 ? ioThreads() : Math.ceilDiv(ioThreads(), 2);
   }
 
   /**
-   * CONFIG GET: name and value in turn for every directive that matches a pattern, once each. For a
-   * pattern without wildcards the reply has the name as requested; hidden directives are only found
-   * that way.
+   * CONFIG GET: alternating names and values for every directive that matches a pattern, once each.
+   * For a pattern without wildcards the reply has the name as requested; hidden directives are only
+   * found that way.
    */
   public List<String> get(List<String> patterns) {
     return get(patterns, false);
@@ -347,7 +353,8 @@ public final class Settings implements SettingsView {
 
   private static Object parse(Directive<?> directive, String text, Object current)
       throws Kind.BadValue {
-    // Unlike in a file, every blank separates arguments, and a list replaces the old one.
+    // In CONFIG SET, unlike in a file, every space separates arguments, and a list replaces the old
+    // one.
     List<String> args =
         !directive.multiArgument()
             ? List.of(text)
@@ -389,7 +396,7 @@ public final class Settings implements SettingsView {
     return clean("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + why);
   }
 
-  /** An error reply is one line. */
+  /** Replaces line breaks, since an error reply must be a single line. */
   private static String clean(String text) {
     return text.replace('\r', ' ').replace('\n', ' ');
   }
@@ -464,7 +471,7 @@ public final class Settings implements SettingsView {
     return rewrite(false);
   }
 
-  /** As above, but writes the defaults too. */
+  /** Runs CONFIG REWRITE, and also writes directives that have their default value. */
   public @Nullable String rewriteAll() {
     return rewrite(true);
   }

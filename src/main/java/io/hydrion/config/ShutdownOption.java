@@ -14,10 +14,7 @@ public enum ShutdownOption {
   NOW,
   /** Shut down even if data cannot be saved. */
   FORCE,
-  /**
-   * Shut down only if that is safe. It is not safe for a primary of a cluster, which no server here
-   * is.
-   */
+  /** Valkey's option to refuse shutting down a cluster primary. Accepted, but has no effect. */
   SAFE;
 
   /** The option with this name in any case; null when there is none. */

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 public final class StructuredParser {
   private static final int VALUES_MAX = 100_000;
 
-  /** HyperCache's sections, which only group directives. */
+  /** The section names of HyperCache's configuration format. They only group directives. */
   private static final Set<String> SECTIONS =
       Set.of("server", "storage", "persistence", "cluster", "logging");
 
@@ -60,7 +60,7 @@ public final class StructuredParser {
     return pairs;
   }
 
-  /** Passes on each statement of {@code content}. */
+  /** Parses YAML or JSON content and passes each statement to the consumer. */
   static void parse(byte[] content, String file, Consumer<SourceLine> consumer) {
     JsonFactory factory =
         isJson(file)

@@ -28,13 +28,13 @@ import org.jspecify.annotations.Nullable;
 public final class AofRewriter {
   private static final Logger LOG = LogManager.getLogger(AofRewriter.class);
 
-  /** How often to check whether the log should be rewritten. */
+  /** The interval between checks of whether the append log needs a rewrite. */
   private static final long CHECK_MILLIS = 100;
 
   /** After a failure, the next rewrite is attempted after this time. */
   private static final long RETRY_MILLIS = 1000;
 
-  /** After this many failures in a row, the delay doubles with each further one. */
+  /** The number of consecutive AOF rewrite failures after which exponential backoff begins. */
   private static final int FAILURES_MAX = 3;
 
   private static final long RETRY_MINUTES_MAX = 60;
@@ -49,24 +49,33 @@ public final class AofRewriter {
   private final AppendLogService durability;
   private final SnapshotService snapshots;
 
-  /** A rewrite is to begin as soon as possible. */
+  /** Whether an AOF rewrite should begin as soon as possible. */
   private volatile boolean scheduled;
 
   private volatile long nextTryMillis;
 
-  /** No rewrite for growth before this time; a failed log is rewritten all the same. */
+  /**
+   * The earliest time for the next AOF rewrite triggered by growth. It does not delay rewrites that
+   * recover from a write failure.
+   */
   private volatile long limitMillis;
 
-  /** How long the next attempt has been postponed after failures, until that has been logged. */
+  /**
+   * The backoff in minutes after repeated rewrite failures. Reset to 0 once a warning about it has
+   * been logged.
+   */
   private volatile long unreportedMinutes;
 
-  /** The current rewrite; null when the log was turned off before its snapshot. */
+  /**
+   * The AOF rewrite in progress; null if the AOF was turned off before the rewrite took its
+   * snapshot.
+   */
   private @Nullable LogRewrite current;
 
   private volatile Stats stats = new Stats(true, -1, -1, 0, 0, 0);
 
   /**
-   * Statistics of rewrites.
+   * Statistics of AOF rewrites.
    *
    * @param lastWorked whether the last one was installed
    * @param lastTookSeconds how long the last one took; -1: none yet
@@ -122,7 +131,10 @@ public final class AofRewriter {
     return stats.beganSeconds >= 0;
   }
 
-  /** Whether the log is being rewritten or started, or will be shortly. */
+  /**
+   * Returns whether an AOF rewrite is running, or the initial rewrite of a newly enabled AOF is
+   * about to start.
+   */
   public boolean isRunning() {
     return isUnderWay() || (durability.isPending() && !rdbSaver.isRunning());
   }
@@ -135,19 +147,22 @@ public final class AofRewriter {
     return scheduled || (durability.isPending() && rdbSaver.isRunning());
   }
 
-  /** Whether a log is being started, or will be shortly, that could not be loaded yet. */
+  /**
+   * Returns whether a newly enabled append log is not loadable yet because its initial rewrite is
+   * running or about to start.
+   */
   public boolean isBeginningLog() {
     return durability.isIncomplete() && (isUnderWay() || durability.isPending());
   }
 
-  /** Waits for a log that is being started until it has all keys or that has failed. */
+  /** Waits until the initial rewrite of a newly enabled append log has completed or failed. */
   public void awaitLog() {
     while (isBeginningLog() && stats.failures == 0) {
       LockSupport.parkNanos(WAIT_NANOS);
     }
   }
 
-  // ---- one rewrite
+  // ---- running a rewrite
 
   /**
    * Starts rewriting the log in the background (BGREWRITEAOF), even if appendonly is off.
@@ -178,7 +193,7 @@ public final class AofRewriter {
   }
 
   /**
-   * Rewrites the log and returns when done; only at startup, before other snapshots can be
+   * Rewrites the append log synchronously. Call this only at startup, before other snapshots can be
    * requested.
    *
    * @return false when it could not be written
@@ -195,7 +210,8 @@ public final class AofRewriter {
   }
 
   /**
-   * Rewrites the log, and deletes all its older files. The caller has the right to make a snapshot.
+   * Rewrites the append log and deletes all its older files. The caller must hold the snapshot
+   * permit.
    */
   void purge() throws IOException {
     Snapshot snapshot;
@@ -229,7 +245,10 @@ public final class AofRewriter {
     limitMillis = 0;
   }
 
-  /** Aborts the current rewrite and cancels a scheduled one: the log is being turned off. */
+  /**
+   * Aborts the current rewrite and cancels a scheduled one, because the append log is being turned
+   * off.
+   */
   void drop() {
     scheduled = false;
     if (isUnderWay()) {
@@ -245,7 +264,10 @@ public final class AofRewriter {
   }
 
   /**
-   * @param installed runs if the new log is in force, before the rewrite counts as ended
+   * Writes the snapshot of an AOF rewrite and installs it.
+   *
+   * @param installed runs once the new files are in effect, before the rewrite is reported as
+   *     finished
    */
   private boolean finish(Snapshot snapshot, Consumer<LogDirectory> installed) {
     LogRewrite rewrite = current;
@@ -301,12 +323,15 @@ public final class AofRewriter {
 
   // ---- when to rewrite
 
-  /** Starts checking whether the log should be rewritten. */
+  /** Starts the periodic check of whether the append log needs a rewrite. */
   public void start() {
     timers.every(CHECK_MILLIS, this::checkNow);
   }
 
-  /** Checks whether the log should be rewritten as soon as the caller has released its locks. */
+  /**
+   * Schedules an immediate check for a due AOF rewrite. It runs on the timer thread, because the
+   * caller may hold locks.
+   */
   void checkSoon() {
     nextTryMillis = 0;
     timers.after(0, this::checkNow);
@@ -345,7 +370,10 @@ public final class AofRewriter {
     return growth >= 0;
   }
 
-  /** By how many percent the log has grown; -1 when that is too little for a rewrite. */
+  /**
+   * Returns the append log's growth over its base size in percent, or -1 if that does not trigger
+   * an automatic rewrite.
+   */
   private long growth(LogDirectory directory) {
     long percentage = settings.get(AUTO_AOF_REWRITE_PERCENTAGE);
     long size = directory.size();
@@ -356,7 +384,7 @@ public final class AofRewriter {
     return growth >= percentage ? growth : -1;
   }
 
-  /** Postpones the next attempt further after each of several failures. */
+  /** Applies exponential backoff to automatic AOF rewrites after repeated failures. */
   private void delayNext(int failures) {
     if (failures < FAILURES_MAX) {
       return;
@@ -366,7 +394,7 @@ public final class AofRewriter {
     unreportedMinutes = minutes;
   }
 
-  /** Logs once that the log has grown but its rewrite is postponed. */
+  /** Warns once that an automatic AOF rewrite is due but postponed because of earlier failures. */
   private void logLimit(long growth) {
     long minutes = unreportedMinutes;
     if (minutes > 0 && growth >= 0) {

@@ -50,15 +50,15 @@ import org.jspecify.annotations.Nullable;
  */
 public final class AppendLogService implements AutoCloseable {
   /*
-   * A log starts in one of two ways. At startup the server continues the existing log or creates an
-   * empty one. While the server runs, or if keys came from an RDB file, the log starts with a
-   * rewrite: effects are appended from the moment of the snapshot, but replies wait for them only
-   * once the snapshot is installed (`acknowledges`). A log that has failed permanently is rewritten
-   * too, because it can only continue in a new file.
+   * An append log starts in one of two ways. At startup the server continues the existing log or
+   * creates an empty one. While the server runs, or if keys came from an RDB file, the log starts
+   * with a rewrite: effects are appended from the moment of the snapshot, but replies wait for them
+   * only once the snapshot is installed (`acknowledges`). A log that has failed permanently is
+   * rewritten too, because it can only continue in a new file.
    *
    * `lock` guards the switch from one log to another. A thread may hold shard locks when it takes
-   * `lock`, but never waits for one while it has it; so a log is started under all shard locks, and
-   * closed without.
+   * `lock`, but never waits for a shard lock while holding `lock`; so a log is started under all
+   * shard locks, and closed without.
    */
   private static final Logger LOG = LogManager.getLogger(AppendLogService.class);
 
@@ -77,18 +77,21 @@ public final class AppendLogService implements AutoCloseable {
 
   private final ReentrantLock lock = new ReentrantLock();
 
-  /** A log that the next rewrite will start. */
+  /** A prepared append log that becomes active when the next rewrite starts, or null. */
   private volatile @Nullable AppendLog pending;
 
-  /** Whether replies wait for the log. */
+  /** Whether replies to writes wait for the append log. */
   private volatile boolean acknowledges;
 
   private volatile boolean wanted;
 
-  /** Whether a log that is off holds an earlier state of this server's keys. */
+  /**
+   * Whether this server wrote the append log that is now turned off, so that its files hold an
+   * earlier state of this dataset.
+   */
   private volatile boolean hasWritten;
 
-  /** No more logs are started: the server is shutting down. */
+  /** Set at shutdown, after which no append log may be started. */
   private volatile boolean closed;
 
   private final List<Runnable> onEnd = new CopyOnWriteArrayList<>();
@@ -123,29 +126,32 @@ public final class AppendLogService implements AutoCloseable {
     return why == null ? null : "MISCONF Errors writing to the AOF file: " + why.text();
   }
 
-  /** The rewriting of the log. */
+  /** Returns the component that rewrites the append log. */
   public AofRewriter aofRewriter() {
     return aofRewriter;
   }
 
   // ---- state
 
-  /** The log that effects go to; null while there is none. */
+  /** Returns the active append log, or null if there is none. */
   public @Nullable AppendLog log() {
     return journal.log();
   }
 
-  /** Whether the settings demand a log. */
+  /** Returns whether the append log is enabled in the settings. */
   public boolean isWanted() {
     return wanted;
   }
 
-  /** Whether a log is wanted but does not have its snapshot yet. */
+  /** Returns whether the append log is enabled but its initial snapshot is not installed yet. */
   public boolean isIncomplete() {
     return wanted && (log() == null || !acknowledges);
   }
 
-  /** Why nothing is acknowledged; null when all is well or no reply waits for the log. */
+  /**
+   * Returns the append log failure that prevents writes from being acknowledged; null if there is
+   * none, or if replies do not wait for the log.
+   */
   public @Nullable LogFailure failure() {
     AppendLog current = log();
     return current == null || !acknowledges ? null : current.failure();
@@ -160,22 +166,29 @@ public final class AppendLogService implements AutoCloseable {
   }
 
   /**
-   * Asks whether a reply may be sent, and writes the log if necessary.
+   * Checks whether a reply that waits for an append log position may be sent, and triggers a log
+   * write if necessary.
    *
-   * @return true when it may; false when the waiter will be notified
+   * @return true if it may be sent now; false if the waiter will be notified later
    */
   public boolean whenAcknowledged(long position, LogWaiter waiter) {
     AppendLog current = log();
     return current == null || !acknowledges || current.whenAcknowledged(position, waiter);
   }
 
-  /** See {@link AppendLog#trySync}; only for threads that nobody interrupts. */
+  /**
+   * Tries to fsync the append log on the calling thread, which must never be interrupted. See
+   * {@link AppendLog#trySync}.
+   */
   public boolean trySync(long position) {
     AppendLog current = log();
     return current == null || !acknowledges || current.trySync(position);
   }
 
-  /** See {@link AppendLog#gatherNanos}. */
+  /**
+   * Returns how long to gather further writes for a group commit; see {@link
+   * AppendLog#gatherNanos}.
+   */
   public long gatherNanos() {
     AppendLog current = log();
     return current == null || !acknowledges ? 0 : current.gatherNanos();
@@ -186,9 +199,9 @@ public final class AppendLogService implements AutoCloseable {
   }
 
   /**
-   * Waits until everything up to a log position may be acknowledged.
+   * Waits until all writes up to an append log position may be acknowledged.
    *
-   * @throws UncheckedIOException when the log has failed, so that it may be lost
+   * @throws UncheckedIOException if the log has failed, so that the writes may be lost
    */
   public void await(long position) {
     if (position == 0 || isAcknowledged(position)) {
@@ -215,13 +228,13 @@ public final class AppendLogService implements AutoCloseable {
     }
   }
 
-  // ---- start and end
+  // ---- startup and shutdown
 
   /**
-   * Loads the data directory, and continues its log if the settings demand one.
+   * Loads the dataset from the data directory, and opens the append log if it is enabled.
    *
-   * @param saves whether the RDB file is saved as the settings demand
-   * @throws IOException when that fails; the message is for the administrator
+   * @param saves whether the configured RDB save points apply
+   * @throws IOException on failure, with a message for the administrator
    */
   public void start(boolean saves) throws IOException {
     if (settings.get(APPENDONLY) || (saves && !settings.get(SAVE).isEmpty())) {
@@ -236,7 +249,7 @@ public final class AppendLogService implements AutoCloseable {
     if (directory.exists()) {
       wanted = true;
       load(directory);
-      if (wanted && !isPending()) { // nobody has turned it off while it was loaded
+      if (wanted && !isPending()) { // appendonly was not turned off during loading
         resumeLoaded(directory);
       }
     } else if (hasOtherLog()) {
@@ -267,7 +280,7 @@ public final class AppendLogService implements AutoCloseable {
     }
   }
 
-  /** Continues the log of a directory, or creates an empty one. */
+  /** Reopens the append log in a directory for writing, or creates an empty one. */
   private void resume(LogDirectory directory) throws IOException {
     AppendLog begun = new AppendLog(directory, context.clock(), policy());
     try {
@@ -283,7 +296,10 @@ public final class AppendLogService implements AutoCloseable {
     use(begun, true);
   }
 
-  /** On a full disk, the server starts all the same, and refuses writes until it has a new log. */
+  /**
+   * Reopens the loaded append log for writing. If that fails, for example on a full disk, the
+   * server still starts, but refuses writes until a rewrite succeeds.
+   */
   private void resumeLoaded(LogDirectory directory) throws IOException {
     try {
       resume(directory);
@@ -301,7 +317,7 @@ public final class AppendLogService implements AutoCloseable {
     }
   }
 
-  /** Creates a log that the next rewrite starts. */
+  /** Prepares an append log that becomes active when the next rewrite starts. */
   private void prepare() throws IOException {
     AppendLog next = new AppendLog(directory(), context.clock(), policy());
     next.prepare(endPosition);
@@ -340,9 +356,9 @@ public final class AppendLogService implements AutoCloseable {
   }
 
   /**
-   * Closes the log.
+   * Closes the append log.
    *
-   * @param last see {@link Journal#endLog}
+   * @param last supplies the final record; see {@link Journal#endLog}
    */
   private void stop(Supplier<byte[]> last) {
     lock.lock();
@@ -391,8 +407,9 @@ public final class AppendLogService implements AutoCloseable {
   }
 
   /**
-   * Writes the log with a marker of where it ends in the replication stream, so that a replica can
-   * resume there after a crash. Only for the thread that applies the primary's changes.
+   * Records the current replication offset in the append log and writes the log, so that a replica
+   * can resume there after a crash. Only the thread that applies the primary's changes may call
+   * this.
    */
   public void recordPosition() {
     AppendLog current = log();
@@ -403,8 +420,9 @@ public final class AppendLogService implements AutoCloseable {
   }
 
   /**
-   * Says where the log ends in the replication stream. A replica's changes reach the log and the
-   * stream one after the other, so it must be between two commands.
+   * Returns an append log marker with the current replication offset. On a replica, call this only
+   * between commands, because a change does not reach the append log and the replication stream
+   * atomically.
    */
   private byte[] offsetMarker() {
     Replication replicationOffset = snapshots.replicationOffset();
@@ -414,8 +432,8 @@ public final class AppendLogService implements AutoCloseable {
   }
 
   /**
-   * Adds a task to run when everything has been saved, and the data directory is still this
-   * server's; not called by servers that save nothing.
+   * Adds a task to run at shutdown, after everything is saved and while the data directory is still
+   * locked. Servers without persistence do not run it.
    */
   public void onEnd(Runnable task) {
     onEnd.add(task);
@@ -443,8 +461,8 @@ public final class AppendLogService implements AutoCloseable {
    */
   public boolean reload() {
     Keyspace keyspace = context.keyspace();
-    boolean isAlone =
-        keyspace.locks().beginUndeclaredAccess(Long.MAX_VALUE); // no function runs either
+    // The permit for undeclared keys also keeps functions from running.
+    boolean isAlone = keyspace.locks().beginUndeclaredAccess(Long.MAX_VALUE);
     assert isAlone;
     keyspace.locks().lock(keyspace.allShards());
     try {
@@ -470,7 +488,7 @@ public final class AppendLogService implements AutoCloseable {
 
   // ---- settings
 
-  /** Follows the settings. */
+  /** Registers the listeners that apply changes of the persistence settings. */
   public void applySettings() {
     settings.onChange(APPENDONLY, s -> switchLog(s.get(APPENDONLY)));
     settings.addListener(this::updatePolicy, APPENDFSYNC, NO_APPENDFSYNC_ON_REWRITE);
@@ -480,7 +498,7 @@ public final class AppendLogService implements AutoCloseable {
     settings.onChange(SAVE, s -> rdbSaver.isSavingWanted() ? directoryLock.take() : null);
   }
 
-  /** Moves to another directory; returns the reason for a failure. */
+  /** Applies a change of the {@code dir} setting. Returns an error message, or null on success. */
   private @Nullable String move() {
     return wanted || log() != null
         ? "Changing directory: the append log is open in this one, turn appendonly off before"
@@ -503,15 +521,15 @@ public final class AppendLogService implements AutoCloseable {
     }
   }
 
-  /** Replaces all keys. */
+  /** An action that replaces the whole dataset. */
   @FunctionalInterface
   public interface Replacement {
     void run() throws IOException;
   }
 
   /**
-   * Replaces all keys, and starts the log anew if there is one: until it has been rewritten, the
-   * files have the old keys.
+   * Replaces the whole dataset, and restarts the append log if it is enabled. Its files keep the
+   * old dataset until the rewrite completes.
    */
   public void replaceKeys(Replacement replacing) throws IOException {
     boolean isLogged = wanted;
@@ -525,7 +543,7 @@ public final class AppendLogService implements AutoCloseable {
     }
   }
 
-  /** Turns the log on or off; returns the reason for a failure. */
+  /** Turns the append log on or off. Returns an error message, or null on success. */
   private @Nullable String switchLog(boolean on) {
     if (!on) {
       stop();
@@ -535,7 +553,7 @@ public final class AppendLogService implements AutoCloseable {
         lock.lock();
         try {
           if (log()
-              == null) { // otherwise it is already being rewritten (BGREWRITEAOF) and just stays
+              == null) { // an append log that a running BGREWRITEAOF has already opened is reused
             prepare();
           }
         } finally {
@@ -546,7 +564,8 @@ public final class AppendLogService implements AutoCloseable {
         return "Unable to turn on AOF. Check server logs.";
       }
       wanted = true;
-      aofRewriter.checkSoon(); // takes locks that the caller may not wait for
+      // asynchronous, because a rewrite takes locks that the caller must not wait for.
+      aofRewriter.checkSoon();
     }
     return null;
   }
@@ -555,7 +574,9 @@ public final class AppendLogService implements AutoCloseable {
     return backend.directory(disk, settings);
   }
 
-  /** The logs of the backends that are not used. */
+  /**
+   * Returns the append log directories of the formats other than the configured {@code log-format}.
+   */
   private List<LogDirectory> otherDirectories() {
     return PersistenceBackends.ALL.stream()
         .filter(other -> !other.equals(backend))
@@ -585,31 +606,33 @@ public final class AppendLogService implements AutoCloseable {
   }
 
   /**
-   * Leaves no file of the log that is older than this call. A log that is turned off is rewritten
-   * too, since a later start may load it. The caller has the right to make a snapshot.
+   * Removes all append log files that are older than this call, by rewriting the log. A disabled
+   * log is rewritten too, because a later startup may load it. The caller must hold the snapshot
+   * permit.
    */
   void purge() throws IOException {
     if (hasOtherLog()) {
       throw new IOException("there is an append log in another format than log-format; remove it");
     }
     LogDirectory own = directory();
-    if (!wanted && !hasWritten && own.exists()) { // it may be the only copy of other data
+    // An append log that this server never loaded may be the only copy of other data.
+    if (!wanted && !hasWritten && own.exists()) {
       throw new IOException("there is an append log that this server has not loaded; remove it");
     } else if (wanted || own.exists()) {
       lockDirectory();
       aofRewriter.purge();
     } else if (!disk.list(settings.resolve(backend.directoryName(settings))).isEmpty()) {
       lockDirectory();
-      own.purge(); // of a log that never had its snapshot
+      own.purge(); // leftovers of an append log whose initial snapshot never completed
     }
     for (LogDirectory other : otherDirectories()) {
       other.purge();
     }
   }
 
-  // ---- around a rewrite
+  // ---- callbacks for AOF rewrites
 
-  /** Whether the next rewrite starts a log. */
+  /** Returns whether a newly enabled append log is waiting for its initial rewrite. */
   boolean isPending() {
     return pending != null;
   }
@@ -619,7 +642,10 @@ public final class AppendLogService implements AutoCloseable {
     return closed;
   }
 
-  /** Called when a rewrite begins; creates a log if there is none, even if none is wanted. */
+  /**
+   * Called when a rewrite begins. Prepares an append log if none is open, even if appendonly is
+   * off.
+   */
   void beforeRewrite() throws IOException {
     if (log() == null && pending == null) {
       prepare();
@@ -628,9 +654,9 @@ public final class AppendLogService implements AutoCloseable {
   }
 
   /**
-   * Begins rewriting the log at the moment of its snapshot, while nothing can change.
+   * Begins an append log rewrite at the instant of its snapshot, while all writes are blocked.
    *
-   * @return null when the log has been turned off meanwhile
+   * @return null if the log has been turned off meanwhile
    */
   @Nullable LogRewrite cut() {
     lock.lock();
@@ -658,19 +684,19 @@ public final class AppendLogService implements AutoCloseable {
   }
 
   /**
-   * Called when the rewrite of a log has ended.
+   * Called when an append log rewrite has ended.
    *
-   * @param worked whether it has been installed: the log is whole
+   * @param worked whether the new snapshot was installed, so that the log is complete
    */
   void afterRewrite(AppendLog rewritten, boolean worked) {
     lock.lock();
     try {
       if (log() != rewritten) {
-        return; // it has been turned off meanwhile
+        return; // the append log was turned off during the rewrite
       }
       acknowledges |= worked;
       restrict(rewritten.failure());
-      if (!wanted) { // BGREWRITEAOF of a server without a log
+      if (!wanted) { // BGREWRITEAOF with appendonly off
         hasWritten = hasWritten || worked;
         closeLog(() -> Bytes.EMPTY);
         if (worked && rewritten.directory() instanceof AofDirectory aof) {

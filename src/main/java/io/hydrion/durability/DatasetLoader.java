@@ -36,8 +36,9 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The progress of loading. At startup most commands are refused meanwhile; later the loading thread
- * holds the locks of all shards, and clients wait. Thread-safe.
+ * Coordinates loading the dataset and tracks the progress. During the load at startup, most
+ * commands are refused. During later loads, the loading thread holds all shard locks, and clients
+ * wait. Thread-safe.
  */
 public final class DatasetLoader {
   private static final Logger LOG = LogManager.getLogger(DatasetLoader.class);
@@ -59,7 +60,7 @@ public final class DatasetLoader {
   private volatile @Nullable KeyspaceLoader loader;
 
   /**
-   * @param functions get those of each file that is loaded
+   * @param functions receives the function libraries of each loaded file
    */
   public DatasetLoader(ServerContext context, Functions functions) {
     this.functions = functions;
@@ -70,7 +71,7 @@ public final class DatasetLoader {
     return context.clock().millis() / 1000;
   }
 
-  /** Refuses commands until {@link #end}. */
+  /** Enters the LOADING state, in which commands are refused until {@link #end} is called. */
   public void begin() {
     running = true;
     context.flags().restrict(ServerFlags.LOADING, true);
@@ -78,7 +79,7 @@ public final class DatasetLoader {
     context.flags().restrict(ServerFlags.KEEPS_EXPIRED, true);
   }
 
-  /** Begins loading this many bytes. */
+  /** Resets the progress counters for a load of {@code totalBytes} bytes. */
   void begin(long totalBytes) {
     beganSeconds = seconds();
     total = totalBytes;
@@ -89,7 +90,7 @@ public final class DatasetLoader {
     onBegin.run();
   }
 
-  /** Adds a task to run whenever loading begins. */
+  /** Sets the task to run whenever loading of the dataset begins. */
   public void onBegin(Runnable task) {
     onBegin = task;
   }
@@ -117,9 +118,9 @@ public final class DatasetLoader {
   }
 
   /**
-   * Lets commands run again.
+   * Leaves the LOADING state.
    *
-   * @param before runs before the first of them, when keys expire again
+   * @param before runs after key expiry is re-enabled and before commands are accepted
    */
   public void end(Runnable before) {
     running = false;
@@ -151,12 +152,18 @@ public final class DatasetLoader {
     }
   }
 
-  /** Adds the keys of the stores on disk that have been opened in place. */
+  /**
+   * Adds to the keyspace the keys of disk stores whose existing files were reopened instead of
+   * being reloaded.
+   */
   public void adoptReopened() {
     context.keyspace().stores().adoptReopened(() -> signal(true));
   }
 
-  /** Tells the listeners that all keys are about to go, or that all have come. */
+  /**
+   * Notifies the key listeners that all keys have been loaded or, if {@code haveCome} is false, are
+   * about to be removed.
+   */
   private void signal(boolean haveCome) {
     KeyListeners listeners = context.keyListeners();
     ChangeOrigin origin = new ChangeOrigin.Loader(context.clock().millis());
@@ -197,7 +204,7 @@ public final class DatasetLoader {
         file, context.settings().get(RDBCHECKSUM), (int) Math.min(step, RdbFileReader.WINDOW_MAX));
   }
 
-  /** Removes all keys and functions, in whose place others will be loaded. */
+  /** Removes all keys and functions before another dataset is loaded. */
   void clear() {
     signal(false);
     context.keyspace().clear();
@@ -205,10 +212,12 @@ public final class DatasetLoader {
   }
 
   /**
-   * Takes over what a file had besides its keys, and counts these.
+   * Completes loading an RDB file: installs its functions, catalog entries and replication offset,
+   * and records the key counts.
    *
-   * @param replaces whether its functions take the place of others, which is an error else
-   * @throws RdbFormatException when there is something wrong with its functions
+   * @param replaces whether its functions may replace existing ones; otherwise a conflict is an
+   *     error
+   * @throws RdbFormatException if its functions are invalid
    */
   void loaded(KeyspaceLoader by, boolean replaces) {
     finish(by);
@@ -240,12 +249,12 @@ public final class DatasetLoader {
   }
 
   /**
-   * Loads the keys of another server beside this one's, which are served meanwhile. What has been
-   * loaded must then replace them or be dropped.
+   * Loads another server's RDB snapshot while the current dataset is still served. The caller must
+   * then swap the loaded dataset in or drop it.
    *
-   * @param total how many bytes there are; 0: not known
-   * @param notes gets what the copy has besides keys and functions, as names and values
-   * @throws IOException when it cannot be read, or is damaged
+   * @param total the size in bytes, or 0 if unknown
+   * @param notes receives the snapshot's auxiliary fields as names and values
+   * @throws IOException if the snapshot is unreadable or damaged
    */
   public Copy loadInBackground(Disk.Input in, long total, BiConsumer<RdbString, RdbString> notes)
       throws IOException {
@@ -265,7 +274,7 @@ public final class DatasetLoader {
     }
   }
 
-  /** Another server's keys, which have been loaded beside this one's. */
+  /** Another server's dataset, loaded in the background alongside the current one. */
   public final class Copy {
     private final KeyspaceLoader by;
     private final Disk.Input rest;
@@ -275,17 +284,22 @@ public final class DatasetLoader {
       this.rest = rest;
     }
 
-    /** The database that the other server's last command has used. */
+    /**
+     * Returns the database that was selected in the replication stream when the snapshot was taken.
+     */
     public int database() {
       return Math.max(0, by.place().database());
     }
 
-    /** What follows the copy. */
+    /** Returns the input that follows the RDB snapshot. */
     public Disk.Input rest() {
       return rest;
     }
 
-    /** Whether this server has a library of functions that the copy has not, or has otherwise. */
+    /**
+     * Returns whether this server has a function library that is missing or different in the
+     * received snapshot.
+     */
     public boolean lacksFunctions() {
       Set<ByteBuffer> theirs =
           by.functions().stream().map(ByteBuffer::wrap).collect(Collectors.toSet());
@@ -293,9 +307,10 @@ public final class DatasetLoader {
     }
 
     /**
-     * Replaces all functions and definitions by those of the copy, while no command runs.
+     * Replaces all functions and catalog entries with those of the received snapshot. No command
+     * may run meanwhile.
      *
-     * @throws RdbFormatException when there is something wrong with them; the old ones stay
+     * @throws RdbFormatException if the new ones are invalid; the old ones then remain
      */
     public void replaceDefinitions() {
       restore(by, Policy.FLUSH);
@@ -308,7 +323,7 @@ public final class DatasetLoader {
     return replicationOffset;
   }
 
-  /** Sets it after changes that are not in the file. */
+  /** Updates the loaded replication offset after replaying changes that follow the RDB snapshot. */
   void setReplicationOffset(Replication value) {
     replicationOffset = value;
   }
@@ -333,7 +348,10 @@ public final class DatasetLoader {
     return total;
   }
 
-  /** See {@link KeyspaceLoader#writerMemory}, of the file being loaded. */
+  /**
+   * Returns the memory usage of the server that wrote the RDB file being loaded; see {@link
+   * KeyspaceLoader#writerMemory}.
+   */
   public long writerMemory() {
     KeyspaceLoader current = loader;
     return current == null ? 0 : current.writerMemory();
@@ -365,7 +383,7 @@ public final class DatasetLoader {
     return functions.count() > 0;
   }
 
-  /** The libraries of functions, which every file contains. */
+  /** Returns the function libraries, which are saved in every snapshot. */
   Functions functions() {
     return functions;
   }

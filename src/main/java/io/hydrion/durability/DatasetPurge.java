@@ -15,14 +15,18 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
 /**
- * Replaces the RDB file and the append log, and deletes older files, so that none has deleted keys.
- * For one thread at a time, which nobody interrupts; any thread may {@link #abort}.
+ * Rewrites the RDB file and the append log and deletes older files, so that no deleted keys remain
+ * on disk. Used by one thread at a time, which must not be interrupted; any thread may call {@link
+ * #abort}.
  */
 public final class DatasetPurge {
   private static final Logger LOG = LogManager.getLogger(DatasetPurge.class);
   private static final long WAIT_NANOS = 1_000_000;
 
-  /** What a crash of this server or of Redis leaves of a snapshot, a rewrite or a migration. */
+  /**
+   * Matches the temporary files that remain if this server or Redis crashes during a snapshot, a
+   * rewrite or a migration.
+   */
   private static final Pattern UNFINISHED =
       Pattern.compile(
           "temp-([0-9]|slots-|sync-)[\\w.-]*\\.rdb|temp-rewriteaof-[\\w-]+\\.aof|.+"
@@ -51,7 +55,10 @@ public final class DatasetPurge {
     snapshots = persistence.snapshots();
   }
 
-  /** Waits until the files of the full syncs and slot moves that have begun are gone. */
+  /**
+   * Waits until the temporary files of the full syncs and slot migrations now in progress have been
+   * deleted.
+   */
   public void awaitCopies() throws IOException {
     BooleanSupplier anyIsLeft = snapshots.currentCopies();
     while (anyIsLeft.getAsBoolean()) {
@@ -59,21 +66,27 @@ public final class DatasetPurge {
     }
   }
 
-  /** Purges the files, after the snapshots and rewrites of others. */
+  /**
+   * Purges deleted data from the persistence files, first waiting for any running snapshot or
+   * rewrite.
+   */
   public void run() throws IOException {
     persistence.quarantine().purge();
-    alone(this::deleteUnfinished); // first, to free space
+    alone(this::deleteUnfinished); // delete leftover temporary files first, to free disk space
     alone(tier);
     alone(this::replaceRdb);
     alone(persistence.durability()::purge);
   }
 
-  /** A part of a purge. */
+  /** One step of DISK.PURGE. */
   public interface Step {
     void run() throws IOException;
   }
 
-  /** Runs a step with the right to make a snapshot. */
+  /**
+   * Runs a purge step while holding the snapshot permit, so that no other snapshot or rewrite runs
+   * concurrently.
+   */
   private void alone(Step step) throws IOException {
     while (!snapshots.acquire()) {
       pause();
@@ -97,15 +110,19 @@ public final class DatasetPurge {
       if ((UNFINISHED.matcher(name).matches() || others.contains(name))
           && !file.equals(persistence.rdbSaver().file())
           && !snapshots.isOfCopy(file)) {
-        persistence.durability().lockDirectory(); // or the file might be another server's
+        // Without the directory lock, the file might belong to another server.
+        persistence.durability().lockDirectory();
         LOG.info("Deleting the unused file {}", file);
         disk.delete(file);
       }
     }
-    disk.syncDirectory(settings.get(DIR)); // also for files that others have deleted
+    // This also makes earlier deletions by other code durable.
+    disk.syncDirectory(settings.get(DIR));
   }
 
-  /** The file is replaced even if saving is off, since the next start loads it. */
+  /**
+   * Rewrites an existing RDB file even if saving is off, because the next startup would load it.
+   */
   private void replaceRdb() throws IOException {
     RdbSaver rdbSaver = persistence.rdbSaver();
     if (disk.exists(rdbSaver.file())) {
@@ -132,7 +149,7 @@ public final class DatasetPurge {
     return isAborted;
   }
 
-  /** Makes the current purge fail soon, and all later ones. */
+  /** Makes the running purge fail as soon as possible, and all later purges too. */
   public void abort() {
     isAborted = true;
     if (hasRight) {

@@ -36,7 +36,10 @@ final class DirectoryLock implements AutoCloseable {
     return held != null;
   }
 
-  /** As {@link #acquire}, but returns the reason for a failure. */
+  /**
+   * Locks the data directory like {@link #acquire}, but returns an error message instead of
+   * throwing, or null on success.
+   */
   @Nullable String take() {
     try {
       acquire();

@@ -23,9 +23,9 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A database file for other servers, which is sent to them while it is written. Several may share
- * it; when the last of them has left, it is gone. What does not fit on the disk is relayed through
- * a little memory, at the pace of the slowest reader. Thread-safe.
+ * An RDB file that is sent to other servers while it is being written. Several receivers may share
+ * it, and it is deleted when the last one leaves. If the disk fills up, the rest is relayed through
+ * a small memory buffer, at the pace of the slowest receiver. Thread-safe.
  */
 final class FullSyncSnapshot {
   private static final Logger LOG = LogManager.getLogger(FullSyncSnapshot.class);
@@ -39,16 +39,22 @@ final class FullSyncSnapshot {
 
   private static final int SENT_MAX = 1024 * 1024;
 
-  /** While a reader has this many bytes to take from memory, the walk through the keys pauses. */
+  /**
+   * The snapshot's key scan pauses while more than this many bytes are queued in memory for a
+   * receiver.
+   */
   private static final int RELAYED_BUSY = 1 << 20;
 
-  /** At this many, the writer waits, and soon so do clients that change keys. */
+  /**
+   * When this many bytes are queued in memory for a receiver, the snapshot writer blocks, and soon
+   * so do clients that change keys.
+   */
   private static final int RELAYED_MAX = 4 << 20;
 
-  /** How long it waits before it drops the reader. */
+  /** How long the snapshot writer waits for a stalled receiver before dropping it. */
   private static final long STALL_NANOS_MAX = 5_000_000_000L;
 
-  /** The file, which is written at its end and read anywhere. */
+  /** The two handles of the snapshot file: one for appending and one for random reads. */
   private record File(Disk.Output out, Disk.RandomInput in) {}
 
   private final Disk disk;
@@ -65,7 +71,10 @@ final class FullSyncSnapshot {
   /** How many bytes of the file can be read. */
   private volatile long written;
 
-  /** Why the rest is relayed; null: it is not. Set under this object's lock. */
+  /**
+   * The disk error after which the rest of the snapshot is relayed through memory, or null if there
+   * was none. Set under this object's lock.
+   */
   private volatile @Nullable IOException diskError;
 
   private volatile boolean isWhole;
@@ -75,11 +84,11 @@ final class FullSyncSnapshot {
   private boolean isWriting = true;
 
   /**
-   * {@link #open} must follow.
+   * Creates a full sync snapshot; the caller must then call {@link #open}.
    *
-   * @param mark 40 characters that nobody can foresee; they follow a copy of unknown length
-   * @param hasRest whether there is more in it than keys and functions
-   * @param onClosed runs when the file is gone
+   * @param mark the 40 random characters that terminate a transfer of unknown length
+   * @param hasRest whether the snapshot has data besides keys and functions
+   * @param onClosed runs after the file is deleted
    */
   FullSyncSnapshot(
       Disk disk, Clock clock, Path path, String mark, boolean hasRest, Runnable onClosed) {
@@ -92,11 +101,12 @@ final class FullSyncSnapshot {
   }
 
   /**
-   * Creates the file. It loses its name at once, so that nothing is left of it, whatever ends the
-   * server. There is one writer, which must {@link #end}.
+   * Creates the snapshot file and unlinks it immediately, so that no crash can leave it behind. Its
+   * single writer must call {@link #end}.
    *
-   * @param marksEnd whether the first reader takes a copy whose length is not known yet
-   * @return the first reader
+   * @param marksEnd whether the first receiver accepts a transfer of unknown length with an EOF
+   *     marker
+   * @return the reader for the first receiver
    */
   Reader open(boolean marksEnd) throws IOException {
     try {
@@ -123,7 +133,7 @@ final class FullSyncSnapshot {
     }
   }
 
-  /** Whether there is more in it than keys and functions. */
+  /** Returns whether the snapshot has data besides keys and functions. */
   boolean hasRest() {
     return hasRest;
   }
@@ -131,15 +141,15 @@ final class FullSyncSnapshot {
   private void delete() {
     try {
       disk.delete(path);
-    } catch (IOException e) { // some systems keep the names of open files
+    } catch (IOException e) { // some operating systems cannot delete open files
       LOG.debug("Cannot delete {} yet: {}", path, e.toString());
     }
   }
 
   /**
-   * Sets where the copy belongs in the replication stream, before others can see it.
+   * Sets the snapshot's replication offset. Call this before sharing the snapshot.
    *
-   * @param stop makes the writer fail soon; runs when nobody needs the copy any more
+   * @param stop aborts the writer; runs when no receiver needs the snapshot any more
    */
   void begin(Replication at, Runnable stop) {
     replicationOffset = at;
@@ -154,7 +164,10 @@ final class FullSyncSnapshot {
     return isWhole;
   }
 
-  /** Adds a reader; null when the copy has failed, or a part of it is gone. */
+  /**
+   * Adds a receiver to this snapshot. Returns null if the snapshot has failed or part of it is no
+   * longer available.
+   */
   synchronized @Nullable Reader join(boolean marksEnd) {
     return readers.isEmpty() || failure != null || diskError != null ? null : addReader(marksEnd);
   }
@@ -180,7 +193,7 @@ final class FullSyncSnapshot {
     }
   }
 
-  /** Waits for the end of the writer, which is not far. */
+  /** Waits uninterruptibly for the snapshot writer, which is about to finish. */
   private synchronized void awaitWriter() {
     boolean isInterrupted = false;
     while (isWriting) {
@@ -207,11 +220,11 @@ final class FullSyncSnapshot {
 
   // ---- writing
 
-  /** The file, for the one who writes it. */
+  /** Returns the output to which the snapshot is written. */
   Disk.Output output() {
     return new Disk.Output() {
       @Override
-      // there is one writer
+      // only one thread writes the snapshot
       public void write(byte[] a, int off, int len, int kept) {
         if (file != null && diskError == null) {
           try {
@@ -229,7 +242,7 @@ final class FullSyncSnapshot {
       }
 
       @Override
-      public void sync() {} // it need not survive anything
+      public void sync() {} // a temporary full sync file need not be durable
 
       @Override
       public void truncate(long size) {
@@ -255,14 +268,17 @@ final class FullSyncSnapshot {
     diskError = why;
   }
 
-  /** Waits while the readers have enough to do. For the walker, which holds no lock meanwhile. */
+  /**
+   * Applies backpressure: waits while a receiver has too much snapshot data queued in memory. The
+   * thread that scans the keys calls this while holding no lock.
+   */
   void awaitReaders() {
     while (diskError != null && readers.stream().anyMatch(Reader::isBusy)) {
       LockSupport.parkNanos(WAIT_NANOS);
     }
   }
 
-  /** Called when the file is whole, or will never be. */
+  /** Called when the snapshot is completely written ({@code why} is null) or has failed. */
   void end(@Nullable IOException why) {
     failure = why;
     isWhole = why == null;
@@ -275,16 +291,18 @@ final class FullSyncSnapshot {
 
   // ---- reading
 
-  /** One server's share in the copy, which it must close. */
+  /** One receiver's handle on the shared snapshot. It must be closed. */
   final class Reader implements AutoCloseable {
     private final boolean marksEnd;
 
-    /** What follows the file. */
+    /**
+     * The snapshot chunks that could not be written to disk, to be sent after the file's contents.
+     */
     private final Queue<byte[]> relayed = new ConcurrentLinkedQueue<>();
 
     private final AtomicLong relayedBytes = new AtomicLong();
 
-    /** Whether it lacks a piece, or has left. */
+    /** Whether this receiver has missed a chunk of the snapshot or has been closed. */
     private volatile boolean isDropped;
 
     private long sent;
@@ -316,14 +334,14 @@ final class FullSyncSnapshot {
     }
 
     /**
-     * Sends the copy in a bulk string without a final line end, and returns when all of it has been
-     * passed on.
+     * Sends the snapshot as a bulk string without a trailing CRLF, and returns when all of it has
+     * been handed to the connection.
      *
-     * @param begins runs before the first byte
-     * @param timeoutNanos for how long the client may take nothing
-     * @return the size of the copy in bytes
-     * @throws IOException when the copy has failed, or the client has gone; the caller must close
-     *     the connection
+     * @param begins runs before the first byte is sent
+     * @param timeoutNanos how long the client may go without reading
+     * @return the size of the snapshot in bytes
+     * @throws IOException if the snapshot has failed or the client has disconnected; the caller
+     *     must close the connection
      */
     long sendTo(Session to, Runnable begins, long timeoutNanos) throws IOException {
       while (!isWhole && diskError == null && (!marksEnd || written == 0)) {
@@ -338,7 +356,8 @@ final class FullSyncSnapshot {
       clientOutput.send(Bytes.of(marksEnd ? "$EOF:" + mark + "\r\n" : "$" + written + "\r\n"));
       long before = 0;
       long movedNanos = clock.nanos();
-      while (!isWhole || sent < written || !relayed.isEmpty()) { // once whole, nothing is added
+      // Check isWhole first: once the snapshot is complete, no more data is added.
+      while (!isWhole || sent < written || !relayed.isEmpty()) {
         long pending = clientOutput.pendingBytes();
         if (pending != before || pending == 0) {
           before = pending;
@@ -361,9 +380,10 @@ final class FullSyncSnapshot {
       return sent;
     }
 
-    /** Null when it has not been written yet. */
+    /** Returns the next chunk of the snapshot, or null if it has not been written yet. */
     private byte @Nullable [] next() throws IOException {
-      boolean hasFileEnded = diskError != null; // first: then it does not grow any more
+      // Read diskError before the size: after a disk error, the file no longer grows.
+      boolean hasFileEnded = diskError != null;
       long left = written - sent;
       if (left > 0) {
         byte[] piece = new byte[(int) Math.min(PIECE, left)];
@@ -399,7 +419,7 @@ final class FullSyncSnapshot {
     }
   }
 
-  /** Waits a moment. */
+  /** Sleeps briefly, then throws if the client has disconnected or the thread was interrupted. */
   static void awaitMore(Session to) throws IOException {
     LockSupport.parkNanos(WAIT_NANOS);
     if (to.isClosing() || Thread.currentThread().isInterrupted()) {

@@ -24,9 +24,9 @@ final class LogFailureReporter {
   }
 
   /**
-   * Reports the state of the log.
+   * Logs a failure of the append log, or its recovery.
    *
-   * @param why null when all is well
+   * @param why the failure, or null if the append log works
    */
   void report(@Nullable LogFailure why) {
     if (why == null) {

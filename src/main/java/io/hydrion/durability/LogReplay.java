@@ -27,7 +27,7 @@ import org.apache.logging.log4j.Logger;
 /**
  * Restores keys from an append log: loads its snapshot and replays its commands. They run as they
  * first did, whatever the time is now: expired keys stay until everything is loaded, and nothing is
- * refused, counted, published or logged again. Belongs to one thread.
+ * refused, counted, published or logged again. Not thread-safe.
  */
 final class LogReplay implements LogSink, RecordedCommands.Target {
   private static final Logger LOG = LogManager.getLogger(LogReplay.class);
@@ -62,7 +62,10 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
     commands = new RecordedCommands(context, worker, session);
   }
 
-  /** To go on would lose an acknowledged change. */
+  /**
+   * Aborts the replay on an out-of-memory error, because skipping the command would lose an
+   * acknowledged write.
+   */
   private static void failIfOutOfMemory(String error) {
     if (Errors.isOutOfMemory(error)) {
       throw new NoMemoryException(error);
@@ -113,7 +116,7 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
     LOG.warn(text);
   }
 
-  /** Where the log ends in the replication stream, as far as it says so. */
+  /** Returns the replication offset at the end of the append log, if the log records it. */
   Replication replicationOffset() {
     return replicationOffset;
   }

@@ -27,16 +27,19 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The RDB files in which a node of a cluster quarantines data before it drops it, when no other
- * node is known to have that data. Thread-safe.
+ * Manages quarantine files: RDB files in which a cluster node saves data that it must drop, if no
+ * other node is known to have that data. Thread-safe.
  */
 public final class Quarantine {
   private static final Logger LOG = LogManager.getLogger(Quarantine.class);
 
-  /** The name of their directory. */
+  /** The name of the directory that holds quarantine files. */
   public static final String DIRECTORY = "quarantine";
 
-  /** Named like other unfinished snapshots, which DISK.PURGE and a change of keys delete. */
+  /**
+   * The name of a quarantine file while it is being written. It matches other temporary snapshots,
+   * so that DISK.PURGE and a change of encryption keys delete it.
+   */
   private static final String UNFINISHED = "temp-0-quarantine.rdb";
 
   private static final Pattern NAME = Pattern.compile("\\d{8}-\\d{6}-\\d{3}-[a-z-]+\\.rdb");
@@ -46,7 +49,10 @@ public final class Quarantine {
   private static final int FILES_MAX = 100;
   private static final long CHECK_MILLIS = 10_000;
 
-  /** Each attempt on a full disk takes the last free space from the logs for a while. */
+  /**
+   * The delay before a failed quarantine is retried. On a full disk, each attempt temporarily uses
+   * up free space that the logs need.
+   */
   private static final long RETRY_MILLIS = 30_000;
 
   private record Failure(String reason, long atMillis) {}
@@ -63,7 +69,10 @@ public final class Quarantine {
   private volatile int count;
   private volatile @Nullable Failure failure;
 
-  /** The time in the latest name, in ms since the epoch. Guarded by the lock. */
+  /**
+   * The timestamp in the newest quarantine file's name, in ms since the epoch. Guarded by {@link
+   * #lock}.
+   */
   private long namedMillis;
 
   public Quarantine(ServerContext context, SnapshotService snapshots) {
@@ -73,7 +82,7 @@ public final class Quarantine {
     settings = context.settings();
   }
 
-  /** Called for a node that has a directory of its own. Other servers quarantine nothing. */
+  /** Enables quarantining. Called only for cluster nodes that have their own data directory. */
   public void start(Scheduler timers) {
     isStarted = true;
     settings.addListener(() -> failure = null, CLUSTER_QUARANTINE_SECONDS);
@@ -89,13 +98,14 @@ public final class Quarantine {
     return isStarted && settings.get(CLUSTER_QUARANTINE_SECONDS) > 0;
   }
 
-  /** How many files there were some seconds ago. */
+  /** Returns the number of quarantine files, which may be a few seconds out of date. */
   public int count() {
     return count;
   }
 
   /**
-   * Why this node keeps data that it should drop, and what ends that, without a subject; or null.
+   * Describes a recent failure to quarantine data and how to resolve it, as text that follows "This
+   * node". Returns null if there was no such failure.
    */
   public @Nullable String problem() {
     Failure last = recentFailure(3 * RETRY_MILLIS);
@@ -105,7 +115,9 @@ public final class Quarantine {
             .formatted(last.reason);
   }
 
-  /** Whether an attempt has just failed, so that the next one should wait. */
+  /**
+   * Returns whether writing a quarantine file failed recently, so that the next attempt must wait.
+   */
   public boolean isBackingOff() {
     return recentFailure(RETRY_MILLIS) != null;
   }
@@ -116,14 +128,14 @@ public final class Quarantine {
   }
 
   /**
-   * Writes and syncs a file, unless this is {@link #isOn off}.
+   * Writes and syncs a quarantine file, if quarantining is {@link #isOn enabled}.
    *
-   * @param reason for the file's name: lower-case words with hyphens
-   * @param slots whose keys it gets; null: all
-   * @param rest what follows the keys
-   * @param isAborted checked repeatedly; if true, this fails
-   * @return the file; null when this is off
-   * @throws IOException when there is no such file: the caller must keep the data
+   * @param reason part of the file name: lower-case words with hyphens
+   * @param slots the slots whose keys are saved, or null for all
+   * @param rest writes additional data after the keys
+   * @param isAborted polled repeatedly; true makes the save fail
+   * @return the file, or null if quarantining is disabled
+   * @throws IOException if the file was not written; the caller must then keep the data
    */
   public @Nullable Path save(
       String reason, @Nullable BitSet slots, RdbFileWriter.Part rest, BooleanSupplier isAborted)
@@ -134,7 +146,8 @@ public final class Quarantine {
       throw new IOException("This node " + problem());
     } else if (!context.keyspace().shard(0).isHeld()) {
       lock.lock();
-    } else if (!lock.tryLock()) { // its holder may need the caller's shards
+    } else if (!lock.tryLock()) {
+      // Waiting could deadlock: the lock's holder may need the caller's shard locks.
       throw new IOException("other data is being quarantined; try again");
     }
     Path unfinished = settings.resolve(UNFINISHED);
@@ -175,7 +188,10 @@ public final class Quarantine {
     return TIME.format(Instant.ofEpochMilli(millis));
   }
 
-  /** Oldest first. A file that the operator has renamed is not among them. */
+  /**
+   * Returns the names of the quarantine files, oldest first, excluding files that the operator has
+   * renamed.
+   */
   private List<String> names() throws IOException {
     return disk.list(directory()).stream().filter(NAME.asMatchPredicate()).sorted().toList();
   }
@@ -183,7 +199,8 @@ public final class Quarantine {
   private void check() {
     if (lock.tryLock()) {
       try {
-        snapshots.deleteQuietly(settings.resolve(UNFINISHED)); // left by a crash
+        // Delete any unfinished file left by a crash.
+        snapshots.deleteQuietly(settings.resolve(UNFINISHED));
         prune(false);
       } finally {
         lock.unlock();
@@ -208,7 +225,10 @@ public final class Quarantine {
     }
   }
 
-  /** The largest file does not count, or any small one would displace a whole dataset. */
+  /**
+   * Returns whether the quarantine files exceed their count or size limit. The size excludes the
+   * largest file; otherwise any small new file would displace a whole dataset.
+   */
   private boolean areTooMany(List<String> names) throws IOException {
     List<Long> sizes = new ArrayList<>();
     for (String name : names) {
@@ -223,14 +243,14 @@ public final class Quarantine {
     disk.delete(directory().resolve(name));
   }
 
-  /** Deletes a file whose data this node has received again. */
+  /** Deletes a quarantine file whose data this node has received again from its primary. */
   public void discard(Path file) {
     LOG.info("Deleting {}: the primary has sent all of its data", file);
     snapshots.deleteQuietly(file);
     check();
   }
 
-  /** Deletes all files, including one that is being written. */
+  /** Deletes all quarantine files, including one that is being written. */
   void purge() throws IOException {
     lock.lock();
     try {

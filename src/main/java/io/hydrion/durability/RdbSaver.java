@@ -50,15 +50,18 @@ public final class RdbSaver implements AutoCloseable {
   /** Whether snapshots are made at save points and at shutdown. */
   private volatile boolean keepsData;
 
-  /** Nothing is saved any more: the server is shutting down. */
+  /** Set during shutdown, once no further RDB save is needed. */
   private volatile boolean settled;
 
   private volatile boolean isSavedOnShutdown;
 
-  /** A background save is to begin as soon as possible. */
+  /** Whether a background save should begin as soon as possible. */
   private volatile boolean scheduled;
 
-  /** The current background save has been dropped. */
+  /**
+   * Whether the current background save was cancelled on purpose, which does not count as a
+   * failure.
+   */
   private volatile boolean dropped;
 
   private volatile long dirtyAtSave;
@@ -138,7 +141,10 @@ public final class RdbSaver implements AutoCloseable {
     return stats.beganSeconds >= 0;
   }
 
-  /** Whether the file has been written for the shutdown, and nothing has changed since. */
+  /**
+   * Returns whether the final RDB snapshot before shutdown has been written, and no data has
+   * changed since.
+   */
   public boolean isSavedOnShutdown() {
     return isSavedOnShutdown && changes() == 0;
   }
@@ -148,7 +154,7 @@ public final class RdbSaver implements AutoCloseable {
     return scheduled || isRunning();
   }
 
-  /** How many changes there have been since the start. */
+  /** Returns the number of changes to the dataset since the server started. */
   private long dirty() {
     return context.telemetry().counters().totals().dirty();
   }
@@ -158,7 +164,7 @@ public final class RdbSaver implements AutoCloseable {
     return dirty() - dirtyAtSave;
   }
 
-  /** The RDB file. */
+  /** Returns the path of the RDB file. */
   public Path file() {
     return settings.resolve(settings.get(DBFILENAME));
   }
@@ -173,7 +179,8 @@ public final class RdbSaver implements AutoCloseable {
     dropped = false;
     triedSeconds = seconds();
     stats = stats.began(triedSeconds);
-    scheduled = false; // only now, for isPending
+    // Cleared only after the save is marked as running, so that isPending stays true throughout.
+    scheduled = false;
     Snapshot snapshot = begin();
     snapshots.finishInBackground("hydrion-snapshot", () -> finishInBackground(snapshot));
     LOG.info("Background saving started");
@@ -181,9 +188,9 @@ public final class RdbSaver implements AutoCloseable {
   }
 
   /**
-   * Aborts the background save, if any, because it is not wanted anymore. This is no failure.
+   * Cancels the running background save, if any. This does not count as a failed save.
    *
-   * @return whether there was one
+   * @return whether a save was running
    */
   public boolean drop() {
     boolean isRunning = isRunning();
@@ -207,18 +214,18 @@ public final class RdbSaver implements AutoCloseable {
       return;
     }
     try {
-      finish(begin()); // a failure has been logged
+      finish(begin()); // the result is ignored, because finish has already logged any failure
     } finally {
       snapshots.release();
     }
   }
 
-  /** Schedules a background save for when the log's rewrite has ended. */
+  /** Schedules a background save for after the running AOF rewrite. */
   public void schedule() {
     scheduled = true;
   }
 
-  /** Takes back {@link #schedule}; returns whether a save was scheduled. */
+  /** Cancels a scheduled background save, and returns whether there was one. */
   public boolean unschedule() {
     boolean wasScheduled = scheduled;
     scheduled = false;
@@ -248,7 +255,10 @@ public final class RdbSaver implements AutoCloseable {
     return keepsData && !settings.get(SAVE).isEmpty() && !wouldWasteDisk();
   }
 
-  /** Beside the log, which a start prefers, a snapshot would be a third copy of data on disk. */
+  /**
+   * Returns whether the default save points should be skipped. With both an append log and a disk
+   * tier, an RDB file would be a third copy on disk, and startup loads the append log anyway.
+   */
   private boolean wouldWasteDisk() {
     return settings.get(APPENDONLY)
         && !settings.isExplicit(SAVE)
@@ -257,7 +267,7 @@ public final class RdbSaver implements AutoCloseable {
   }
 
   /**
-   * Saves in the foreground (SAVE); first waits for a running rewrite of the log.
+   * Saves in the foreground (SAVE); first waits for a running AOF rewrite.
    *
    * @return false when it failed, or a background save is running
    */
@@ -265,7 +275,10 @@ public final class RdbSaver implements AutoCloseable {
     return snapshots.await(this::isRunning) && saveAndRelease();
   }
 
-  /** As {@link #save}, but it also waits for a background save; false when it failed. */
+  /**
+   * Saves in the foreground after waiting for any running background save or AOF rewrite. Returns
+   * false on failure.
+   */
   public boolean saveAfterOthers() {
     return snapshots.await() && saveAndRelease();
   }
@@ -283,7 +296,7 @@ public final class RdbSaver implements AutoCloseable {
     return disk.exists(file());
   }
 
-  /** Saves; the caller has the right to make a snapshot. */
+  /** Saves the RDB file in the foreground. The caller must hold the snapshot permit. */
   boolean saveAlone() {
     stats = stats.counted();
     boolean worked = finish(begin());
@@ -320,7 +333,9 @@ public final class RdbSaver implements AutoCloseable {
     return file().resolveSibling(name);
   }
 
-  /** Deletes the unfinished file, for a process that exits without waiting for it. */
+  /**
+   * Deletes the temporary RDB file when the process exits without waiting for the save to finish.
+   */
   public void deleteUnfinished() {
     snapshots.deleteQuietly(temporaryFile());
   }
@@ -357,8 +372,8 @@ public final class RdbSaver implements AutoCloseable {
   // ---- loading
 
   /**
-   * From now on saves at save points and at shutdown. Not before the RDB file has been loaded: an
-   * unreadable file must not be overwritten.
+   * Enables saving at save points and at shutdown. Call this only after the RDB file has been
+   * loaded, so that an unreadable file is never overwritten.
    */
   public void enableSavePoints() {
     keepsData = true;
@@ -379,7 +394,8 @@ public final class RdbSaver implements AutoCloseable {
 
   private void load(Path file, boolean replaces) throws IOException {
     long began = context.clock().nanos();
-    boolean isLogged = context.journal().log() != null; // expired keys are deleted there too
+    // With an append log, expired keys are loaded too, so that their deletion is logged.
+    boolean isLogged = context.journal().log() != null;
     try (Disk.Input input = disk.open(file);
         KeyspaceLoader loader = loading.newLoader(isLogged, replaces)) {
       loading.begin(input.size());
@@ -395,7 +411,7 @@ public final class RdbSaver implements AutoCloseable {
   public enum Reload {
     DONE,
     NOT_SAVED,
-    /** Some keys may be missing. */
+    /** Loading the RDB file failed, so some keys may be missing. */
     NOT_LOADED
   }
 
@@ -412,8 +428,8 @@ public final class RdbSaver implements AutoCloseable {
       return Reload.NOT_SAVED;
     }
     Keyspace keyspace = context.keyspace();
-    boolean isAlone =
-        keyspace.locks().beginUndeclaredAccess(Long.MAX_VALUE); // no function runs either
+    // The permit for undeclared keys also keeps functions from running.
+    boolean isAlone = keyspace.locks().beginUndeclaredAccess(Long.MAX_VALUE);
     assert isAlone;
     keyspace.locks().lock(keyspace.allShards());
     try {
@@ -442,7 +458,7 @@ public final class RdbSaver implements AutoCloseable {
   public boolean saveOnShutdown() {
     LOG.info("Saving the final RDB snapshot before exiting.");
     stopBackground();
-    pause.holdWrites(); // or later writes would be lost
+    pause.holdWrites(); // writes accepted after the final snapshot would be lost
     boolean worked = save();
     isSavedOnShutdown = worked;
     if (!worked) {
@@ -463,7 +479,7 @@ public final class RdbSaver implements AutoCloseable {
     settled = true;
   }
 
-  /** Saves what has to be saved, unless that has been done, and ends a running snapshot. */
+  /** Writes the final RDB snapshot if one is still needed, and stops any background snapshot. */
   @Override
   public void close() {
     boolean isDone = settled || !isSavingWanted() || loading.isRunning();

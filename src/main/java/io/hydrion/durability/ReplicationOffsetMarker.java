@@ -7,9 +7,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A command without effect that says where an append log ends in the replication stream: {@code
- * PING "REPL <id> <offset> <database>"}. It only holds while no record follows. A server writes one
- * when it shuts down, and a replica also after each batch of changes.
+ * A no-op command that records the replication offset at the end of an append log: {@code PING
+ * "REPL <id> <offset> <database>"}. It is valid only as the last record. A server writes one when
+ * it shuts down, and a replica also after each batch of changes.
  */
 final class ReplicationOffsetMarker {
   private static final byte[] BEGIN = Bytes.of("*2\r\n$4\r\nPING\r\n$");
@@ -30,7 +30,10 @@ final class ReplicationOffsetMarker {
     return Bytes.of(Bytes.string(BEGIN) + text.length() + "\r\n" + text + "\r\n");
   }
 
-  /** Reads a record; {@link Replication#NONE} when it is another one. */
+  /**
+   * Parses a replication offset marker. Returns {@link Replication#NONE} if the record is not such
+   * a marker.
+   */
   static Replication read(byte[] a, int off, int len) {
     if (len <= BEGIN.length || len > LENGTH_MAX || !Bytes.equal(a, off, BEGIN, 0, BEGIN.length)) {
       return Replication.NONE;

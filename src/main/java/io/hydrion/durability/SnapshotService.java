@@ -53,9 +53,9 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes snapshots of all keys. Only one at a time, by the holder of the right that {@link #acquire}
- * gives, goes into the RDB file or the append log; copies for other servers are made in parallel.
- * Thread-safe; there is no lock, since some callers hold those of all shards.
+ * Makes snapshots of the dataset. Snapshots for the RDB file or the append log run one at a time,
+ * under the snapshot permit ({@link #acquire}); snapshots for other servers run in parallel.
+ * Thread-safe without a lock, because some callers hold all shard locks.
  */
 public final class SnapshotService {
   private static final Logger LOG = LogManager.getLogger(SnapshotService.class);
@@ -63,7 +63,7 @@ public final class SnapshotService {
   private static final long CLOSE_MILLIS_MAX = 10_000;
   private static final long WAIT_NANOS = 1_000_000;
 
-  /** How many characters follow a copy of unknown length. */
+  /** The length of the EOF marker that ends an RDB transfer of unknown length. */
   private static final int MARK_LENGTH = 40;
 
   private final ServerContext context;
@@ -76,15 +76,18 @@ public final class SnapshotService {
   private final AtomicLong begunInBackground = new AtomicLong();
 
   /**
-   * Limits concurrent copies for other servers; the snapshot for the server's own files comes on
-   * top. Its monitor guards the choice of a copy.
+   * Limits the number of concurrent snapshots for other servers, leaving one for this server's own
+   * files. Its monitor guards the decision to join an existing snapshot or start a new one.
    */
   private final Semaphore copies = new Semaphore(Keyspace.SNAPSHOTS_MAX - 1);
 
-  /** The files of the copies that exist, named or not, each by a token of its own. */
+  /**
+   * The temporary files of the snapshots being transferred, including files that are already
+   * unlinked. Each is keyed by a unique token.
+   */
   private final Map<Object, Path> copyFiles = new ConcurrentHashMap<>();
 
-  /** The latest copy for each kind of other server, which may be gone. */
+  /** The latest full sync snapshot for each kind of receiver. An entry may already be closed. */
   private final Map<Snapshot.Purpose, FullSyncSnapshot> shared = new ConcurrentHashMap<>();
 
   private final List<Runnable> afterSave = new CopyOnWriteArrayList<>();
@@ -109,8 +112,8 @@ public final class SnapshotService {
   }
 
   /**
-   * Sets what tells the current replication offset, which every file contains. It is called while
-   * nothing can change.
+   * Sets the supplier of the replication offset that is stored in each snapshot. It is called while
+   * all writes are blocked.
    */
   public void setReplicationOffset(Supplier<Replication> value) {
     replicationOffset = value;
@@ -121,7 +124,10 @@ public final class SnapshotService {
     afterSave.add(task);
   }
 
-  /** The current replication offset; none if nobody follows it. */
+  /**
+   * Returns the current replication offset, or {@link Replication#NONE} if replication is not in
+   * use.
+   */
   Replication replicationOffset() {
     return replicationOffset.get();
   }
@@ -143,7 +149,10 @@ public final class SnapshotService {
     return snapshot == null ? 0 : snapshot.size();
   }
 
-  /** See {@link Snapshot#bytesBeforeChanges}, of the current snapshot. */
+  /**
+   * Returns the copy-on-write bytes of the running snapshot, or 0 if there is none; see {@link
+   * Snapshot#bytesBeforeChanges}.
+   */
   public long bytesBeforeChanges() {
     Snapshot snapshot = running;
     return snapshot == null ? 0 : snapshot.bytesBeforeChanges();
@@ -154,18 +163,23 @@ public final class SnapshotService {
     return copies.availablePermits() < Keyspace.SNAPSHOTS_MAX - 1;
   }
 
-  /** Tells whether any of the copies for other servers that exist at this moment still does. */
+  /**
+   * Returns a condition that stays true until all snapshots that now exist for other servers have
+   * been deleted.
+   */
   BooleanSupplier currentCopies() {
     List<Object> tokens = List.copyOf(copyFiles.keySet());
     return () -> tokens.stream().anyMatch(copyFiles::containsKey);
   }
 
-  /** Whether a file belongs to a copy for other servers that still exists. */
+  /**
+   * Returns whether a file holds a snapshot that is still in use for a transfer to another server.
+   */
   boolean isOfCopy(Path file) {
     return copyFiles.containsValue(file);
   }
 
-  /** Acquires the right to make a snapshot; false when another thread has it. */
+  /** Tries to acquire the permit to make a snapshot. Returns false if another thread holds it. */
   boolean acquire() {
     while (!busy.compareAndSet(false, true)) {
       if (!ending) {
@@ -177,7 +191,7 @@ public final class SnapshotService {
   }
 
   /**
-   * Acquires the right to make a snapshot, waiting while another thread has it.
+   * Acquires the permit to make a snapshot, waiting while another thread has it.
    *
    * @return false when the caller holds locks that the other thread may need
    */
@@ -185,7 +199,10 @@ public final class SnapshotService {
     return await(() -> context.keyspace().shard(0).isHeld());
   }
 
-  /** Waits for the right, and takes it; false when the caller has given up. */
+  /**
+   * Waits for the snapshot permit and acquires it. Returns false if {@code givesUp} becomes true
+   * first.
+   */
   boolean await(BooleanSupplier givesUp) {
     while (!acquire()) {
       if (givesUp.getAsBoolean()) {
@@ -197,14 +214,14 @@ public final class SnapshotService {
   }
 
   /**
-   * Releases the right before the end of the snapshot is reported, so that a caller who reacts to
-   * the report can acquire it.
+   * Marks the snapshot permit as about to be released. Called before the snapshot's end is
+   * reported, so that a caller who reacts to the report can acquire the permit.
    */
   void ending() {
     ending = true;
   }
 
-  /** Releases the right. */
+  /** Releases the permit to make a snapshot. */
   void release() {
     running = null;
     busy.set(false);
@@ -216,7 +233,7 @@ public final class SnapshotService {
     return begunInBackground.get();
   }
 
-  /** Runs the rest of a snapshot in a thread of its own, which then releases the right. */
+  /** Finishes a snapshot on a new thread, which then releases the snapshot permit. */
   void finishInBackground(String name, Runnable task) {
     begunInBackground.incrementAndGet();
     Thread thread =
@@ -317,44 +334,53 @@ public final class SnapshotService {
     }
   }
 
-  /** A server that wants a copy of all keys. */
+  /** A server that receives a snapshot of the dataset, such as a replica in a full sync. */
   public interface Taker {
     Session session();
 
     Snapshot.Purpose purpose();
 
-    /** Whether there are not only functions in it. */
+    /** Returns whether the receiver wants keys in its snapshot, rather than only functions. */
     boolean wantsKeys();
 
-    /** Whether its copy also has what {@link #writeRest} writes behind the keys. */
+    /**
+     * Returns whether the receiver wants the additional data that {@link #writeRest} writes after
+     * the keys.
+     */
     boolean wantsRest();
 
     void writeRest(RdbFileWriter to) throws IOException;
 
-    /** Whether it takes a copy whose length is not known yet. */
+    /**
+     * Returns whether the receiver accepts an RDB transfer of unknown length, terminated by an EOF
+     * marker.
+     */
     boolean findsEnd();
 
-    /** Runs at the moment of a snapshot for this server, while nothing can change. */
+    /**
+     * Called at the instant when a snapshot is taken for this receiver, while all writes are
+     * blocked.
+     */
     void atMoment();
 
     /**
-     * Whether the server can do with a snapshot that another one has asked for.
+     * Returns whether this receiver can share a snapshot that was started for another receiver.
      *
-     * @param isWhole whether all of it has been written: it may be old
+     * @param isWhole whether that snapshot is completely written, and so may be old
      */
     boolean accepts(Replication earlier, boolean isWhole);
 
-    /** Called with the place of its copy in the replication stream. */
+    /** Called with the replication offset of the snapshot that this receiver will get. */
     void begun(Replication at);
 
-    /** Called before the copy is sent. */
+    /** Called just before the snapshot is sent to the receiver. */
     void sending();
   }
 
   /**
-   * Sends a database file to another server while it is written. Several that ask at nearly the
-   * same time share one. Waits while too many copies are being made, and while the client does not
-   * read.
+   * Sends an RDB snapshot to another server while it is written. Servers that ask at nearly the
+   * same time share one. Waits while too many snapshots are being made, and while the client does
+   * not read.
    *
    * @return the size of the file in bytes
    * @throws IOException when the file could not be written or the client has disconnected; the
@@ -369,11 +395,11 @@ public final class SnapshotService {
   }
 
   /**
-   * Writes commands that create the keys of some slots as they are at this moment. They wait in a
-   * file, so that clients need not wait for whoever takes them.
+   * Writes commands that recreate the current keys of the given slots. The snapshot is spooled to a
+   * file, so that a slow receiver does not block clients.
    *
-   * @param atMoment runs at the moment of the snapshot, while nothing can change
-   * @param isAborted checked repeatedly; if true, this fails
+   * @param atMoment runs at the instant of the snapshot, while all writes are blocked
+   * @param isAborted polled repeatedly; true makes this method fail
    */
   public void writeSlots(BitSet slots, Runnable atMoment, Disk.Output to, BooleanSupplier isAborted)
       throws IOException {
@@ -403,9 +429,9 @@ public final class SnapshotService {
   }
 
   /**
-   * Writes and syncs an RDB file beside the server's own, and returns how many keys it has.
+   * Writes and syncs an RDB file other than the server's regular one, and returns its key count.
    *
-   * @param slots whose keys it gets; null: all
+   * @param slots the slots whose keys are saved, or null for all
    */
   long writeCopy(
       @Nullable BitSet slots, RdbFileWriter.Part rest, Path to, BooleanSupplier isAborted)
@@ -417,7 +443,8 @@ public final class SnapshotService {
       disk.delete(to);
       try (Disk.Output output = disk.create(to)) {
         Snapshot snapshot = newSnapshot(slots, Snapshot.Purpose.FILE, () -> {});
-        snapshot.setReplicationOffset(Replication.NONE); // nobody may continue from it
+        // This file must not be used as the basis of a partial resync.
+        snapshot.setReplicationOffset(Replication.NONE);
         snapshot.delayKeys(
             () -> {
               if (isAborted.getAsBoolean()) {
@@ -447,10 +474,7 @@ public final class SnapshotService {
     }
   }
 
-  /**
-   * Writes a snapshot to a file that is needed for a moment: without auxiliary fields, functions,
-   * syncs.
-   */
+  /** Writes a snapshot to a short-lived file, omitting auxiliary fields, functions and fsync. */
   private void writeKeys(Snapshot snapshot, Path to) throws IOException {
     boolean begun = false;
     try {
@@ -463,7 +487,7 @@ public final class SnapshotService {
         writer.finish();
       }
     } finally {
-      if (!begun) { // records must still be marked as taken
+      if (!begun) { // even a snapshot that is never written must mark its keys as visited
         snapshot.drop();
       }
     }
@@ -490,7 +514,10 @@ public final class SnapshotService {
     }
   }
 
-  /** Begins to write a copy in a thread of its own, which gives the right to do so back. */
+  /**
+   * Starts writing a full sync snapshot on a new thread, which releases the {@link #copies} permit
+   * when done.
+   */
   private FullSyncSnapshot.Reader beginCopy(Taker to) throws IOException {
     long id = to.session().id();
     Path path = settings.resolve("temp-sync-" + runId + "-" + id + ".rdb");
@@ -542,7 +569,9 @@ public final class SnapshotService {
   }
 
   /**
-   * @param snapshot null: only functions are wanted
+   * Writes the RDB file for a full sync.
+   *
+   * @param snapshot the keys to write, or null to write only functions
    */
   private void write(@Nullable Snapshot snapshot, FullSyncSnapshot copy, RdbFileWriter.Part rest) {
     IOException failure = null;
@@ -587,7 +616,8 @@ public final class SnapshotService {
       writer.finish();
       writer.sync();
     } finally {
-      if (!begun && snapshot != null) { // records must still be marked as taken
+      // Even a snapshot that is never written must mark its keys as visited.
+      if (!begun && snapshot != null) {
         snapshot.drop();
       }
     }
@@ -624,7 +654,9 @@ public final class SnapshotService {
     return false;
   }
 
-  /** The timestamp to write before commands; -1: none. */
+  /**
+   * Returns the time in seconds for an AOF timestamp annotation, or -1 if annotations are disabled.
+   */
   private long logTimestamp() {
     return settings.get(AOF_TIMESTAMP_ENABLED) ? context.clock().millis() / 1000 : -1;
   }

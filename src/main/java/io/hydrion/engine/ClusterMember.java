@@ -68,7 +68,10 @@ final class ClusterMember implements AutoCloseable {
   /** The slowest disk that counts as working: 10 MB a second. */
   private static final long DISK_BYTES_PER_MILLI = 10_000;
 
-  /** A node may serve no client at all for as long as a node of Redis may by default. */
+  /**
+   * How long all event loops may be unresponsive before the node loses its lease. Equals Redis's
+   * default cluster-node-timeout.
+   */
   private static final long LOOP_TIMEOUT_MILLIS = 15_000;
 
   private static final long MARKER_MILLIS = 250;
@@ -84,9 +87,9 @@ final class ClusterMember implements AutoCloseable {
   }
 
   /**
-   * Makes a server, which has a port already, a node.
+   * Makes a server that is already listening a cluster node.
    *
-   * @param server its ports
+   * @param server the server's RESP listeners
    */
   static ClusterMember join(Engine engine, RespServer server, Disk disk) throws IOException {
     Settings settings = engine.context.settings();
@@ -125,7 +128,10 @@ final class ClusterMember implements AutoCloseable {
     }
   }
 
-  /** Keeps the marker up to date from now on. Called between loading the files and serving. */
+  /**
+   * Starts updating the unclean-shutdown marker. Called after loading the data and before serving
+   * clients.
+   */
   void markRunning() {
     engine
         .context
@@ -156,7 +162,7 @@ final class ClusterMember implements AutoCloseable {
     }
   }
 
-  /** What must make progress for a node to keep its lease. */
+  /** Returns the components that must make progress for a node to keep its lease. */
   private static List<Watchdog.Part> vitalParts(Engine engine, RespServer server) {
     Journal journal = engine.context.journal();
     Stream<Watchdog.Part> core =
@@ -177,7 +183,7 @@ final class ClusterMember implements AutoCloseable {
     return Stream.concat(core, engine.modules.livenessChecks.stream()).toList();
   }
 
-  /** Wrong proofs count as failed logins of nodes. */
+  /** Authenticates other cluster nodes. A wrong challenge response counts as a failed login. */
   private record Authenticator(Settings settings, AdmissionControl admission, Logins logins)
       implements PeerAuthenticator {
     @Override
@@ -205,7 +211,8 @@ final class ClusterMember implements AutoCloseable {
     @Override
     public void failed(String address) {
       Actor peer = new Actor(0, address, Addresses.ip(address), null, null);
-      // Proofs do not tell whether the same password is repeated.
+      // Use a random fingerprint, because challenge responses do not reveal whether the same wrong
+      // password is being repeated.
       logins.failed(peer, "bus", Users.NODE, ThreadLocalRandom.current().nextLong());
     }
   }
@@ -245,7 +252,7 @@ final class ClusterMember implements AutoCloseable {
     long factor = settings.get(CLUSTER_REPLICA_VALIDITY_FACTOR);
     PrimaryLink link = engine.replication.link();
     if (factor == 0) {
-      return true; // as in Redis
+      return true; // as in Redis, factor 0 always allows failover
     } else if (link == null || link.isUp()) {
       return settings.get(CLUSTER_UNCLEAN_FAILOVER);
     }
@@ -258,7 +265,7 @@ final class ClusterMember implements AutoCloseable {
   }
 
   /**
-   * Stops the start of a new node with seeds whose files have keys, such as those of a backup.
+   * Refuses to start a new node that has cluster-seeds and already holds keys, e.g. from a backup.
    *
    * @throws ConfigException with instructions
    */

@@ -71,9 +71,9 @@ public final class Commands {
   private Commands() {}
 
   /**
-   * The rows of all commands, subcommands within their containers.
+   * Returns the definitions of all commands, with subcommands nested in their parents.
    *
-   * @param engine whose parts are handed to the families that need them
+   * @param engine supplies the components that the commands need
    */
   public static List<CommandDefinition> all(Engine engine) {
     return Stream.of(

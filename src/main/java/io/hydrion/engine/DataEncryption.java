@@ -32,8 +32,8 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sets up encryption at rest before a server starts. It checks the key of every data file, also of
- * those that are read later or never: a server with the wrong key must not get to replace them.
+ * Sets up encryption at rest before a server starts. Checks the encryption key of every data file,
+ * even those read later or never, so that a server with the wrong key cannot overwrite them.
  */
 final class DataEncryption {
   private static final Logger LOG = LogManager.getLogger(DataEncryption.class);
@@ -49,7 +49,7 @@ final class DataEncryption {
   /**
    * Returns the disk for a server's data.
    *
-   * @throws UncheckedIOException when a file does not go with the configured keys
+   * @throws UncheckedIOException when a file does not match the configured encryption keys
    */
   static Disk open(Settings settings, Disk disk, boolean isProcess) {
     boolean keepsFiles = isProcess || settings.isExplicit(DIR);
@@ -60,7 +60,7 @@ final class DataEncryption {
     }
   }
 
-  /** Reads the configured keys; null: files are plaintext. */
+  /** Reads the configured encryption keys. Returns null if encryption is off. */
   static @Nullable EncryptionKeys readKeys(Settings settings) {
     String name = settings.get(ENCRYPTION_KEY_FILE);
     if (name.isEmpty()) {
@@ -106,7 +106,7 @@ final class DataEncryption {
           throw new EncryptionException(file + " is encrypted, but encryption-key-file is not set");
         }
       } catch (FileSystemException e) {
-        LOG.debug("Cannot look into {}", file, e); // reported by whoever needs it
+        LOG.debug("Cannot look into {}", file, e); // reported later if the file is needed
       }
     }
   }
@@ -166,7 +166,10 @@ final class DataEncryption {
     }
   }
 
-  /** A part of a plaintext log may be empty; without a header, it would count as damaged. */
+  /**
+   * Adds an encryption header to empty AOF files, which would otherwise count as corrupt after the
+   * migration.
+   */
   private void addHeaders(EncryptedDisk encrypted) throws IOException {
     Path directory = settings.resolve(settings.get(APPENDDIRNAME));
     for (String name : disk.list(directory)) {
@@ -202,7 +205,7 @@ final class DataEncryption {
       try {
         disk.list(path).stream().sorted().forEach(name -> files.add(path.resolve(name)));
       } catch (FileSystemException e) {
-        LOG.debug("Cannot list {}", path, e); // reported by whoever needs it
+        LOG.debug("Cannot list {}", path, e); // reported later if the directory is needed
       }
     }
     List<Path> found = new ArrayList<>();

@@ -22,13 +22,16 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * The {@code store} statements of the configuration. A primary applies them once its data is
- * loaded, as changes that the log and the replicas get like those of STORE.CREATE and STORE.ALTER.
+ * loaded, as changes that the append log and the replicas get like those of STORE.CREATE and
+ * STORE.ALTER.
  */
 final class DeclaredStores {
   private DeclaredStores() {}
 
   /**
-   * @throws io.hydrion.config.ConfigException if one does not go with the data
+   * Creates or alters the stores that the configuration declares.
+   *
+   * @throws io.hydrion.config.ConfigException if a declaration conflicts with the loaded data
    */
   static void apply(ServerContext context) {
     Worker worker = new Worker(context);
@@ -56,8 +59,9 @@ final class DeclaredStores {
   }
 
   /**
-   * Gives database 0 its engine before the data is loaded, which may be a file of Redis that is
-   * larger than the heap. Other stores wait: the log may have had earlier ones with their numbers.
+   * Configures database 0's storage engine before loading, since an imported Redis file may be
+   * larger than the heap. Other stores are configured afterwards, because the append log may
+   * contain earlier stores with the same numbers.
    */
   static void prepareDefault(ServerContext context) {
     for (StoreDefinition declared : context.settings().declaredStores()) {
@@ -71,7 +75,10 @@ final class DeclaredStores {
     }
   }
 
-  /** Returns the command that has the same effect; empty if there was none. */
+  /**
+   * Creates or alters a declared store, and returns the equivalent command, or an empty list if
+   * nothing changed.
+   */
   private static List<String> apply(ServerContext context, StoreDefinition declared) {
     Stores stores = context.keyspace().stores();
     NamedStore saved = stores.find(declared.name());
@@ -87,13 +94,14 @@ final class DeclaredStores {
   }
 
   /**
-   * Makes CONFIG REWRITE bring the statements up to date. It adds none: a statement would undo each
-   * later STORE.ALTER at the next start.
+   * Makes CONFIG REWRITE update the existing {@code store} statements. It adds no new ones, because
+   * they would undo later STORE.ALTER commands at the next start.
    */
   static void rewriteWithChanges(ServerContext context) {
     List<StoreDefinition> declared = context.settings().declaredStores();
     Stores stores = context.keyspace().stores();
-    // A store that is only missing, as on a replica or before the data is loaded, stays.
+    // Remove a store's statement only if the store was dropped, not if it is merely absent, as on a
+    // replica or before loading.
     Set<String> neverDropped = ConcurrentHashMap.newKeySet();
     declared.forEach(store -> neverDropped.add(store.name()));
     stores.onDrop(neverDropped::remove);
@@ -131,9 +139,9 @@ final class DeclaredStores {
   }
 
   /**
-   * Checks what the syntax of the statements does not tell, without creating a store.
+   * Validates the {@code store} statements beyond their syntax, without creating any store.
    *
-   * @throws io.hydrion.config.ConfigException if one would stop the start
+   * @throws io.hydrion.config.ConfigException if a statement would prevent startup
    */
   static void check(Settings settings) {
     Map<Integer, String> names = new HashMap<>();

@@ -119,7 +119,7 @@ import org.jspecify.annotations.Nullable;
 public final class Engine implements AutoCloseable {
   private static final int LEAK_WAIT_MILLIS = 5000;
 
-  // The parts that Commands, HttpRoutes and Server hand out.
+  // The components that Commands, HttpRoutes and Server pass to the code that needs them.
   final ServerContext context;
   final AdmissionControl admission;
   final Tls tls;
@@ -163,9 +163,9 @@ public final class Engine implements AutoCloseable {
   }
 
   /**
-   * As above, with these modules, and on the caller's disks.
+   * Creates an engine with the given modules and disk.
    *
-   * @param memory where keys are stored; null: on the Java heap
+   * @param memory the native memory for keys, or null to use the Java heap
    */
   public Engine(
       Settings settings,
@@ -279,7 +279,8 @@ public final class Engine implements AutoCloseable {
       RandomGenerator random,
       Disk disk,
       SlabAllocator slabs) {
-    // Not from the generator: its state can be worked out from IDs that clients see.
+    // Do not take the hash seed from the shared random generator, whose state can be derived from
+    // IDs that clients see.
     long seed =
         TierDirectory.savedSeed(settings, disk)
             .orElseGet(() -> Long.getLong("hydrion.hash.seed", SeededHash.newSeed()));
@@ -378,7 +379,8 @@ public final class Engine implements AutoCloseable {
       stores.setServerPolicy(
           new RedisPolicy(kind, settings.get(LFU_LOG_FACTOR), settings.get(LFU_DECAY_TIME)),
           () -> settings.get(MAXMEMORY));
-    } else if (stores.serverPolicy() instanceof RedisPolicy) { // else it keeps what it has learnt
+    } else if (stores.serverPolicy() instanceof RedisPolicy) {
+      // An adaptive policy keeps its learned state.
       stores.setServerPolicy(
           EvictionPolicies.create(EvictionPolicies.DEFAULT), () -> settings.get(MAXMEMORY));
     }
@@ -429,12 +431,12 @@ public final class Engine implements AutoCloseable {
     return Node.randomId(context.random());
   }
 
-  /** What all threads that run commands share. */
+  /** Returns the state shared by all threads that run commands. */
   public ServerContext context() {
     return context;
   }
 
-  /** What transports need. */
+  /** Returns the components that the network layer needs to serve clients. */
   public Backend backend() {
     return backend;
   }
@@ -483,7 +485,7 @@ public final class Engine implements AutoCloseable {
     return joined == null ? null : joined.group();
   }
 
-  /** Whether the files of this node of a replication group had anything at its start. */
+  /** Whether this replication group node loaded any data from its files at startup. */
   boolean hasLoadedData() {
     return hasLoadedData;
   }
@@ -543,12 +545,15 @@ public final class Engine implements AutoCloseable {
                 cron));
   }
 
-  /** Others get their stores from their primary or their cluster. */
+  /**
+   * Whether this server applies its {@code store} statements. Replicas and cluster nodes get their
+   * stores from the primary or the cluster instead.
+   */
   private boolean declaresStores() {
     return context.settings().get(REPLICAOF).isEmpty() && cluster == null;
   }
 
-  /** Prepares a server that keeps files for loading them. */
+  /** Prepares the disk tier and the default store before persisted data is loaded. */
   void beginLoading() {
     tierDirectory.start();
     if (declaresStores()) {
@@ -563,7 +568,8 @@ public final class Engine implements AutoCloseable {
     if (declaresStores()) {
       DeclaredStores.apply(context);
     }
-    // Hashes whose fields have all expired meanwhile would otherwise still seem to exist.
+    // Remove hash fields that expired while the server was down. Otherwise hashes with no live
+    // field would still seem to exist.
     persistence
         .loading()
         .end(
@@ -605,7 +611,10 @@ public final class Engine implements AutoCloseable {
     group.start(() -> DeclaredStores.apply(context), requireNonNull(migrations)::spreadTopology);
   }
 
-  /** Lets the disk tier reopen in place, if the files are going to have all that is in memory. */
+  /**
+   * Schedules a disk tier checkpoint at shutdown if all data will have been persisted, so that the
+   * next start can reuse the tier's files.
+   */
   private void checkpointTierAtEnd() {
     boolean isLogged = context.journal().log() != null;
     boolean isSaved =
@@ -628,7 +637,7 @@ public final class Engine implements AutoCloseable {
     if (cluster != null) {
       cluster.close();
     }
-    scripts.close(); // one may hold a key that the primary has changed
+    scripts.close(); // first: a script may hold a lock that replication waits for
     replication.close();
     executor.close();
     purge.close();
@@ -650,7 +659,10 @@ public final class Engine implements AutoCloseable {
     }
   }
 
-  /** For tests. Threads that have been told to stop may still be releasing what they hold. */
+  /**
+   * Fails a test if memory has leaked. Waits a little first, since stopping threads may still be
+   * releasing memory.
+   */
   private void checkForLeaks() {
     for (int i = 0; i < LEAK_WAIT_MILLIS && leaks() != null; i++) {
       LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1));

@@ -47,9 +47,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** What a server with some settings would open, and the risks of that. Immutable. */
+/**
+ * The ports and sockets that a server with given settings would open, and the resulting security
+ * risks. Immutable.
+ */
 public final class Exposure {
-  /** Shorter passwords can be guessed. */
+  /** Passwords shorter than this are reported as guessable. */
   private static final int PASSWORD_LENGTH_MIN = 16;
 
   private final Settings settings;
@@ -96,12 +99,12 @@ public final class Exposure {
     return exposure;
   }
 
-  /** A line for each port and socket. */
+  /** Returns a one-line description of each port and socket that would be opened. */
   public List<String> listeners() {
     return List.copyOf(listeners);
   }
 
-  /** A sentence for each risk. */
+  /** Returns a one-sentence description of each security risk found. */
   public List<String> risks() {
     return List.copyOf(risks);
   }

@@ -8,22 +8,25 @@ import io.hydrion.config.Settings;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
-/** Keeps {@code maxclients} so low that clients leave a process the descriptors for its files. */
+/** Limits {@code maxclients} so that enough file descriptors remain for the server's own use. */
 final class FileLimit {
   private static final Logger LOG = LogManager.getLogger(FileLimit.class);
 
-  /** For jars, logs, snapshots, event segments, the disk tier, other nodes and replicas. */
+  /**
+   * The minimum number of file descriptors reserved for jars, logs, snapshots, event segments, the
+   * disk tier, other nodes and replicas.
+   */
   private static final int RESERVED_MIN = 256;
 
   private static final int RESERVED_MAX = 2048;
 
-  /** For each event loop: those of the RESP port and of HTTP have three descriptors each. */
+  /** The file descriptors per I/O thread: three each for a RESP and an HTTP event loop. */
   private static final int PER_THREAD = 6;
 
   private FileLimit() {}
 
   /**
-   * Lowers the setting if need be, and refuses higher values from now on.
+   * Lowers maxclients to fit the file descriptor limit, and refuses higher values from now on.
    *
    * @param limit how many descriptors the process may have
    * @throws io.hydrion.config.ConfigException when that leaves none for clients

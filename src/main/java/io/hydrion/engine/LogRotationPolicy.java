@@ -6,15 +6,17 @@ import org.apache.logging.log4j.core.appender.rolling.RollingFileManager;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Rotates the server's log by size and age; 0 is no limit. Log4j's own policy for time needs dates
- * in the names of the files, whose number it then does not limit.
+ * Rotates the server log by size and age; 0 means no limit. Log4j's time-based policy is not used
+ * because it needs dates in file names, and then does not limit the number of files.
  */
 final class LogRotationPolicy extends AbstractTriggeringPolicy {
   private final long bytesMax;
   private final long millisMax;
   private @Nullable RollingFileManager file;
 
-  /** When the current file got its first line; 0: it has none. Guarded by the file. */
+  /**
+   * When the current log file got its first line, or 0 if it is empty. Guarded by the file manager.
+   */
   private long beganMillis;
 
   LogRotationPolicy(long bytesMax, long millisMax) {

@@ -25,7 +25,7 @@ public final class Modules implements Directive.Provider {
           new TableModule(),
           new EventModule());
 
-  /** Redis's types of values, and those of some modules. */
+  /** Returns Redis's value types plus those of the given modules. */
   public static ValueTypes types(List<ServerModule> modules) {
     return new ValueTypes(
         modules.stream().flatMap(module -> module.types().stream()).toList(),

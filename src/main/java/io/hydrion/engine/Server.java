@@ -58,13 +58,21 @@ import org.jspecify.annotations.Nullable;
 public final class Server implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(Server.class);
 
-  /** When loading takes longer than this, HTTP does not wait for it: probes want an answer. */
+  /**
+   * If loading takes longer than this, the HTTP port opens anyway, so that health probes get an
+   * answer.
+   */
   private static final long HTTP_DELAY_MILLIS = 1000;
 
-  /** The first clients and the HTTP port come first. */
+  /**
+   * The delay before JIT warm-up, so that it does not slow down the first clients or the start of
+   * the HTTP port.
+   */
   private static final long WARM_UP_DELAY_MILLIS = 300;
 
-  /** A node needs its processor for joining the cluster first. */
+  /**
+   * The delay before JIT warm-up on a cluster node, which first needs the CPU to join the cluster.
+   */
   private static final long NODE_WARM_UP_DELAY_MILLIS = 60_000;
 
   /** How long a server that stops tries to give its slots away. */
@@ -78,7 +86,7 @@ public final class Server implements AutoCloseable {
   private @Nullable ClusterMember member;
   private volatile @Nullable WarmUp warmUp;
 
-  /** Has the files of an embedded server without {@code dir}. */
+  /** The temporary data directory of an embedded server that has no {@code dir}. */
   private volatile @Nullable Path temporaryDirectory;
 
   /** Guards the gateway: it may still be starting when the server closes. */
@@ -132,13 +140,17 @@ public final class Server implements AutoCloseable {
       RandomGenerator random,
       Disk disk,
       @Nullable MetadataQuorum quorum) {
-    // Tests set it, so that their servers store keys as a process does.
+    // Tests set this property, so that embedded servers use native memory like a standalone
+    // process.
     boolean isNative = Boolean.getBoolean("hydrion.nativeMemory");
     return start(
         config, Modules.ALL, clock, random, disk, quorum, isNative ? NativeMemory.open() : null);
   }
 
-  /** As above, with these modules, and its keys in this memory; null: on the Java heap. */
+  /**
+   * Starts an embedded server with the given modules. Keys are stored in {@code memory}, or on the
+   * Java heap if that is null.
+   */
   public static Server start(
       Config config,
       List<ServerModule> modules,
@@ -176,7 +188,10 @@ public final class Server implements AutoCloseable {
     }
   }
 
-  /** {@link ServerLog} hides it, but an embedded server writes to the log of its host. */
+  /**
+   * Refuses hide-user-data-from-log in an embedded server. {@link ServerLog} implements that
+   * setting, but an embedded server uses its host application's logging.
+   */
   private static void refuseToHideUserData(Settings settings) {
     String refusal = "an embedded server cannot honour 'hide-user-data-from-log'";
     if (settings.get(HIDE_USER_DATA_FROM_LOG)) {
@@ -190,11 +205,14 @@ public final class Server implements AutoCloseable {
     return settings.get(APPENDONLY) || (settings.isExplicit(SAVE) && !settings.get(SAVE).isEmpty());
   }
 
-  /** On a read-only file system it is a path that does not exist: keys need no files. */
+  /**
+   * Creates a temporary data directory. On a read-only file system, returns a nonexistent path,
+   * since in-memory keys need no files.
+   */
   private static Path newTemporaryDirectory() {
     try {
       Path directory = Files.createTempDirectory("hydrion-data").toRealPath();
-      directory.toFile().deleteOnExit(); // for a server that is never closed, and writes nothing
+      directory.toFile().deleteOnExit(); // removes it if left empty by an unclosed server
       return directory;
     } catch (IOException e) {
       LOG.warn("Whatever needs files will fail: {}", OsErrors.textWithFile(e));
@@ -202,7 +220,7 @@ public final class Server implements AutoCloseable {
     }
   }
 
-  /** The parts of a server, which have neither ports nor files yet. */
+  /** Creates a server's engine, without opening ports or files. */
   static Engine newEngine(
       Settings settings,
       List<ServerModule> modules,
@@ -320,7 +338,7 @@ public final class Server implements AutoCloseable {
       member.refuseStrayKeys(engine.context.keyspace());
     }
     announcement.run();
-    boolean isDev = Boolean.getBoolean("hydrion.dev"); // set by the launcher
+    boolean isDev = Boolean.getBoolean("hydrion.dev"); // the launcher script sets this property
     if (isProcess && settings.get(WARM_UP) && !isDev) {
       long delayMillis = member == null ? WARM_UP_DELAY_MILLIS : NODE_WARM_UP_DELAY_MILLIS;
       Path temporary = Path.of(System.getProperty("java.io.tmpdir"));
@@ -336,7 +354,7 @@ public final class Server implements AutoCloseable {
     }
   }
 
-  /** Whether it has been told to stop, or is closed. */
+  /** Whether the server has been told to stop, or is closed. */
   public boolean isStopRequested() {
     return stopRequested.getCount() == 0;
   }
@@ -401,8 +419,9 @@ public final class Server implements AutoCloseable {
   }
 
   /**
-   * Starts to serve HTTP, unless that has happened or is not wanted. An embedded server does it
-   * only when asked; a process does without if it was not asked and the default port is taken.
+   * Starts the HTTP port, unless it is running or disabled. An embedded server starts it only if
+   * http-port is set. A standalone process continues without HTTP if http-port is not set and the
+   * default port is taken.
    *
    * @throws IOException when the configured port cannot be opened
    */
@@ -428,7 +447,10 @@ public final class Server implements AutoCloseable {
     }
   }
 
-  /** Serves HTTP while the keys are loaded. A failure comes again after loading. */
+  /**
+   * Starts the HTTP port while data is still loading. A failure is only logged, since the start is
+   * retried after loading.
+   */
   private void startGatewayEarly() {
     try {
       startGateway();
@@ -521,10 +543,10 @@ public final class Server implements AutoCloseable {
       }
     }
     if (member != null) {
-      member.close(); // a replica takes over
+      member.close(); // lets a replica take over
     }
     server.close();
-    if (!engine.shutdown.isPrepared()) { // otherwise losses may have been accepted
+    if (!engine.shutdown.isPrepared()) { // SHUTDOWN may have accepted data loss
       engine.persistence.durability().aofRewriter().awaitLog();
     }
     engine.close();

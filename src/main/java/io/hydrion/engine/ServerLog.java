@@ -60,8 +60,9 @@ public final class ServerLog {
   private static final String ROLE = "hydrion.role";
 
   /**
-   * A message as one line, and its stack trace indented: both may quote a client, whose text must
-   * not pass for an entry. The layout must not add the stack trace once more.
+   * The log pattern for a message on one line, with its stack trace indented. Both may quote client
+   * input, which must not be able to forge a log entry. The layout must not append the stack trace
+   * again.
    */
   private static final String MESSAGE =
       "%replace{%m}{"
@@ -175,7 +176,10 @@ public final class ServerLog {
         .addAttribute("format", "JSON");
   }
 
-  /** Adds the thread's client to each event, before that goes to the thread of the log. */
+  /**
+   * Tags each log event with the current thread's client, before the event is handed to the
+   * asynchronous appender.
+   */
   private static void tagWithClients(Configuration config, Settings settings) {
     AppenderRef[] next = {AppenderRef.createAppenderRef("async", null, null)};
     Filter[] filters = {new WarmUpFilter(), new RepeatedFaultFilter(Clock.system())};
@@ -198,10 +202,10 @@ public final class ServerLog {
         : new Log4jLogEvent.Builder(event).setContextData(fields).build();
   }
 
-  @SuppressWarnings("deprecation") // getFormat: nothing else gives the pattern of any message
+  @SuppressWarnings("deprecation") // only getFormat exposes any message's pattern
   private static LogEvent withoutUserData(LogEvent event) {
     if (Config.class.getName().equals(event.getLoggerName())) {
-      return event; // its warnings quote only the names of directives
+      return event; // config warnings quote only directive names
     }
     Message message = event.getMessage();
     String text = message.getFormattedMessage();
@@ -218,7 +222,7 @@ public final class ServerLog {
         .build();
   }
 
-  /** The classes and stack traces of an exception and its causes. */
+  /** Copies an exception and its causes with class names and stack traces, but without messages. */
   private static @Nullable Throwable withoutMessages(@Nullable Throwable thrown, int causes) {
     if (thrown == null || causes < 0) {
       return null;
@@ -229,7 +233,7 @@ public final class ServerLog {
     return bare;
   }
 
-  /** Says from now on whether the server is a replica. */
+  /** Sets the role shown in subsequent log lines. */
   public static void setReplica(boolean isReplica) {
     System.setProperty(ROLE, isReplica ? "S" : "M");
   }
@@ -240,7 +244,10 @@ public final class ServerLog {
     Configurator.setLevel(OWN, level(level));
   }
 
-  /** Below INFO, libraries log requests, statements and messages, with passwords and data. */
+  /**
+   * Returns the log level for libraries, which is never below INFO, because their debug output
+   * contains passwords and data.
+   */
   private static Level libraryLevel(LogLevel level) {
     return level(level).isMoreSpecificThan(Level.INFO) ? level(level) : Level.INFO;
   }

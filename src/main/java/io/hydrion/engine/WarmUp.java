@@ -22,33 +22,42 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes the JVM compile the code of commands, connections, the log and snapshots before clients
- * have to wait for that. It sends {@link WarmUpTraffic} to a throw-away server in this process,
- * which has a temporary directory, a loopback port and a random password. Thread-safe.
+ * Makes the JIT compiler compile the code for commands, connections, the append log and snapshots
+ * before clients have to wait for that. It sends {@link WarmUpTraffic} to a throw-away server in
+ * this process, which has a temporary directory, a loopback port and a random password.
+ * Thread-safe.
  */
 final class WarmUp implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(WarmUp.class);
 
-  /** Enough for the optimizing compiler to take each command for hot. */
+  /**
+   * The number of warm-up rounds, enough for the optimizing JIT compiler to treat each command as
+   * hot.
+   */
   static final int ROUNDS = 80;
 
   private static final int ROUNDS_PER_SNAPSHOT = 12;
 
-  /** With a backlog the compilers do without profiles, and produce worse code. */
+  /**
+   * The pause that lets the JIT compiler catch up. With a long compile queue, it skips profiling
+   * and produces worse code.
+   */
   private static final long REST_MILLIS = 20;
 
-  /** It pauses while clients send more commands than this in a period. */
+  /** The warm-up pauses while real clients send more than this many commands per period. */
   private static final long BUSY_COMMANDS = 25;
 
   private static final long PERIOD_MILLIS = 250;
 
-  /** By then, the clients of a busy server have done the same work. */
+  /**
+   * The warm-up gives up after this long. By then, real traffic has warmed up a busy server anyway.
+   */
   private static final long TIMEOUT_MILLIS = 30_000;
 
-  /** It ends, or does not begin, when the real server could hold less than this much more data. */
+  /** The warm-up runs only while the real server has at least this much memory free for data. */
   private static final long FREE_BYTES_MIN = 96 << 20;
 
-  /** The settings that decide which code runs. */
+  /** The settings copied to the warm-up server, because they determine which code paths run. */
   private static final List<Directive<?>> COPIED =
       List.of(
           Directives.TRANSPORT,
@@ -57,7 +66,7 @@ final class WarmUp implements AutoCloseable {
           Directives.LOG_FORMAT,
           Directives.MAXMEMORY_POLICY);
 
-  /** Is inherited by the threads of the throw-away server. */
+  /** Marks the threads of the warm-up server, which inherit this value. */
   private static final InheritableThreadLocal<@Nullable WarmUp> CURRENT =
       new InheritableThreadLocal<>();
 
@@ -81,14 +90,20 @@ final class WarmUp implements AutoCloseable {
     this.delayMillis = delayMillis;
   }
 
-  /** Begins after a delay, on a thread of its own, with a new folder in {@code temporary}. */
+  /**
+   * Starts the warm-up after a delay, on its own thread, in a new directory under {@code
+   * temporary}.
+   */
   static WarmUp start(ServerContext real, Path temporary, long delayMillis, int rounds) {
     WarmUp warmUp = new WarmUp(real, temporary, delayMillis, rounds);
     warmUp.thread.start();
     return warmUp;
   }
 
-  /** Whether the calling thread works for a throw-away server, which must leave no trace. */
+  /**
+   * Whether the calling thread belongs to the warm-up server, whose activity must stay invisible,
+   * e.g. in the server log.
+   */
   static boolean ownsCurrentThread() {
     WarmUp warmUp = CURRENT.get();
     return warmUp != null && warmUp.isRunning;
@@ -118,8 +133,9 @@ final class WarmUp implements AutoCloseable {
   }
 
   /**
-   * Runs the rounds up to this one on a new server. The first servers are short-lived, so that the
-   * profiles also have the branches that only new threads and empty shards take.
+   * Runs the warm-up rounds up to {@code lastRound} on a new server. The first servers are
+   * short-lived, so that the JIT profiles also cover branches that only new threads and empty
+   * shards take.
    */
   private void serve(Path directory, int lastRound) throws IOException {
     String password = UUID.randomUUID().toString();
@@ -148,7 +164,7 @@ final class WarmUp implements AutoCloseable {
             "EXEC",
             "DEL stream",
             "LTRIM list 0 2000");
-        if (round % ROUNDS_PER_SNAPSHOT == 0) { // the next rounds write while it is taken
+        if (round % ROUNDS_PER_SNAPSHOT == 0) { // also exercises writes during a snapshot
           traffic.call("BGSAVE SCHEDULE");
         }
         roundsDone = round;
@@ -180,7 +196,10 @@ final class WarmUp implements AutoCloseable {
     return false;
   }
 
-  /** Whether clients have sent many commands in this period; if so, the next one begins. */
+  /**
+   * Whether real clients have sent many commands in the current measuring period. If so, starts a
+   * new period.
+   */
   boolean isBusy() {
     long commands = real.telemetry().counters().sinceStart(stats -> stats.commands);
     long now = real.clock().monotonicMillis();
@@ -200,7 +219,7 @@ final class WarmUp implements AutoCloseable {
     return real.budget().capacity() - real.budget().used() >= FREE_BYTES_MIN;
   }
 
-  /** False when it has been closed. */
+  /** Sleeps for the given time. Returns false if the warm-up has been stopped. */
   private boolean rest(long millis) {
     try {
       return !stopped.await(millis, TimeUnit.MILLISECONDS);
@@ -210,12 +229,12 @@ final class WarmUp implements AutoCloseable {
     }
   }
 
-  /** Waits until it has ended by itself. */
+  /** Waits for the warm-up to finish. */
   void join() {
     Uninterruptibles.run(thread::join);
   }
 
-  /** Ends it, and waits until its files are gone. */
+  /** Stops the warm-up, and waits until its files are deleted. */
   @Override
   public void close() {
     stopped.countDown();

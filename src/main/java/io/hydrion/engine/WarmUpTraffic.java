@@ -106,12 +106,15 @@ final class WarmUpTraffic implements Closeable {
     return Bytes.concat(Bytes.of(encoded), encode("ECHO " + LAST));
   }
 
-  /** How many steps send each command once. */
+  /** Returns the number of steps needed to send every warm-up command once. */
   int steps() {
     return commands.size();
   }
 
-  /** Replaces a connection, and sends one kind of command on each, and then as pipelines. */
+  /**
+   * Runs one warm-up step: reopens one connection, sends one command on each connection, and then
+   * sends it in pipelines.
+   */
   void step(int number) throws IOException {
     if (!sockets.isEmpty()) {
       sockets.removeFirst().close();
@@ -128,7 +131,7 @@ final class WarmUpTraffic implements Closeable {
       send(socket, commands.get(number % steps()));
     }
     for (Socket socket : sockets) {
-      read(socket.getInputStream(), 0); // what is left of it comes with the next
+      read(socket.getInputStream(), 0); // any remainder is read with the next reply
     }
     for (Socket socket : sockets.subList(0, CONNECTIONS / 2)) {
       send(socket, pipelines.get(number % steps()));
@@ -138,7 +141,7 @@ final class WarmUpTraffic implements Closeable {
     }
   }
 
-  /** Runs commands, after the first step. */
+  /** Runs commands on an open connection. {@link #step} must have been called first. */
   void call(String... lines) throws IOException {
     call(sockets.getFirst(), lines);
   }

@@ -64,7 +64,7 @@ public final class Authorization {
    */
   public static @Nullable String refuse(Session session, Request request) {
     if (session.peer() == Session.Peer.NODE && request.command().name().equals("replconf")) {
-      return null; // the node itself names its next client
+      return null; // a node sends REPLCONF to switch the client it forwards for
     }
     Denial denial = check(session, request, session.nextDatabase(), contextOf(session));
     return denial == null ? null : "NOPERM " + describe(denial, session, request);
@@ -99,12 +99,18 @@ public final class Authorization {
     return denial.describe(session.user(), request.command().fullName(), "");
   }
 
-  /** The keys that the client's command may read, or also write, besides those that it names. */
+  /**
+   * Returns the ACL permission for keys that a command reads, or also writes, without naming them
+   * as arguments.
+   */
   public static KeyPermission keys(Request request, boolean writes) {
     return keys(request, request.db().index(), writes);
   }
 
-  /** As above, in any database. */
+  /**
+   * Returns the ACL permission for keys in the given database that a command accesses without
+   * naming them.
+   */
   public static KeyPermission keys(Request request, int database, boolean writes) {
     User user = request.session().account();
     return user == null || request.isReplaying()
@@ -113,9 +119,10 @@ public final class Authorization {
   }
 
   /**
-   * The keys that the client may read with another command, whose work its own command does.
+   * Returns the keys that the client could read with the named command. Used when its own command
+   * does that command's work.
    *
-   * @throws CommandError if it may not run that command at all
+   * @throws CommandError if the client may not run the named command at all
    */
   public static KeyPermission keysOf(Request request, String name) {
     User user = request.session().account();
@@ -134,8 +141,9 @@ public final class Authorization {
   }
 
   /**
-   * Checks a value that arrives in a database. The keys that it links to may still link to its
-   * name, so the client could otherwise reach them through it.
+   * Checks that the client may write all keys that an incoming value links to. Those keys may still
+   * link back to its name, so the client could otherwise bypass its ACL permissions through the
+   * value.
    */
   public static void requireLinkedKeys(Request request, Partition partition, Entry entry) {
     if (entry.isObject()) {
@@ -147,7 +155,10 @@ public final class Authorization {
     }
   }
 
-  /** Checks again, under a command's locks, what a change of the stores may have made untrue. */
+  /**
+   * Rechecks the user's database permissions under the command's locks, since stores may have
+   * changed after the first check.
+   */
   static void requireDatabases(Request request) {
     User user = request.session().account();
     if (user != null

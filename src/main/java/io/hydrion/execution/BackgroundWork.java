@@ -18,7 +18,7 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lock-free work that a command needs before it can finish and that may take long, such as
+ * Runs slow work that a command needs before it can finish, without holding locks, such as
  * MIGRATE's exchange with another server. The client waits meanwhile. Thread-safe.
  */
 public final class BackgroundWork {
@@ -40,7 +40,7 @@ public final class BackgroundWork {
   private final Set<Thread> running = ConcurrentHashMap.newKeySet();
   private volatile boolean closed;
 
-  /** A command that waits for work; belongs to the thread that does it. */
+  /** A command that waits for background work. Belongs to the thread that does the work. */
   private record Job(
       Session session,
       QueuedCommand command,
@@ -56,7 +56,7 @@ public final class BackgroundWork {
     this.workers = workers;
   }
 
-  /** How many clients wait for work. */
+  /** Returns how many clients are waiting for background work. */
   public int size() {
     return running.size();
   }
@@ -71,7 +71,7 @@ public final class BackgroundWork {
     } catch (NoMemoryException e) {
       LOG.warn("Closing client {}: no memory for its waiting command", session.address());
       work.last().run();
-      session.closeAfterReply(); // not an error: a part of the work may have begun
+      session.closeAfterReply(); // no error reply, since the work may have begun
       return;
     }
     Job job =
@@ -83,7 +83,7 @@ public final class BackgroundWork {
             request.redacted(),
             context.clock().nanos(),
             context.budget().work().reservation(Part.WAITING));
-    // The handler has reserved for its work, and that need lasts as long as the work does.
+    // Keep the memory that the handler reserved until the background work ends.
     job.memory.add(Math.max(command.memory(), request.memory().takeHandedOver()));
     Thread thread = Thread.ofVirtual().name("hydrion-background").unstarted(() -> run(job, work));
     session.setHalt(Session.Halt.BLOCKED);
@@ -96,18 +96,18 @@ public final class BackgroundWork {
   }
 
   private void run(Job job, Suspension.Work first) {
-    LogTags.swap(job.session); // the thread ends with the job
+    LogTags.swap(job.session); // no need to restore: the thread ends with the job
     try {
       for (Suspension.Work work = first; work != null; ) {
         work = runOnce(job, work);
       }
-      if (!job.isRetained) { // else a task that was given up may still read it
+      if (!job.isRetained) { // an abandoned task may still read a retained copy
         BufferPool.release(job.command.bytes());
       }
     } catch (RejectedExecutionException e) {
       // The client's I/O thread has shut down.
     } catch (IllegalStateException e) {
-      if (!closed) { // else it has waited for the end of a pause
+      if (!closed) { // expected if the server closed during a client pause
         throw e;
       }
     } finally {
@@ -124,7 +124,7 @@ public final class BackgroundWork {
     } catch (RuntimeException | Error e) {
       then =
           (request, out) -> {
-            throw new IllegalStateException(e); // logged and answered like any bug of ours
+            throw new IllegalStateException(e); // logged and reported as an internal error
           };
     }
     Worker worker = workers.take();
@@ -153,7 +153,7 @@ public final class BackgroundWork {
       worker.end();
     }
     if (reply != null) {
-      job.memory.close(); // before the client can send its next command
+      job.memory.close(); // release before the client can send its next command
       job.session.setBackgroundThread(null);
       Blocking.release(
           job.session, reply, worker.effects().takePosition(), worker.takePendingReplies());

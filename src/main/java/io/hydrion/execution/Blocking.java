@@ -49,10 +49,16 @@ public final class Blocking {
   /** When to retry the commands that wait for a key although nobody has changed it. */
   private final Map<DatabaseKey, Long> attempts = new ConcurrentHashMap<>();
 
-  /** Belongs to the timers' thread, which creates it for the first retry. */
+  /**
+   * The worker for timed retries of blocked commands. The timer thread creates it on first use and
+   * owns it.
+   */
   private @Nullable Worker retrying;
 
-  /** Counts the commands that threads without a worker refuse. */
+  /**
+   * Counts blocked commands that are failed by threads which have no worker statistics of their
+   * own.
+   */
   private @Nullable WorkerStats refusals;
 
   private @Nullable Future<?> nextCheck;
@@ -241,7 +247,10 @@ public final class Blocking {
     release(session, OwnedBytes.wrap(reply), position, pending);
   }
 
-  /** As above; takes the reply over. */
+  /**
+   * Replies to a client whose wait is over, taking ownership of the reply, and resumes its queued
+   * commands.
+   */
   public static void release(
       Session session, OwnedBytes reply, long position, @Nullable PendingReplies pending) {
     reply(session, reply, position, pending);

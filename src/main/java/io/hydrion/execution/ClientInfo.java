@@ -24,7 +24,7 @@ public final class ClientInfo {
 
   private ClientInfo() {}
 
-  /** A client's line without its end, as seen by a command. */
+  /** Returns a client's CLIENT LIST line, without the newline. */
   public static String of(Session session, Request request) {
     Sessions sessions = request.worker().context().sessions();
     boolean self = session == request.worker().current();
@@ -102,7 +102,10 @@ public final class ClientInfo {
     return size;
   }
 
-  /** A letter for each state that the client is in, or N. */
+  /**
+   * Returns the flags field of CLIENT LIST: a letter for each state that the client is in, or N for
+   * none.
+   */
   public static String flags(Session session) {
     StringBuilder flags = new StringBuilder();
     if (session.modes().isMonitor) {

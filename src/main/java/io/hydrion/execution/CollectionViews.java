@@ -27,8 +27,8 @@ public final class CollectionViews {
   private final List<ValueDraft> drafts = new ArrayList<>();
   private final HashValue.ExpiredVisitor onExpiredField = this::fieldExpires;
 
-  // Each is stored only when it is created: storing a reference for each command costs a write
-  // barrier.
+  // Each view is created once and reused, because storing a new reference for every command costs a
+  // GC write barrier.
   private @Nullable SetValue set;
   private @Nullable SetValue otherSet;
   private @Nullable HashValue hash;
@@ -77,7 +77,9 @@ public final class CollectionViews {
     return own;
   }
 
-  /** As {@link #set}, for a hash. */
+  /**
+   * Returns the hash at a key that has just been looked up, under the same rules as {@link #set}.
+   */
   public HashValue hash(Entry entry) {
     Database.require(entry, ValueType.HASH);
     worker.events().expired.clear();
@@ -96,7 +98,9 @@ public final class CollectionViews {
     worker.effects().deletedField(db.index(), Objects.requireNonNull(hash).entry(), a, off, len);
   }
 
-  /** As {@link #set}, for a stream. */
+  /**
+   * Returns the stream at a key that has just been looked up, under the same rules as {@link #set}.
+   */
   public StreamValue stream(Entry entry) {
     Database.require(entry, ValueType.STREAM);
     if (stream == null) {
@@ -106,7 +110,9 @@ public final class CollectionViews {
     return stream;
   }
 
-  /** As {@link #set}, for an array. */
+  /**
+   * Returns the array at a key that has just been looked up, under the same rules as {@link #set}.
+   */
   public ArrayValue array(Entry entry) {
     Database.require(entry, ValueType.ARRAY);
     if (array == null) {
@@ -116,7 +122,10 @@ public final class CollectionViews {
     return array;
   }
 
-  /** As {@link #set}, for a sorted set. */
+  /**
+   * Returns the sorted set at a key that has just been looked up, under the same rules as {@link
+   * #set}.
+   */
   public SortedSetValue sortedSet(Entry entry) {
     Database.require(entry, ValueType.SORTED_SET);
     if (sortedSet == null) {
@@ -134,7 +143,9 @@ public final class CollectionViews {
     return own;
   }
 
-  /** As {@link #set}, for a list. */
+  /**
+   * Returns the list at a key that has just been looked up, under the same rules as {@link #set}.
+   */
   public ListValue list(Entry entry) {
     Database.require(entry, ValueType.LIST);
     if (list == null) {
@@ -155,7 +166,8 @@ public final class CollectionViews {
   }
 
   /**
-   * A value under construction, to be stored at a key of this database. It ends with the command.
+   * Returns a temporary value in which to build a result before storing it at a key. It is freed
+   * when the command ends.
    */
   public ValueDraft draft() {
     drafts.add(new ValueDraft(db.limits(), request.keyspace()));
@@ -168,7 +180,7 @@ public final class CollectionViews {
     }
   }
 
-  /** See {@link Worker#forgetValues}. */
+  /** Drops the views, which reference stored values; see {@link Worker#forgetValues}. */
   void forgetValues() {
     set = null;
     otherSet = null;

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A row of the command table: a command and the code that runs it. */
 public final class CommandDefinition {
-  /** Stands in where there is no command: expiry and eviction change keys on their own. */
+  /** A placeholder command for key changes that no command makes, such as expiry and eviction. */
   public static final CommandSpec NONE =
       row("(none)", -1, "server", "1.0.0", 0)
           .summary("Represents changes that the server makes by itself.")
@@ -33,23 +33,23 @@ public final class CommandDefinition {
     return handler;
   }
 
-  /** The rows of a container's subcommands. */
+  /** Returns the definitions of this command's subcommands. */
   public List<CommandDefinition> subcommands() {
     return Collections.unmodifiableList(subcommands);
   }
 
-  /** Begins a row. */
+  /** Starts building a command definition. */
   public static Builder row(String name, int arity, String group, String since, int flags) {
     return new Builder(null, name, arity, group, since, flags);
   }
 
-  /** Begins a row whose {@linkplain Builder#syntax syntax} fits on the line. */
+  /** Starts building a command definition with the given {@linkplain Builder#syntax syntax}. */
   public static Builder row(
       String name, int arity, String group, String since, int flags, String syntax) {
     return row(name, arity, group, since, flags).syntax(syntax);
   }
 
-  /** Begins the row of a subcommand. */
+  /** Starts building the definition of a subcommand. */
   public Builder sub(String name, int arity, String since, int flags) {
     return new Builder(this, name, arity, command.group(), since, flags);
   }
@@ -58,14 +58,14 @@ public final class CommandDefinition {
     return sub(name, arity, since, flags).syntax(syntax);
   }
 
-  /** Begins the row of the subcommand HELP. */
+  /** Starts building the definition of the HELP subcommand. */
   public Builder help(String since) {
     return sub("HELP", 2, since, CommandFlags.LOADING | CommandFlags.STALE)
         .complexity("O(1)")
         .summary("Lists the subcommands.");
   }
 
-  /** Builds a row. */
+  /** Builds a command definition. */
   public static final class Builder extends CommandSpec.Builder<Builder> {
     private final @Nullable CommandDefinition container;
 
@@ -85,7 +85,7 @@ public final class CommandDefinition {
       return this;
     }
 
-    /** Completes the row with the code that runs the command. */
+    /** Completes the definition with the handler that runs the command. */
     public CommandDefinition run(CommandHandler handler) {
       CommandDefinition row = new CommandDefinition(build(), handler);
       if (container != null) {
@@ -94,7 +94,7 @@ public final class CommandDefinition {
       return row;
     }
 
-    /** Completes the row of a container, which only has subcommands. */
+    /** Completes the definition of a container command, which only has subcommands. */
     public CommandDefinition container() {
       return acl()
           .complexity("by subcommand")

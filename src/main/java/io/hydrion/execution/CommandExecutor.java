@@ -41,7 +41,8 @@ public final class CommandExecutor {
    *   5. Tell the KeyListeners what has changed, record what the client may cache, and unlock.
    *   6. Publish events, and serve clients blocked on keys that have become ready.
    *   7. Reply, but not before the append log has the effects: Effects.takePosition returns the
-   *      log position that the reply has to wait for, and its sender waits. So it does for
+   *      log position that the reply has to wait for, and its sender waits. The sender also waits
+   *      for
    *      replicas, if they have to confirm the changes (Worker.takeUnconfirmed).
    *
    * The methods differ as follows:
@@ -59,18 +60,26 @@ public final class CommandExecutor {
    */
   private static final Logger LOG = LogManager.getLogger(CommandExecutor.class);
 
-  /** When to try again what the interceptor holds. */
+  /** The delay before retrying a command that the interceptor is holding back. */
   private static final long HELD_MILLIS = 10;
 
   /** The outcome of a client's command. */
   public enum Outcome {
-    /** It has run and replied, or its client is blocked or postponed. */
+    /** The command has run and replied, or its client is blocked or postponed. */
     DONE,
-    /** Other restrictions or flags are in force now than when it was checked; it has not run. */
+    /**
+     * The command has not run, because the server's restrictions or flags have changed since it was
+     * checked.
+     */
     CHECK_AGAIN,
-    /** Another thread has held its keys for too long; it has not run. */
+    /**
+     * The command has not run, because another thread has held the locks of its keys for too long.
+     */
     BUSY,
-    /** It has to wait for {@link StoreRules#takeWanted}; it has not run. */
+    /**
+     * The command has not run, because the keys from {@link StoreRules#takeWanted} must first be
+     * loaded from the disk tier.
+     */
     NEEDS_DISK
   }
 
@@ -91,7 +100,8 @@ public final class CommandExecutor {
   private volatile @Nullable CommandInterceptor interceptor;
 
   /**
-   * @param decorator wraps each handler of a command, also those that follow background work
+   * @param decorator wraps every command handler, including those that finish a command after
+   *     background work
    */
   public CommandExecutor(
       ServerContext context, BiFunction<CommandSpec, CommandHandler, CommandHandler> decorator) {
@@ -111,13 +121,13 @@ public final class CommandExecutor {
     longCommands = new LongCommands(context, this, workers);
   }
 
-  /** Sets the handlers of a command of the table and of its subcommands. */
+  /** Registers the handlers of a command and of its subcommands. */
   public void define(CommandDefinition row) {
     handlers[row.command().id()] = decorator.apply(row.command(), row.handler());
     row.subcommands().forEach(this::define);
   }
 
-  /** See {@link DirectReclaim#assist}. */
+  /** Makes a writing thread help to free memory if needed; see {@link DirectReclaim#assist}. */
   public void assistReclaim(Worker worker, int bytes) {
     context.reclaim().get().assist(worker, bytes);
   }
@@ -138,7 +148,7 @@ public final class CommandExecutor {
     return background;
   }
 
-  /** See {@link Worker#forgetValues}; for the workers that belong to no thread. */
+  /** Calls {@link Worker#forgetValues} on the pooled workers, which belong to no thread. */
   public void forgetValues() {
     workers.forgetValues();
   }
@@ -153,7 +163,7 @@ public final class CommandExecutor {
     return interceptor;
   }
 
-  /** Sets a check for every command under its locks; null: none. */
+  /** Sets the interceptor that checks every command under its locks, or removes it if null. */
   public void setInterceptor(@Nullable CommandInterceptor value) {
     interceptor = value;
   }
@@ -194,7 +204,7 @@ public final class CommandExecutor {
     return current != null && request.mayOffload() && current.mayForward(request, refusal);
   }
 
-  // ---- commands of clients
+  // ---- client commands
 
   /**
    * Runs the request's command, which has passed the checks.
@@ -271,9 +281,10 @@ public final class CommandExecutor {
   }
 
   /**
-   * Adds the client's next command to the long one that it waits for, if it is of the same kind.
+   * Adds a client's next command to its pending batch of long-running commands, if it is of the
+   * same kind.
    *
-   * @param request a command that needs no check but those under its locks
+   * @param request a command that needs no further checks except those made under its locks
    */
   public boolean joinLongTurn(Worker worker, Request request) {
     LongCommands.Turn turn = worker.longTurn();
@@ -292,9 +303,10 @@ public final class CommandExecutor {
   }
 
   /**
-   * Runs a command within the running one, under its locks and in its record.
+   * Runs a command nested in EXEC or a script, sharing the outer command's locks and journal
+   * record.
    *
-   * @param request made by {@link Worker#beginNested}; it points at the command
+   * @param request the nested command, from {@link Worker#beginNested}
    */
   public void runNested(Worker worker, Request request, RespWriter out) {
     long missing = request.shardSet() & ~worker.locks().held();
@@ -313,7 +325,9 @@ public final class CommandExecutor {
     runner.invoke(worker, request, handlers[request.command().id()], out);
   }
 
-  /** Publishes what has changed, and serves blocked clients. No lock is held. */
+  /**
+   * Publishes pending keyspace notifications and serves blocked clients. Called with no lock held.
+   */
   public void settle(Worker worker) {
     PostCommandTasks changes = worker.changes();
     if (changes.isEmpty()) {
@@ -345,7 +359,8 @@ public final class CommandExecutor {
       request.point(waiter.command, waiter.session);
       request.setRetry();
       CommandInterceptor current = interceptor;
-      // A timer may retry it long after the write that has made its key ready.
+      // Check for a client pause again: a timer may retry the command long after the write that
+      // made its key ready.
       boolean isPaused = worker.current() == null && pause.holdsBack(request.flags());
       if (isPaused || (current != null && current.isHeld(request))) {
         long soon = context.clock().millis() + HELD_MILLIS;
@@ -416,7 +431,9 @@ public final class CommandExecutor {
     }
   }
 
-  /** Closes the client if there is no memory for a copy. */
+  /**
+   * Detaches the reply from the writer. Closes the client if there is no memory to copy the reply.
+   */
   private static OwnedBytes takeReply(Request request, RespWriter out) {
     OwnedBytes reply = out.tryDetach();
     if (reply == null) {
@@ -515,15 +532,15 @@ public final class CommandExecutor {
   }
 
   /**
-   * Begins changes to the keys of a shard without a command; {@link #end} must follow, and {@link
-   * #settle} once no lock is held.
+   * Locks a shard for changes that no command makes, such as expiry. The caller must then call
+   * {@link #end}, and {@link #settle} once no lock is held.
    */
   public void begin(Worker worker, int shard) {
     worker.locks().awaitAll(1L << shard);
     worker.effects().begin();
   }
 
-  /** Ends what {@link #begin} began: each change is a record of its own. */
+  /** Logs each change since {@link #begin} as a separate journal record, and unlocks the shard. */
   public void end(Worker worker) {
     try {
       worker.effects().appendEach();

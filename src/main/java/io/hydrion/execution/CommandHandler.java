@@ -3,9 +3,9 @@ package io.hydrion.execution;
 import io.hydrion.protocol.RespWriter;
 
 /**
- * The code of a command: look up, check, change, reply. It runs with the locks of its keys' shards
- * held. Logging, notifications, replication and flushing are not its business: the engine derives
- * them from what changed.
+ * The implementation of a command. It runs with the locks of its keys' shards held. A handler need
+ * not deal with logging, notifications, replication or flushing: the engine derives them from what
+ * changed.
  */
 @FunctionalInterface
 public interface CommandHandler {

@@ -10,15 +10,21 @@ import org.jspecify.annotations.Nullable;
  */
 @FunctionalInterface
 public interface CommandInterceptor {
-  /** What held when a script or a transaction began, for the checks of its commands. */
+  /** State captured when a script or transaction begins, used to check its nested commands. */
   interface Admission {}
 
-  /** Whether {@link #replied} has to see this read's reply, however long, before any is sent. */
+  /**
+   * Whether this read's whole reply must stay buffered, however large, because {@link #replied} may
+   * replace it.
+   */
   default boolean mayReplaceReply(Request request) {
     return false;
   }
 
-  /** Called after a command of another node has written its reply, from an offset on. */
+  /**
+   * Called after a command sent by another node has written its reply, which starts at offset
+   * {@code from}.
+   */
   default void replied(Request request, RespWriter out, int from) {}
 
   /** The error to reply in place of running a command; null when it may run. */

@@ -8,16 +8,16 @@ import io.hydrion.util.time.Clock;
 /** Times and counts the commands of one thread. */
 public final class CommandTimer {
   /*
-   * Reading the clock costs a tenth of a short command, so brief commands are timed in runs: the
-   * time of a run is divided equally among its commands. A command that can take long, or whose
-   * arguments or reply are long, is timed alone, and so is every command when the threshold of a
-   * command log or the latency monitor is below what the commands of a run can reach.
+   * Reading the clock costs a tenth of a short command, so consecutive constant-time commands are
+   * timed as a group, called a run, whose time is divided equally among them. A command that can
+   * take long, or has long arguments or a long reply, is timed individually. So is every command if
+   * a command log or the latency monitor has a threshold that grouped commands could reach.
    */
   private static final int RUN_MAX = 64;
   private static final int BRIEF_BYTES_MAX = 4096;
   private static final long BRIEF_NANOS_MAX = 1000;
 
-  /** Returned for a command that is timed in a run. */
+  /** Returned instead of a duration for a command that is timed as part of a group. */
   public static final long IN_RUN = -1;
 
   private final Clock clock;
@@ -36,9 +36,9 @@ public final class CommandTimer {
     this.stats = stats;
   }
 
-  // ---- turns
+  // ---- time slices
 
-  /** Begins a client's turn. */
+  /** Begins a client's time slice. */
   public void beginTurn() {
     begin(clock.nanos());
     turnOver = false;
@@ -52,7 +52,7 @@ public final class CommandTimer {
   }
 
   /**
-   * Ends a client's turn once its commands have run for this long; by default a turn never ends.
+   * Sets how long one client's commands may run before its time slice ends. Unlimited by default.
    */
   public void setTimeSliceNanos(long ns) {
     turnNanosMax = ns;
@@ -62,7 +62,7 @@ public final class CommandTimer {
     turnOver = true;
   }
 
-  /** Whether the remaining commands have to wait for another turn. */
+  /** Whether the client's remaining commands have to wait for its next time slice. */
   public boolean isTimeSliceOver() {
     return turnOver;
   }
@@ -75,12 +75,15 @@ public final class CommandTimer {
 
   // ---- commands
 
-  /** When the command about to run began, if it is timed alone. */
+  /**
+   * Returns the last clock reading, which is the start time of the next command if that is timed
+   * individually.
+   */
   public long lastNanos() {
     return lastNanos;
   }
 
-  /** Ends the current run; the next command is timed from now. */
+  /** Ends the current group of jointly timed commands, and times the next command from now. */
   public void restart() {
     if (runLength > 0) {
       endRun(clock.nanos(), Long.MAX_VALUE);
@@ -106,17 +109,17 @@ public final class CommandTimer {
    */
   public long called(CommandSpec command, long bytes, long began, boolean isRetry) {
     if (command.isBrief() && bytes < BRIEF_BYTES_MAX && !flags.timesEachCommand() && !isRetry) {
-      if (runLength == RUN_MAX) { // inside a transaction
+      if (runLength == RUN_MAX) { // the group can only fill up here in a transaction
         endRun(clock.nanos(), Long.MAX_VALUE);
       }
       run[runLength++] = command.id();
       return IN_RUN;
     }
     long now = clock.nanos();
-    if (runLength > 0) { // a brief command with a long reply, at the end of a run
+    if (runLength > 0) { // a constant-time command with a long reply ends the group
       endRun(now, BRIEF_NANOS_MAX);
     }
-    // A transaction began before its commands.
+    // Measure EXEC from its own start, since its nested commands have advanced lastNanos.
     long elapsed = now - (command.isBrief() ? lastNanos : began);
     lastNanos = now;
     checkTurn(now);
@@ -144,7 +147,7 @@ public final class CommandTimer {
     }
   }
 
-  /** Ends the current run, if any, and the turn. */
+  /** Ends the time slice, and records the time of any commands not yet accounted for. */
   public void end() {
     if (runLength > 0) {
       endRun(clock.nanos(), Long.MAX_VALUE);
@@ -152,7 +155,10 @@ public final class CommandTimer {
     stats.commandNanos += lastNanos - turnBeganNanos;
   }
 
-  /** Divides the time of a run among its brief commands, up to a maximum for each. */
+  /**
+   * Divides the elapsed time equally among a group of jointly timed commands, up to a maximum for
+   * each.
+   */
   private void endRun(long now, long eachMaxNanos) {
     long each = Math.min((now - lastNanos) / runLength, eachMaxNanos);
     lastNanos = eachMaxNanos == Long.MAX_VALUE ? now : lastNanos + each * runLength;

@@ -89,7 +89,9 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
     return index;
   }
 
-  /** Its collections. */
+  /**
+   * Returns the views for accessing this database's collection values, such as lists and hashes.
+   */
   public CollectionViews values() {
     return values;
   }
@@ -98,12 +100,14 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
     return worker;
   }
 
-  /** What the access bits of its keys mean. */
+  /**
+   * Returns this database's eviction policy, which defines the meaning of each key's access bits.
+   */
   public EvictionPolicy policy() {
     return stores.policy(index);
   }
 
-  /** The access bits of a new key. */
+  /** Returns the initial access bits (eviction metadata) of a new key. */
   private int added(Entry entry) {
     return policy().added(entry.hash(), worker.nowMillis());
   }
@@ -149,7 +153,7 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
     sample(entry, true, true);
   }
 
-  /** Shows a read or a change of a key to its store's estimate of the hit rate. */
+  /** Reports a read or change of a key to its store's miss ratio curve, if the key is sampled. */
   private void sample(Entry entry, boolean isRead, boolean exists) {
     MissRatioCurve curve = stores.curve(index);
     if (curve != null && curve.follows(entry.hash())) {
@@ -163,7 +167,10 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
     }
   }
 
-  /** Notes the deletion of a key that does not exist: with more memory, it might. */
+  /**
+   * Reports the deletion of a missing key to the miss ratio curve, since a larger cache might still
+   * have held the key.
+   */
   public void deleteMissing(Entry entry) {
     sample(entry, false, false);
   }
@@ -217,7 +224,7 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
     }
   }
 
-  /** An expired key counts as missing, whether or not it is removed. */
+  /** Looks up a key. An expired key counts as missing, whether or not it is removed. */
   private boolean lookUp(Entry entry, boolean removesExpired) {
     Shard shard = keyspace.shardOfSlot(entry.slot());
     Partition partition = shard.partition(index);
@@ -231,7 +238,7 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
       if (removesExpired) {
         signalExpired(entry);
         partition.delete(entry);
-        partition.find(entry); // finds the place for the key
+        partition.find(entry); // finds the key's insertion point
       } else {
         entry.absent();
       }
@@ -281,7 +288,10 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
     return entry.exists() ? entry.type() : null;
   }
 
-  /** Publishes that a key's value has replaced one of the given type, unless that is null. */
+  /**
+   * Publishes the keyspace events for overwriting a value of type {@code old}. Does nothing if
+   * {@code old} is null.
+   */
   public void signalOverwritten(Entry entry, @Nullable ValueType old) {
     if (old != null) {
       notifyEvent(entry, KeyspaceEvents.OVERWRITTEN, "overwritten");
@@ -305,7 +315,7 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
     signal(entry, Reason.EXPIRY, KeyspaceEvents.EXPIRED, "expired");
   }
 
-  /** Records a key that another node of the cluster has now; the caller removes it. */
+  /** Records that a key has migrated to another cluster node. The caller removes the key. */
   public void signalMoved(Entry entry) {
     wakeStreamReaders(entry);
     countLazyFree(entry, settings.get(LAZYFREE_LAZY_SERVER_DEL));
@@ -365,7 +375,7 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
     }
   }
 
-  /** As above, with all of it. */
+  /** Replies with the whole string value of a key. */
   public void reply(Entry entry, RespWriter out) {
     reply(entry, 0, entry.valueLength(), out);
   }
@@ -440,12 +450,12 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
     if (store != null
         && type == ValueType.STRING
         && !store.canHold(length)
-        && !request.isReplaying()) { // as by SETRANGE
+        && !request.isReplaying()) { // a string can outgrow its store, e.g. by SETRANGE
       store.count(NamedStore.Count.REJECTED_WRITES);
       throw new CommandError(store.tooLarge());
     } else if (store != null
         && isNew
-        && expireAt == Partition.NEVER) { // saves a copy of the record
+        && expireAt == Partition.NEVER) { // setting the TTL later would copy the record
       at = worker.storeRules().defaultExpiry(request, store);
       written(entry);
     }
@@ -481,7 +491,9 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
     return type.cast(value);
   }
 
-  /** Counts the new size of an object that a write command has changed in place, and signals it. */
+  /**
+   * Updates the memory accounting of an object that was modified in place, and signals the change.
+   */
   public void changedObject(Entry entry) {
     partition(entry).recountObject(entry);
     changedValue(entry);
@@ -533,7 +545,10 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
     changedElements(entry, value, event, 1);
   }
 
-  /** As above, for the given number of changes. */
+  /**
+   * Signals the given number of changes to a collection's elements, and removes the key if the
+   * collection has become empty.
+   */
   public void changedElements(Entry entry, AggregateValue value, String event, long changes) {
     changedElements(entry, event, changes);
     if (value.isEmpty()) {
@@ -558,8 +573,8 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
   }
 
   /**
-   * Replaces a key's value with that of a draft, which is consumed, and signals the changes with an
-   * event of the value's type.
+   * Replaces a key's value with a draft (a temporary value), which is consumed, and signals the
+   * changes with a keyspace event of the value's type.
    *
    * @throws NoMemoryException when there is no memory; the key keeps its old value
    */
@@ -570,7 +585,10 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
     changedElements(to, event, changes);
   }
 
-  /** As above, but the caller signals the change. */
+  /**
+   * Replaces a key's value with a draft (a temporary value), which is consumed. The caller signals
+   * the change.
+   */
   public void storeDraft(Entry to, ValueDraft draft, long expireAt) {
     boolean isNew = !to.exists();
     countLazyFree(to, settings.get(LAZYFREE_LAZY_SERVER_DEL));
@@ -586,7 +604,10 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
     ready(to);
   }
 
-  /** Names a field that changes, by its argument, for {@link #changedFields}. */
+  /**
+   * Records the hash field at an argument index as changed, for the notification that {@link
+   * #changedFields} sends.
+   */
   public void changesField(int argument) {
     if (flags.notifiesFields()) {
       events.changed.add(
@@ -602,10 +623,10 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
   }
 
   /**
-   * Signals removed expired fields of a hash, if there are any, and then the given number of
-   * changes, which {@link #changesField} has named; removes the key if the hash has become empty.
+   * Signals the expiry of hash fields, if any, and then the changes recorded by {@link
+   * #changesField}. Removes the key if the hash has become empty.
    *
-   * @param also a second event for the same changes
+   * @param also a second keyspace event for the same changes
    */
   public void changedFields(
       Entry entry, HashValue fields, int changes, String event, @Nullable String also) {
@@ -640,7 +661,7 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
         return 1;
       }
     } catch (TierException | NoMemoryException e) {
-      return 1; // it is tried again, and must not keep other keys from expiring
+      return 1; // retry this hash later; other keys must still expire
     }
     HashValue fields = values.hash(entry);
     int met = fields.sweep(most);
@@ -703,12 +724,15 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
     }
   }
 
-  /** Signals a change of a value with the event of the command's row. */
+  /** Signals a change of a value, with the keyspace event declared in the command's spec. */
   public void changedValue(Entry entry) {
     changed(entry, eventClass(entry.type()), request.command().event());
   }
 
-  /** As above, for the given number of changes. */
+  /**
+   * Signals the given number of changes to a value, with the keyspace event declared in the
+   * command's spec.
+   */
   public void changedValue(Entry entry, long changes) {
     worker.stats().dirty += changes - 1;
     changedValue(entry);
@@ -739,7 +763,10 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
     signal(entry, Reason.WRITE, eventClass, event);
   }
 
-  /** Looks the key up again, because its change may have moved or removed the record. */
+  /**
+   * Resets a changed key's access bits if the eviction policy requires it. Looks the key up again,
+   * because the change may have moved or removed its record.
+   */
   private void renew(Entry entry) {
     if (policy().renewsOnChange() && entry.exists() && partition(entry).findInMemory(entry)) {
       entry.setAccess(added(entry));
@@ -802,7 +829,7 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
     }
   }
 
-  // ---- as the origin of changes
+  // ---- ChangeOrigin implementation
 
   @Override
   public Session client() {

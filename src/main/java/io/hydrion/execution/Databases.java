@@ -48,7 +48,10 @@ public final class Databases {
     db.worker().context().keyspace().stores().drop(database);
   }
 
-  /** Swaps the keys of two databases. In a full sync, the other is the hidden one with the copy. */
+  /**
+   * Swaps the keys of two databases. In a full sync, {@code other} is the hidden database that
+   * holds the primary's data.
+   */
   public static void swap(Database db, int one, int other) {
     Worker worker = db.worker();
     Keyspace keyspace = worker.context().keyspace();

@@ -1,16 +1,20 @@
 package io.hydrion.execution;
 
-/** Frees memory on a thread that writes, when the background does not keep up with it. */
+/** Frees memory on a writing thread when background reclamation cannot keep up with the writes. */
 public interface DirectReclaim {
-  /** Makes a thread that has written this many bytes help, if that is needed; between commands. */
+  /**
+   * Makes a thread that has written {@code bytes} help to free memory, if needed. Called between
+   * commands.
+   */
   void assist(Worker worker, int bytes);
 
   /**
-   * As above, before a write in a transaction or script, which may have stored more than the
-   * machine has for data. The worker keeps its locks. The declared keys stay, but may move.
+   * Frees memory, if needed, before a write in a transaction or script, which may already have
+   * stored more than the machine has available for data. The worker keeps its locks. Declared keys
+   * are not evicted, but their records may move.
    */
   void assistNested(Request request);
 
-  /** Makes the background evict, if it has to: the data has grown without a write. */
+  /** Triggers background eviction if needed. Called when memory use has grown without a write. */
   void evictSoon();
 }

@@ -28,10 +28,11 @@ import java.util.List;
  * The effects of one thread's commands on keys, as deterministic commands that can be replayed at
  * any time and on any server: the records of the {@link Journal}. Belongs to a worker.
  *
- * <p>A command that changes something is logged as the client sent it, unless its handler names
- * other commands, because its result depends on randomness, the clock or blocking. Keys that expire
- * or are evicted are logged as deletions. The effects of a command, and of a transaction, form one
- * record, in order, which is appended while the keys' locks are still held.
+ * <p>A command that changes something is logged as the client sent it, unless its handler supplies
+ * replacement commands ("named" effects), because its result depends on randomness, the clock or
+ * blocking. Keys that expire or are evicted are logged as deletions. The effects of a command, and
+ * of a transaction, form one record, in order, which is appended while the keys' locks are still
+ * held.
  *
  * <p>While the journal has no reader, nothing is kept and naming an effect costs next to nothing.
  *
@@ -45,7 +46,10 @@ public final class Effects {
   /** The maximum length of a number with its length prefix and line ends. */
   private static final int NUMBER_MAX = 32;
 
-  /** Space for the small arguments after a large one, and for the journal's tail. */
+  /**
+   * Spare bytes for the small arguments that follow a large one, and for the suffix that the
+   * journal appends.
+   */
   private static final int OPTIONS_BYTES = 256;
 
   private static final long RECORD_MAX = Integer.MAX_VALUE - 128;
@@ -60,13 +64,21 @@ public final class Effects {
   private boolean isKept;
   private boolean collects;
 
-  /** Who gets the following effects: {@link Journal#LOG}, {@link Journal#READERS}, or both. */
+  /**
+   * The destinations of subsequent effects: {@link Journal#LOG}, {@link Journal#READERS}, or both.
+   */
   private int targets = Journal.ALL;
 
-  /** Who gets the effects in {@link #bytes}: not the log, if their store is not persisted. */
+  /**
+   * The destinations of the effects in {@link #bytes}. Excludes the append log if their store is
+   * not persisted.
+   */
   private int partTargets = Journal.ALL;
 
-  /** The earlier effects of this record, if their targets have changed in between. */
+  /**
+   * The earlier parts of this journal record. A new part begins whenever the destinations (append
+   * log, replicas) change.
+   */
   private final List<Part> parts = new ArrayList<>();
 
   /** A range of {@link #bytes}. */
@@ -79,7 +91,8 @@ public final class Effects {
   private byte[] kept = bytes;
 
   /**
-   * The large arguments that belong between these bytes. They end with their command, as it does.
+   * Large arguments that the record references instead of copying. They are valid only until their
+   * command ends, like the record itself.
    */
   private final Inserts inserts = new Inserts();
 
@@ -87,7 +100,8 @@ public final class Effects {
   private int partStart = Journal.HEAD;
 
   /**
-   * Whether the record has outgrown the memory. Further effects are then written over each other.
+   * Whether the journal record was dropped for lack of memory. Further effects then overwrite each
+   * other in the buffer.
    */
   private boolean isLost;
 
@@ -96,13 +110,13 @@ public final class Effects {
   private int database;
   private boolean isNamed;
 
-  /** Where the command begun last starts. */
+  /** The buffer offset of the command that is being encoded. */
   private int commandStart;
 
-  /** How many arguments of the command begun last are still missing. */
+  /** The number of arguments still to be added to the command that is being encoded. */
   private int missing;
 
-  /** Whether a reply waits for the effects; none does for expiry and eviction. */
+  /** Whether a reply waits until these effects are logged. False for expiry and eviction. */
   private boolean isAwaited;
 
   private long position;
@@ -110,13 +124,16 @@ public final class Effects {
   /** Whether small records are only staged in the journal, until {@link #endStaging}. */
   private boolean isStaging;
 
-  // What the journal has returned for the last staged record, the last awaited one, and the last
-  // committed one.
+  // The journal's tickets for the last staged record, the last one that a reply waits for, and the
+  // last committed one.
   private long staged;
   private long stagedAwaited;
   private long committed;
 
-  /** The bytes of the primary's stream that the running command ends; empty for all others. */
+  /**
+   * The chunk of the primary's replication stream that ends with the running command. Empty if the
+   * command is not from the primary.
+   */
   private byte[] source = Bytes.EMPTY;
 
   private int sourceFrom;
@@ -139,14 +156,18 @@ public final class Effects {
   /** Begins a command, whose locks are held. */
   public void begin() {
     isNamed = false;
-    // Replicas of a replica get the source; only an append log needs the effects.
+    // Sub-replicas get the primary's replication stream verbatim, so on a replica only the append
+    // log needs the effects.
     isKept =
         !never
             && targets != 0
             && ((collects || hasSource()) ? journal.log() != null : journal.isRead());
   }
 
-  /** Chooses who gets the following effects, as scripts may: bits of {@link Journal#ALL}. */
+  /**
+   * Sets whether subsequent effects go to the append log, the replicas or both, as redis.set_repl
+   * does. Takes bits of {@link Journal#ALL}.
+   */
   public void setTargets(int value) {
     targets = value;
     isKept = !never && targets != 0 && journal.isRead();
@@ -173,11 +194,11 @@ public final class Effects {
   }
 
   /**
-   * Reserves memory for the effects of a write that is about to run. A client's deletion goes on
-   * without, since it may be what frees the memory. So does a command that runs alone: it logs
-   * other bytes than it was sent, after a wait, and reserves for them itself.
+   * Reserves memory for logging a write that is about to run. A client's deletion is exempt, since
+   * it may be what frees the memory. So is a NO_MULTI command, which later logs something other
+   * than its arguments and makes its own reservation.
    *
-   * @throws NoMemoryException when there is none
+   * @throws NoMemoryException when the memory cannot be reserved
    */
   void prepare(Request request) {
     long most = request.byteCount() + (long) NUMBER_MAX * request.argc() + OPTIONS_BYTES;
@@ -191,8 +212,8 @@ public final class Effects {
   }
 
   /**
-   * A request or transaction that has waited for its admission is not refused for what others have
-   * taken since.
+   * Reserves buffer space for logging a request. A request or transaction that has already passed
+   * admission control is not refused because other clients have taken memory since.
    */
   private boolean reserveFor(Request request) {
     long more = request.respLength() + OPTIONS_BYTES;
@@ -214,32 +235,39 @@ public final class Effects {
   }
 
   /**
-   * A restart or a replica needs the record in a buffer that grows, and in the store beside that.
+   * Whether the record would still be small enough to replay. A restart or a replica needs about
+   * three times its size: for a growing read buffer, and for the stored data.
    */
   private boolean isLoadable(long more) {
     return length + more <= Math.max(work.max(), work.limit()) / 3;
   }
 
-  /** Drops these and all later effects: the server is closing amid a command. */
+  /**
+   * Drops the pending effects and all later ones. Called when the server closes in the middle of a
+   * command.
+   */
   public void abandon() {
     never = true;
     isKept = false;
     forget();
   }
 
-  /** Whether the effects of the current command are kept. */
+  /** Whether the effects of the current command are being recorded for the journal. */
   public boolean isKept() {
     return isKept;
   }
 
-  /** Logs only the named effects for the current command, not the command itself. */
+  /** Logs only the effects that the handler adds explicitly, not the current command itself. */
   public Effects named() {
     isNamed = true;
     isAwaited = true;
     return this;
   }
 
-  /** Logs the current command, which has changed something, unless it names other effects. */
+  /**
+   * Logs the current command, which has changed data, unless its handler has supplied replacement
+   * effects.
+   */
   void changed(Request request) {
     isAwaited = true;
     if (!isNamed) {
@@ -295,8 +323,8 @@ public final class Effects {
   }
 
   /**
-   * Called when memory has run out after a change. A command that has not named what it did cannot
-   * be logged as it was sent, since it would run to its end.
+   * Called when a command runs out of memory after a partial change. Unless it has supplied
+   * explicit effects, its journal record is dropped, because a replay would run the whole command.
    */
   void failedHalfWay() {
     if (isKept && !isNamed) {
@@ -304,24 +332,30 @@ public final class Effects {
     }
   }
 
-  /** Called when effects have been named, but have not happened: the stream gets a gap. */
+  /**
+   * Drops the journal record, leaving a gap in the journal. Called when effects were recorded for
+   * changes that then did not happen.
+   */
   public void retract() {
     if (isKept) {
       lose();
     }
   }
 
-  /** Called after a nested command: the outer one is not logged as well. */
+  /**
+   * Called after a nested command, so that the enclosing EXEC or script is not logged in addition
+   * to it.
+   */
   public void endNested() {
     isNamed = true;
   }
 
-  /** Tells replicas of a command that changes no key, and thus is not logged. */
+  /** Sends a command that changes no key to the replicas, but not to the append log. */
   void propagateToReplicas(Request request) {
     if (!journal.hasReaders()) {
       return;
     }
-    if (request.worker().isNested()) { // it keeps its place among the changes around it
+    if (request.worker().isNested()) { // keep it in order with the surrounding writes
       prepare(request);
       int before = targets;
       setTargets(before & Journal.READERS);
@@ -339,9 +373,12 @@ public final class Effects {
     }
   }
 
-  // ---- naming effects
+  // ---- encoding effects
 
-  /** Begins a command of {@code argc} arguments, including its name; they must follow. */
+  /**
+   * Begins encoding a command of {@code argc} arguments, including its name. The caller must add
+   * them next.
+   */
   public Effects begin(int inDatabase, int argc) {
     if (isKept) {
       beginPart(stores.options(inDatabase).persists() ? targets : targets & Journal.READERS);
@@ -431,12 +468,15 @@ public final class Effects {
     return bytes(arguments.buffer(i), arguments.offset(i), arguments.length(i));
   }
 
-  /** Parts are copied around, and a record's length is an int. */
+  /**
+   * Whether a large argument may be referenced instead of copied. Not if the record has several
+   * parts, which get copied, or if its length might overflow an int.
+   */
   private boolean mayInsert(int more) {
     return parts.isEmpty() && length + inserts.length() + more < RECORD_MAX / 2;
   }
 
-  /** Copies the inserts into the array. */
+  /** Copies the large arguments that were only referenced into the record's buffer. */
   private void flatten() {
     int inserted = (int) inserts.length();
     if (inserted > 0 && reserve(inserted)) {
@@ -490,7 +530,10 @@ public final class Effects {
     return true;
   }
 
-  /** Reserves space for this many bytes, or loses the record; false when they cannot be written. */
+  /**
+   * Reserves buffer space for {@code more} bytes, and drops the record if memory runs out. Returns
+   * false if the bytes cannot be written.
+   */
   private boolean reserve(long more) {
     if (hasSpace(more) || (!isLost && grow(more, false))) {
       return true;
@@ -504,7 +547,9 @@ public final class Effects {
     clear();
   }
 
-  /** Whether this many bytes fit, and what the journal appends to them. */
+  /**
+   * Whether the buffer has space for {@code more} bytes plus the suffix that the journal appends.
+   */
   private boolean hasSpace(long more) {
     return bytes.length - length >= more + Journal.TAIL;
   }
@@ -515,7 +560,9 @@ public final class Effects {
   }
 
   /**
-   * @param mayFail false: it may take more than work-memory has free
+   * Grows the record's buffer.
+   *
+   * @param mayFail if false, the buffer grows even beyond the free work-memory
    */
   private boolean grow(long more, boolean mayFail) {
     long capacity = capacityFor(more);
@@ -538,7 +585,10 @@ public final class Effects {
     return larger != null;
   }
 
-  /** Returns to the worker's own array; gives the pool's one to the caller, or an empty one. */
+  /**
+   * Switches back to the worker's own buffer. Returns the pooled buffer that was in use, or an
+   * empty array if there was none.
+   */
   private byte[] takePooled() {
     byte[] pooled = bytes;
     if (pooled == kept) {
@@ -567,8 +617,9 @@ public final class Effects {
   // ---- appending
 
   /**
-   * Sets the bytes of the primary's stream that the next command ends. They are passed on to
-   * replicas together with its effects, so that the keys and the offset always match.
+   * Sets the chunk of the primary's replication stream that ends with the next command. The chunk
+   * is forwarded to sub-replicas when the command is applied, so that the data and the replication
+   * offset always match.
    */
   public void setSource(byte[] a, int off, int len, Inserts between) {
     sourceInserts = between;
@@ -582,7 +633,10 @@ public final class Effects {
     return sourceLength > 0;
   }
 
-  /** Passes the bytes set by {@link #setSource} on, unless that has been done. */
+  /**
+   * Forwards the replication stream bytes from {@link #setSource} to sub-replicas, unless already
+   * done.
+   */
   public void passSource() {
     if (hasSource()) {
       journal.pass(source, sourceFrom, sourceLength, sourceInserts);
@@ -590,7 +644,9 @@ public final class Effects {
     }
   }
 
-  /** Appends the effects as one record, under the locks of their keys: they are atomic. */
+  /**
+   * Appends the effects to the journal as one atomic record. The locks of their keys must be held.
+   */
   public void append() {
     if (collects) {
       return;
@@ -620,7 +676,10 @@ public final class Effects {
     }
   }
 
-  /** Appends the parts that are meant for a target as one record. */
+  /**
+   * Appends the effects meant for one destination (append log or replicas) as a single journal
+   * record.
+   */
   private void appendParts(byte[] from, List<Part> all, int target) {
     commands = 0;
     clear();
@@ -696,8 +755,8 @@ public final class Effects {
   }
 
   /**
-   * Lets the records of a pipeline share one acquisition of the journal's lock, at the end of the
-   * turn.
+   * Starts staging journal records, so that a batch of pipelined commands takes the journal's lock
+   * only once, at its end.
    */
   public void beginStaging() {
     isStaging = true;
@@ -716,7 +775,7 @@ public final class Effects {
     }
   }
 
-  /** Drops what has not been appended. */
+  /** Discards the effects that have not been appended to the journal. */
   void forget() {
     commands = 0;
     missing = 0;

@@ -21,13 +21,16 @@ public final class EvictionPool {
 
   private static final long LOCK_TIMEOUT_NANOS = 50_000_000;
 
-  /** Keys are sampled for several evictions at once, so that the waits for memory overlap. */
+  /** Keys are sampled for this many evictions at once, so that their CPU cache misses overlap. */
   public static final int EVICTIONS_PER_SAMPLE = 4;
 
-  /** The keys of all partitions are counted again after this many draws. */
+  /** The keys of all partitions are recounted after this many random partition picks. */
   private static final int DRAWS_PER_COUNT = 64;
 
-  /** Where a key was, and its score then. It may have been changed or deleted since. */
+  /**
+   * The location and eviction score of a sampled key. The key may have been changed or deleted
+   * since.
+   */
   public static final class Candidate {
     public int database;
     public int slot;
@@ -40,12 +43,15 @@ public final class EvictionPool {
   public final RandomGenerator random;
   private final Keyspace keyspace;
 
-  /** The first {@link #size} by ascending score; the others are for reuse. */
+  /**
+   * The eviction candidates. The first {@link #size} are sorted by ascending score; the rest are
+   * spare objects for reuse.
+   */
   private final Candidate[] candidates = new Candidate[SIZE_MAX];
 
   private int size;
 
-  /** The partitions that have keys, and for each the number of keys in it and those before. */
+  /** The non-empty partitions and their cumulative key counts, for weighted random selection. */
   private final IntArrayList partitions = new IntArrayList();
 
   private final LongArrayList keysUpTo = new LongArrayList();
@@ -55,7 +61,7 @@ public final class EvictionPool {
   private int drawn;
   private int evictions;
 
-  /** The shards for which this worker's last wait has timed out, one bit each. */
+  /** A bit mask of the shards whose lock this worker timed out on at its last attempt. */
   private long stuck;
 
   public EvictionPool(Keyspace keyspace, long seed) {
@@ -64,7 +70,7 @@ public final class EvictionPool {
     Arrays.setAll(candidates, i -> new Candidate());
   }
 
-  /** Chooses the keys to draw from: those of the databases that share a policy. */
+  /** Restricts sampling to the databases that use the given eviction policy. */
   public void select(EvictionPolicy by) {
     if (by != policy) {
       policy = by;
@@ -83,12 +89,14 @@ public final class EvictionPool {
     return !spared.isEmpty();
   }
 
-  /** Whether a database is among the selected ones. */
+  /** Whether a database uses the currently selected eviction policy. */
   public boolean isSelected(int database) {
     return keyspace.stores().policy(database) == policy;
   }
 
-  /** Draws a partition, in proportion to its number of keys; false when there are no keys. */
+  /**
+   * Picks a random partition, weighted by its number of keys. Returns false if there are no keys.
+   */
   public boolean drawPartition(boolean volatileOnly) {
     if (--drawsLeft < 0) {
       count(volatileOnly);
@@ -110,14 +118,14 @@ public final class EvictionPool {
     return drawn / keyspace.shardCount();
   }
 
-  /** Makes the next draw count the keys first. */
+  /** Forces the partitions' key counts to be refreshed before the next random pick. */
   public void recount() {
     drawsLeft = 0;
   }
 
   /**
-   * Locks a shard, unless something like a script holds it for long. Passing over one that is only
-   * busy would evict better keys elsewhere.
+   * Locks a shard, giving up only if it is held for long, e.g. by a script. Skipping a merely busy
+   * shard would evict more valuable keys elsewhere.
    */
   public boolean tryLock(Shard shard) {
     long bit = 1L << shard.index();
@@ -149,12 +157,12 @@ public final class EvictionPool {
     return size < SIZE_MAX / 2;
   }
 
-  /** Whether this eviction has to sample, for itself and the next ones. */
+  /** Whether the pool must be refilled by sampling before this eviction. */
   public boolean isSampleDue() {
     return ++evictions % EVICTIONS_PER_SAMPLE == 0 || isLow();
   }
 
-  /** Adds a key of the drawn partition, if it scores high enough. */
+  /** Adds a sampled key to the eviction candidates, if its score is high enough. */
   public void offer(Entry key, long score) {
     if ((size == SIZE_MAX && score <= candidates[0].score) || spared.contains(key.hash())) {
       return;

@@ -20,7 +20,10 @@ import io.hydrion.store.tier.TierException;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
-/** Steps 3 to 5 of {@link CommandExecutor}: what happens under a command's locks. Thread-safe. */
+/**
+ * Runs a command's handler under its locks, then logs its effects and reports its key changes
+ * (steps 3 to 5 of {@link CommandExecutor}). Thread-safe.
+ */
 final class HandlerRunner {
   private static final Logger LOG = LogManager.getLogger(CommandExecutor.class);
 
@@ -66,7 +69,8 @@ final class HandlerRunner {
     if (tracking.isActive() && hasRun) {
       track(request);
     }
-    if (stores.isUsed() && !effects.isCollecting()) { // the lanes of a batch only borrow locks
+    // Parallel replay threads only borrow their locks.
+    if (stores.isUsed() && !effects.isCollecting()) {
       worker.storeRules().demote(request);
     }
     if (serverFlags.isWritableReplica()
@@ -127,7 +131,10 @@ final class HandlerRunner {
     return true;
   }
 
-  /** Whether no feature has to see a read under its locks. */
+  /**
+   * Whether a read may skip locking: synchronous replication, stores, key-miss events and client
+   * tracking do not need to see it.
+   */
   private boolean isPlainRead(Request request) {
     return !serverFlags.mayHold(false)
         && !stores.isUsed()
@@ -135,7 +142,10 @@ final class HandlerRunner {
         && Tracker.of(request.session()) == null;
   }
 
-  /** What may have changed up to the moment at which the read would have had its locks. */
+  /**
+   * Repeats the checks for a lock-free read at the point where a normal read would have taken its
+   * locks.
+   */
   private boolean isAllowed(Request request) {
     CommandInterceptor interceptor = executor.interceptor();
     return isPlainRead(request)
@@ -155,7 +165,7 @@ final class HandlerRunner {
   private void hold(
       Worker worker, Request request, RespWriter out, long written, boolean isChange) {
     if (out.drained() + out.length() > written
-        && (isChange || worker.locks().held() != 0) // it has read a key
+        && (isChange || worker.locks().held() != 0) // a held lock means a key was read
         && serverFlags.holds(request.session(), isChange)) {
       long offset = context.journal().changedOffset();
       worker.holdReply(
@@ -172,7 +182,7 @@ final class HandlerRunner {
     long requestBytes = worker.isNested() ? 0 : request.respLength();
     telemetry.carried(
         command, request, request.session(), worker.nowMillis(), requestBytes, replyBytes);
-    // What a script calls is part of the script's cost.
+    // Commands called by a script are counted as part of the script's cost.
     if (telemetry.hotKeys().isActive() && !worker.isCalledByScript()) {
       telemetry.hotKeys().ran(command, request, elapsedNanos, request.respLength() + replyBytes);
     }
@@ -185,7 +195,7 @@ final class HandlerRunner {
   private void beginWaiting(Worker worker, Request request) {
     request.suspension().takeAttempts().forEach(executor.blocking()::tryAgainAt);
     if (request.isRetry()) {
-      return; // it is already waiting
+      return; // the client is already blocked
     }
     telemetry.feedMonitors(
         worker, request.command(), request, request.session(), request.db().index());
@@ -199,9 +209,10 @@ final class HandlerRunner {
   }
 
   /**
-   * Runs a handler; whatever fails in it, there is a reply and a record that can be replayed.
+   * Runs a handler. Even if it fails, the client gets a reply and the journal record stays
+   * replayable.
    *
-   * @return false when the interceptor has kept it from running, so that its reply tells of no key
+   * @return false if the interceptor refused the command, so that the reply reveals no data
    */
   private boolean handle(Request request, CommandHandler handler, RespWriter out, Effects effects) {
     long changes = request.worker().stats().dirty;
@@ -272,7 +283,8 @@ final class HandlerRunner {
   }
 
   /**
-   * Runs a write to its end, even without memory for its reply: half of one could not be logged.
+   * Runs a write command to completion even if there is no memory for its reply, because a partial
+   * write could not be logged.
    */
   private void write(Request request, CommandHandler handler, RespWriter out, Effects effects) {
     if (effects.isKept()) {

@@ -23,7 +23,10 @@ public final class HeldLocks {
   private int single = NONE;
   private long set;
 
-  /** Whether this holds the right to lock more while a command runs. */
+  /**
+   * Whether this thread holds the permit for undeclared keys, which lets a running command lock
+   * further shards.
+   */
   private boolean reaches;
 
   public HeldLocks(Keyspace keyspace, Settings settings, PendingChanges changes) {
@@ -33,7 +36,10 @@ public final class HeldLocks {
     locks = keyspace.locks();
   }
 
-  /** Holds exactly this shard; false when another thread has held it for too long. */
+  /**
+   * Locks this shard and releases all others. Returns false if another thread has held it for too
+   * long.
+   */
   public boolean hold(int shard) {
     if (single == shard) {
       return true;
@@ -47,28 +53,30 @@ public final class HeldLocks {
   }
 
   /**
-   * Holds exactly these shards.
+   * Locks these shards and releases all others.
    *
-   * @param mayReach whether the command may turn out to need more ({@link #holdMore})
-   * @return false when another thread has held one, or the right to need more, for too long
+   * @param mayReach whether the command may need further shards for undeclared keys ({@link
+   *     #holdMore})
+   * @return false if the wait for a lock, or for the permit for undeclared keys, timed out
    */
   public boolean holdAll(long shards, boolean mayReach) {
     return lock(shards, mayReach, timeoutNanos());
   }
 
-  /** Holds exactly these shards, however long that takes. */
+  /** Locks these shards and releases all others, waiting without a timeout. */
   public void awaitAll(long shards) {
     awaitAll(shards, false);
   }
 
-  /** As {@link #holdAll}, however long that takes. */
+  /** Locks shards like {@link #holdAll}, but waits without a timeout. */
   public void awaitAll(long shards, boolean mayReach) {
     lock(shards, mayReach, Long.MAX_VALUE);
   }
 
   private boolean lock(long shards, boolean mayReach, long timeoutNanos) {
     release();
-    // A thread that replaces all data, and replays a log for it, has the right already.
+    // A thread that reloads all data from the append log already holds the permit for undeclared
+    // keys.
     if (mayReach && !locks.hasUndeclaredAccess()) {
       if (!locks.beginUndeclaredAccess(timeoutNanos)) {
         return false;
@@ -105,17 +113,17 @@ public final class HeldLocks {
     }
   }
 
-  /** Whether it holds the lock of a client's command that has one key. */
+  /** Whether the held lock was taken for a client's single-key command. */
   public boolean isForOneKey() {
     return single != NONE;
   }
 
-  /** The shards that are held. */
+  /** Returns the locked shards as a bit mask. */
   public long held() {
     return single == NONE ? set : set | 1L << single;
   }
 
-  /** Releases all locks, once the listeners know what has changed under them. */
+  /** Delivers pending key changes to the listeners, then releases all locks. */
   public void release() {
     changes.deliver();
     int shard = single;

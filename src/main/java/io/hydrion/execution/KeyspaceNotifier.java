@@ -20,7 +20,10 @@ final class KeyspaceNotifier {
     this.pubSub = pubSub;
   }
 
-  /** Publishes notices in order; no shard's lock is held. */
+  /**
+   * Publishes the keyspace events and messages that a command has queued, in order. No shard lock
+   * is held.
+   */
   void publish(Worker worker, List<PostCommandTasks.Notice> notices) {
     for (PostCommandTasks.Notice notice : notices) {
       switch (notice) {
@@ -78,7 +81,7 @@ final class KeyspaceNotifier {
     pubSub.notify(worker, channel, payload, isReplayed);
   }
 
-  /** Names with their lengths: {@code 1:a,2:bc}. */
+  /** Encodes field names with length prefixes, as in {@code 1:a,2:bc}. */
   private static byte[] names(List<byte[]> fields) {
     ByteArrayOutputStream all = new ByteArrayOutputStream();
     for (byte[] field : fields) {

@@ -19,7 +19,7 @@ public final class LocalExpiries {
   private final Keyspace keyspace;
   private final Set<DatabaseKey> keys = ConcurrentHashMap.newKeySet();
 
-  /** The keys that are still to be looked at in this round; belongs to the timers' thread. */
+  /** The keys still to be checked for expiry in this cycle. Only the timer thread uses it. */
   private Iterator<DatabaseKey> round = Collections.emptyIterator();
 
   LocalExpiries(Keyspace keyspace) {
@@ -40,7 +40,7 @@ public final class LocalExpiries {
         });
   }
 
-  /** The next key to look at; null at the end of each round. */
+  /** Returns the next key to check for expiry, or null at the end of each cycle. */
   public @Nullable DatabaseKey next() {
     if (round.hasNext()) {
       return round.next();
@@ -53,7 +53,7 @@ public final class LocalExpiries {
     keys.remove(key);
   }
 
-  /** Forgets all keys: they expire like all others now. */
+  /** Stops tracking all keys, because normal expiry now covers them. */
   public void clear() {
     if (!keys.isEmpty()) {
       keys.clear();

@@ -22,22 +22,32 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LongCommands {
   /*
-   * Commands that may reach for undeclared keys run one at a time anyway (ShardLocks). They have a
-   * thread to themselves: several would only wake each other up, which costs more than most scripts.
+   * Commands that may access undeclared keys run one at a time anyway (see ShardLocks), so they get
+   * a single dedicated thread. Several threads would only wake each other up, which costs more than
+   * most scripts.
    */
-  /** How many may run at once; each client has at most one here, and the rest are queued. */
+  /**
+   * The number of long commands that may run at once; the rest are queued. Each client runs at most
+   * one at a time.
+   */
   private static final int THREADS = Math.max(4, Runtime.getRuntime().availableProcessors());
 
   private static final long IDLE_SECONDS = 10;
   private static final long CLOSE_SECONDS_MAX = 1;
 
-  /** The maximum number of commands that a client's turn may have. */
+  /** The maximum number of commands in one client's batch. */
   private static final int COMMANDS_MAX = 64;
 
-  /** How long a reply may wait for those to the client's next commands. */
+  /**
+   * How long a reply may be delayed so that it is sent together with the client's following
+   * replies.
+   */
   private static final long REPLY_DELAY_NANOS = 200_000;
 
-  /** Larger replies are sent by themselves, which saves two copies. */
+  /**
+   * Replies above this size are sent separately instead of being concatenated, which saves two
+   * copies.
+   */
   private static final int JOINED_MAX = 64 * 1024;
 
   private final ServerContext context;
@@ -61,14 +71,14 @@ public final class LongCommands {
             TimeUnit.SECONDS,
             new LinkedBlockingQueue<>(),
             Thread.ofPlatform().name(name, 0).daemon().factory(),
-            new ThreadPoolExecutor.DiscardPolicy()); // only when the server has been closed
+            new ThreadPoolExecutor.DiscardPolicy()); // tasks are rejected only after shutdown
     pool.allowCoreThreadTimeOut(true);
     return pool;
   }
 
   /**
-   * A client's commands that run one after the other on another thread while the client waits. They
-   * share the way there and back, which costs more than a short script.
+   * A batch of one client's commands that run in order on another thread while the client waits.
+   * Batching amortizes the thread handoff, which costs more than a short script.
    */
   public final class Turn {
     private final Session session;
@@ -81,8 +91,8 @@ public final class LongCommands {
     }
 
     /**
-     * Adds a command that has passed the checks; false when it has to wait for the client's next
-     * turn.
+     * Adds a validated command to this batch. Returns false if it has to wait for the client's next
+     * batch.
      */
     boolean add(Request request) {
       boolean fits =
@@ -101,7 +111,7 @@ public final class LongCommands {
   }
 
   /**
-   * Makes a client wait for a command that has passed the checks; no lock is held.
+   * Starts a batch with a validated command and blocks its client. No lock is held.
    *
    * @return null when there is no memory for a copy of the command
    */
@@ -117,7 +127,7 @@ public final class LongCommands {
   private void run(Turn turn) {
     try {
       runAll(turn);
-    } catch (RuntimeException e) { // its client would wait for ever
+    } catch (RuntimeException e) { // otherwise the client would wait forever
       turn.session.output().close(true);
       throw e;
     }
@@ -148,7 +158,8 @@ public final class LongCommands {
       replies.write(reply.array(), 0, reply.length());
       reply.release();
       long now = context.clock().nanos();
-      // Nobody waits for the next command's end to learn of this one's.
+      // Send replies and notifications now, so that they are not delayed until the next command
+      // ends.
       if (now - began > REPLY_DELAY_NANOS || !worker.changes().isEmpty()) {
         Blocking.reply(session, OwnedBytes.wrap(replies.toByteArray()), position, pending);
         replies.reset();

@@ -16,7 +16,10 @@ import io.hydrion.store.policy.MissRatioCurve;
  * command's handler. Belongs to a worker.
  */
 final class OptimisticReader {
-  /** A writer would probably interfere with a longer copy. */
+  /**
+   * The largest reply that is built without locks. A concurrent writer would probably invalidate a
+   * longer copy.
+   */
   private static final int REPLY_BYTES_MAX = 16 * 1024;
 
   private static final int HEADER_BYTES_MAX = 32;
@@ -26,7 +29,7 @@ final class OptimisticReader {
   private final WorkerStats stats;
   private final long[] stamps = new long[Keyspace.SHARDS_MAX];
 
-  /** The shards that have stamps, one bit each. */
+  /** A bit mask of the shards for which an optimistic read stamp was taken. */
   private long shards;
 
   OptimisticReader(Keyspace keyspace, WorkerStats stats) {
@@ -36,11 +39,11 @@ final class OptimisticReader {
   }
 
   /**
-   * Takes the place of locking: if {@link #read} succeeds, what the caller checks in between holds
-   * as if it had been checked under the locks.
+   * Takes optimistic read stamps instead of locks. If {@link #read} then succeeds, checks made
+   * between the two calls are as valid as under the locks.
    *
    * @param request a command whose arguments are all keys
-   * @return false if one of the shards stays locked, or the miss ratio curve has to see a key
+   * @return false if one of the shards stays locked, or a key is sampled for the miss ratio curve
    */
   boolean begin(Request request) {
     MissRatioCurve curve = stores.curve(request.db().index());
@@ -61,7 +64,7 @@ final class OptimisticReader {
     return true;
   }
 
-  /** Writes the whole reply; or nothing, and returns false. */
+  /** Writes the whole reply without locking. If that fails, writes nothing and returns false. */
   boolean read(Request request, RespWriter out) {
     int start = out.length();
     try {
@@ -76,7 +79,8 @@ final class OptimisticReader {
   }
 
   private boolean copyAll(Request request, RespWriter out) {
-    // A full buffer would be sent to the client before its content has been validated.
+    // Stay within the buffer: a full buffer would be flushed to the client before the optimistic
+    // read is validated.
     int end = Math.min(out.bytes().length, out.length() + REPLY_BYTES_MAX) - HEADER_BYTES_MAX;
     if (out.length() > end) {
       return false;

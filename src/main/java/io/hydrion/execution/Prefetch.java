@@ -52,12 +52,15 @@ public final class Prefetch {
     return slots;
   }
 
-  /** The hashes of the same keys. */
+  /** The hashes of keys at fixed positions, indexed like the batch's offsets. */
   public int[] hashes() {
     return hashes;
   }
 
-  /** Only finds the first command of a batch, whose arguments need not be in these bytes. */
+  /**
+   * Looks up only the first command of a batch, without prefetching, since its arguments may lie
+   * outside this array.
+   */
   public void findFirst(CommandBatch batch, byte[] a) {
     commands[0] = table.find(a, batch.offsets()[0], batch.lengths()[0]);
   }
@@ -66,7 +69,7 @@ public final class Prefetch {
   public void prepare(CommandBatch batch, int database, byte[] a) {
     int[] offsets = batch.offsets();
     int[] lengths = batch.lengths();
-    if (slots.length != offsets.length) { // grown by a huge command, or small again after it
+    if (slots.length != offsets.length) { // the batch's arrays have grown or shrunk
       slots = new int[offsets.length];
       hashes = new int[offsets.length];
     }
@@ -77,7 +80,7 @@ public final class Prefetch {
     @Nullable CommandSpec command = null;
     for (int i = 0, n = batch.count(); i < n; i++) {
       int at = batch.first(i);
-      // A pipeline mostly repeats one command.
+      // Reuse the previous lookup, since a pipeline mostly repeats one command.
       long name = shortName(a, offsets[at], lengths[at]);
       if (name != lastName || name == 0) {
         command = table.find(a, offsets[at], lengths[at]);
@@ -91,7 +94,7 @@ public final class Prefetch {
           && batch.argc(i) > FIRST_SCRIPT_KEY
           && keys < KEYS_MAX) {
         int key = at + FIRST_SCRIPT_KEY;
-        if (a[offsets[key - 1]] != '0') { // the number of keys
+        if (a[offsets[key - 1]] != '0') { // the script's numkeys is not 0
           touchSlots[keys] = Slots.of(a, offsets[key], lengths[key]);
           touchHashes[keys++] = (int) (SeededHash.of(a, offsets[key], lengths[key], seed) >>> 32);
         }

@@ -64,7 +64,7 @@ public final class Request extends RequestArguments {
     session = InternalSession.SESSION;
   }
 
-  /** Points at a command that is kept elsewhere. */
+  /** Points this flyweight at a queued command. */
   void point(QueuedCommand queued, Session toSession) {
     int[] argOffsets = queued.offsets();
     point(
@@ -77,7 +77,7 @@ public final class Request extends RequestArguments {
         argOffsets.length);
   }
 
-  /** Points at a command among the received bytes. */
+  /** Points this flyweight at a command in the receive buffer. */
   public void point(
       Session toSession,
       CommandSpec toCommand,
@@ -86,7 +86,8 @@ public final class Request extends RequestArguments {
       int[] argLengths,
       int at,
       int n) {
-    // Storing a reference into an old object costs a write barrier, and most stay the same.
+    // Assign only if changed: storing a reference in an old-generation object costs a GC write
+    // barrier.
     if (session != toSession) {
       session = toSession;
     }
@@ -104,8 +105,8 @@ public final class Request extends RequestArguments {
   }
 
   /**
-   * Marks the slots and hashes of the row's keys as known, indexed like the offsets. Only keys at
-   * fixed positions have been hashed, and no keys of rows that have others too.
+   * Supplies the precomputed slots and hashes of the command's keys, indexed like the argument
+   * offsets. They are used only for commands whose keys are all at fixed positions.
    */
   public void pointHashes(int[] keySlots, int[] keyHashes) {
     if (slots != keySlots) {
@@ -114,7 +115,8 @@ public final class Request extends RequestArguments {
     if (hashes != keyHashes) {
       hashes = keyHashes;
     }
-    // Only the keys at fixed positions have been hashed, and they cannot be told from the others.
+    // Precomputed hashes cover only keys at fixed positions, so commands with movable keys cannot
+    // use them.
     hashed = command.firstKey() > 0 && !command.has(CommandFlags.MOVABLEKEYS);
   }
 
@@ -152,7 +154,7 @@ public final class Request extends RequestArguments {
     }
   }
 
-  /** See {@link Worker#forgetValues}. */
+  /** Drops this request's references to stored values; see {@link Worker#forgetValues}. */
   void forgetValues() {
     for (Entry entry : entries) {
       entry.clear();
@@ -174,12 +176,12 @@ public final class Request extends RequestArguments {
     if (subcommand != null) {
       command = subcommand;
       flags = UNKNOWN;
-      hashed = false; // only the keys of the container's own row have been hashed
+      hashed = false; // the hashes were computed for the parent command's keys
     }
     return subcommand;
   }
 
-  /** The index of the shard of the key at an argument. */
+  /** Returns the shard index of the key at argument {@code i}. */
   public int shardOfKey(int i) {
     return keyspace().shardIndexOfSlot(slot(i));
   }
@@ -189,7 +191,7 @@ public final class Request extends RequestArguments {
     return database;
   }
 
-  /** The collections of that database. */
+  /** Returns the views for accessing collection values in the client's current database. */
   public CollectionViews values() {
     return database.values();
   }
@@ -199,12 +201,14 @@ public final class Request extends RequestArguments {
     return memory.budget();
   }
 
-  /** The checks of what this command may take. */
+  /** Returns the helper that checks this command's memory use against its limits. */
   public RequestMemory memory() {
     return memory;
   }
 
-  /** Makes the client wait. */
+  /**
+   * Returns the handle with which a handler makes its client wait for keys or for background work.
+   */
   public Suspension suspension() {
     return suspension;
   }
@@ -214,7 +218,7 @@ public final class Request extends RequestArguments {
     memory.checkName(length);
   }
 
-  /** Frees what the handler has needed, once it has returned. */
+  /** Releases the handler's temporary values and reserved memory after it has returned. */
   void finish() {
     values().closeDrafts();
     memory.release();
@@ -291,8 +295,9 @@ public final class Request extends RequestArguments {
   }
 
   /**
-   * Begins to name an effect of the command, which is logged in place of the command itself. The
-   * given number of arguments, including the name, must follow. May be called again for more.
+   * Begins a replacement command that is logged and replicated instead of this one. The caller must
+   * then add the given number of arguments, including the name. May be called again to log several
+   * commands.
    */
   public Effects effect(int arguments) {
     return worker.effects().named().begin(effectDatabase(), arguments);
@@ -305,7 +310,10 @@ public final class Request extends RequestArguments {
         && !command.has(CommandTrait.USES_DATABASE);
   }
 
-  /** The database that the command is logged in. Its store may be gone, or not be persisted. */
+  /**
+   * Returns the database that the command is logged in. Global commands use database 0 if a named
+   * store is selected, because that store may have been dropped or may not be persisted.
+   */
   int effectDatabase() {
     Stores stores = keyspace().stores();
     int selected = database.index();
@@ -327,7 +335,7 @@ public final class Request extends RequestArguments {
     worker.effects().asSent(this);
   }
 
-  /** Logs only the named effects of the command, whatever else it changes. */
+  /** Logs only the effects that the handler adds explicitly, whatever else the command changes. */
   public void logOnlyNamed() {
     worker.effects().named();
   }
@@ -342,7 +350,7 @@ public final class Request extends RequestArguments {
     return worker.effects().isKept();
   }
 
-  /** Counts changes without signalling them. */
+  /** Adds to the dirty counter without notifying key listeners or clients. */
   public void countChanges(long changes) {
     worker.stats().dirty += changes;
   }
@@ -374,7 +382,10 @@ public final class Request extends RequestArguments {
     }
   }
 
-  /** Ends a step: keys that expired in it are logged, each as its own record. */
+  /**
+   * Ends a scan step and unlocks its shard. Each key that expired during the step is logged as a
+   * separate record.
+   */
   public void endStep(int shard) {
     if (!worker.isNested()) {
       try {
@@ -387,9 +398,10 @@ public final class Request extends RequestArguments {
   }
 
   /**
-   * An argument as a message for {@link #publish}. It is copied only if it has to wait.
+   * Returns an argument as a message for {@link #publish}. It is copied only in a transaction or
+   * script, where publishing is deferred.
    *
-   * @throws NoMemoryException when there is no memory for that
+   * @throws NoMemoryException when there is no memory for the copy
    */
   public ByteBuffer message(int i) {
     if (!worker.isNested()) {
@@ -479,7 +491,7 @@ public final class Request extends RequestArguments {
     return key(i, entries[1]);
   }
 
-  /** The key at an argument, in the caller's entry. */
+  /** Points the caller's entry at the key at argument {@code i}, and returns it. */
   public Entry key(int i, Entry into) {
     int at = first + i;
     return hashed
@@ -488,9 +500,10 @@ public final class Request extends RequestArguments {
   }
 
   /**
-   * A key that a value links to, locked but not yet looked up. Call it before the first change.
+   * Locks and returns a key that another key's value refers to, without looking it up. Call this
+   * before the command changes anything.
    *
-   * @throws CommandError if the server's first link between slots has appeared since the command
+   * @throws CommandError if the server's first cross-slot reference was created after the command
    *     took its locks
    */
   public Entry linkedKey(ByteKey name) {
@@ -505,7 +518,10 @@ public final class Request extends RequestArguments {
     return entry;
   }
 
-  /** Whether a command with one key, whose lock is held, may need that of another shard. */
+  /**
+   * Whether a single-key command, whose lock is held, may also need another shard's lock because
+   * its value refers to a key in another slot.
+   */
   boolean mayFollowDistantLinks() {
     if (!keyspace().hasDistantLinks() || !hasFlag(CommandFlags.FOLLOWS_LINKS)) {
       return false;
@@ -544,7 +560,10 @@ public final class Request extends RequestArguments {
     return hashed ? slots[at] : Slots.of(bytes(i), offsets[at], lengths[at]);
   }
 
-  /** A command contained in the arguments of this one, from the given argument to the last. */
+  /**
+   * Returns a request for the command embedded in this one's arguments, starting at index {@code
+   * from}.
+   */
   public Request tail(CommandSpec toCommand, int from) {
     Request tail = new Request(worker);
     tail.point(session, toCommand, bytes, offsets, lengths, first + from, argc - from);
@@ -564,10 +583,10 @@ public final class Request extends RequestArguments {
   /** Receives the keys that decide where a command runs. */
   public interface Route {
     /**
-     * Takes one key.
+     * Receives one key or shard channel that is used for routing.
      *
-     * @param request the command, or one that it has queued
-     * @param argument the position of the key, or channel
+     * @param request the command, or for EXEC a queued command
+     * @param argument the position of the key or channel
      */
     void add(Request request, int argument);
   }
@@ -585,7 +604,7 @@ public final class Request extends RequestArguments {
     }
   }
 
-  /** Passes on this command; for EXEC, each of the queued ones instead. */
+  /** Passes this command to the consumer or, for EXEC, each of the queued commands. */
   public void forEachCommand(Consumer<Request> to) {
     Transaction transaction = session.transaction();
     if (transaction == null || !command.has(CommandFlags.LOCKS_QUEUED)) {
@@ -619,7 +638,7 @@ public final class Request extends RequestArguments {
   }
 
   /**
-   * A copy that outlives the read, for MULTI to queue.
+   * Returns a copy of this command that outlives the receive buffer, for MULTI to queue.
    *
    * @throws NoMemoryException when there is no memory for it
    */

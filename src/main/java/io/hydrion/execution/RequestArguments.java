@@ -18,9 +18,15 @@ import java.util.HashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** The arguments of a {@link Request}, which stay in the bytes that were received. */
+/**
+ * The arguments of a {@link Request}. They are read in place from the receive buffer, without
+ * copying.
+ */
 public abstract sealed class RequestArguments implements Arguments permits Request {
-  /** Most commands arrive in the same short array. */
+  /**
+   * The largest receive array whose ByteBuffer view is cached between commands. Most commands
+   * arrive in the same small array.
+   */
   private static final int VIEW_KEPT_MAX = 64 * 1024;
 
   byte[] bytes = Bytes.EMPTY;
@@ -30,7 +36,7 @@ public abstract sealed class RequestArguments implements Arguments permits Reque
   int argc;
   @Nullable Detached detached;
 
-  /** The same bytes, as the store takes them. */
+  /** A ByteBuffer view of the argument bytes, which is the form that the store accepts. */
   private ByteBuffer view = Buffers.EMPTY;
 
   private byte[] viewed = Bytes.EMPTY;
@@ -39,7 +45,9 @@ public abstract sealed class RequestArguments implements Arguments permits Reque
   /** Throws a {@link NoMemoryException} if a text of this many bytes is too long to be copied. */
   abstract void checkText(int length);
 
-  /** Points at {@code n} ranges of an array, whose offsets and lengths begin at an index. */
+  /**
+   * Points at {@code n} arguments in an array. Their offsets and lengths start at index {@code at}.
+   */
   final void pointAt(byte[] a, int[] argOffsets, int[] argLengths, int at, int n) {
     if (bytes != a) {
       bytes = a;
@@ -65,7 +73,10 @@ public abstract sealed class RequestArguments implements Arguments permits Reque
     }
   }
 
-  /** Adds the detached arguments of a command that is alone in its batch. */
+  /**
+   * Attaches the large arguments that the decoder holds outside the receive buffer. The command
+   * must be alone in its batch.
+   */
   public void pointDetached(RespDecoder decoder) {
     detached = new Detached(decoder);
     for (int i = 1; i < argc; i++) {
@@ -75,7 +86,10 @@ public abstract sealed class RequestArguments implements Arguments permits Reque
     }
   }
 
-  /** They are about to be released. */
+  /**
+   * Drops the references to detached large arguments, which are about to be released, and frees any
+   * copies of them.
+   */
   public void forgetDetached() {
     if (detached != null) {
       detached.copies.values().forEach(BufferPool::release);
@@ -92,7 +106,8 @@ public abstract sealed class RequestArguments implements Arguments permits Reque
   /**
    * {@inheritDoc}
    *
-   * @throws NoMemoryException when work-memory has too little left for that copy
+   * @throws NoMemoryException when work-memory has too little left to copy a large argument to the
+   *     heap
    */
   @Override
   public byte[] bytes(int i) {
@@ -111,12 +126,15 @@ public abstract sealed class RequestArguments implements Arguments permits Reque
     return view;
   }
 
-  /** An argument that has a span of its own; null for any other. */
+  /**
+   * Returns argument {@code i} if it is a large one held in its own native memory span, or null
+   * otherwise.
+   */
   public @Nullable LargeArgument largeArgument(int i) {
     return detached == null ? null : detached.decoder.detached(first + i);
   }
 
-  /** The arguments of a client's command that are not among its bytes. */
+  /** The large arguments of a command, which are held outside the receive buffer. */
   static final class Detached {
     final RespDecoder decoder;
     private final Map<Integer, byte[]> copies = new HashMap<>();
@@ -241,7 +259,10 @@ public abstract sealed class RequestArguments implements Arguments permits Reque
     return integer(i, Errors.NOT_INTEGER);
   }
 
-  /** As above, with another error. */
+  /**
+   * Parses an argument as a signed 64-bit integer, and fails with the given error message if it is
+   * not one.
+   */
   public long integer(int i, String error) {
     if (!isLong(i)) {
       throw new CommandError(error);

@@ -11,12 +11,18 @@ import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.util.Set;
 
-/** Owns the {@link Budget} of a running command, and checks what the command may take. */
+/** Owns the {@link Budget} of a running command, and checks the command against memory limits. */
 public final class RequestMemory {
-  /** A command may use this much without asking: each thread runs only one. */
+  /**
+   * The bytes that a command may use without a reservation. The total is bounded, since each thread
+   * runs one command at a time.
+   */
   private static final int UNRESERVED_MAX = 256 * 1024;
 
-  /** Requests up to this size may always wait: they take no more than their clients do anyway. */
+  /**
+   * Requests up to this size may wait for background work without reserving memory, since they are
+   * no larger than a client's fixed overhead.
+   */
   private static final int WAITING_FREE = 4096;
 
   private static final Set<String> COLLECTIONS =
@@ -46,7 +52,7 @@ public final class RequestMemory {
   }
 
   /**
-   * Copies a range to the start of an array, which is valid until the next call.
+   * Copies a range of bytes to the start of a scratch array, which is valid until the next call.
    *
    * @throws NoMemoryException when there is no memory for it
    */
@@ -72,14 +78,17 @@ public final class RequestMemory {
     }
   }
 
-  /** What the handler had reserved when it made its client wait. */
+  /**
+   * Returns and resets the number of bytes that the handler had reserved when it started background
+   * work.
+   */
   long takeHandedOver() {
     long taken = handedOverBytes;
     handedOverBytes = 0;
     return taken;
   }
 
-  /** Gives all back, once the handler has returned. */
+  /** Releases all memory reserved by the command, after its handler has returned. */
   void release() {
     if (isBudgetUsed) {
       isBudgetUsed = false;
@@ -106,8 +115,7 @@ public final class RequestMemory {
         && !request.isReplaying()) {
       throw NoMemoryException.forWork(0);
     }
-    if (request.byteCount()
-        > UNRESERVED_MAX) { // its keys are copied for watchers, events and the like
+    if (request.byteCount() > UNRESERVED_MAX) { // key names get copied, e.g. for WATCH and events
       request.keys((i, flags) -> checkName(request.length(i)));
       if (request.command().has(CommandFlags.DENYOOM)
           && COLLECTIONS.contains(request.command().group())) {
@@ -124,16 +132,20 @@ public final class RequestMemory {
     }
   }
 
-  /** An element is loaded through a buffer, also when the server has filled up since. In bytes. */
+  /**
+   * Returns the maximum length of a collection element in bytes. An element must fit into a buffer
+   * when it is loaded again, even if the server is full by then.
+   */
   public long elementLengthMax() {
     return request.isCopying() ? Long.MAX_VALUE : worker.context().budget().work().limit() / 2;
   }
 
   /**
-   * Refuses a command that may grow the data beyond maxmemory, as in Redis, when it would not load
-   * again. The margin lets consumers drain a full server.
+   * Refuses a command when the dataset is too large to be loaded again. This covers commands that,
+   * as in Redis, may grow the data beyond maxmemory. A margin still lets consumers drain a full
+   * server.
    *
-   * @throws NoMemoryException in that case
+   * @throws NoMemoryException if the command is refused
    */
   public void checkDataLimit() {
     MemoryBudget server = worker.context().budget();
@@ -144,10 +156,10 @@ public final class RequestMemory {
   }
 
   /**
-   * Refuses a key, a field that expires or an option of this length if it takes more than an eighth
-   * of work-memory. Such names are copied where nothing may fail any more.
+   * Refuses a key name, expiring hash field or option that is longer than an eighth of work-memory,
+   * because such names are later copied at points where failure is not allowed.
    *
-   * @throws NoMemoryException in that case
+   * @throws NoMemoryException if the name is too long
    */
   public void checkName(int length) {
     if (length > Heap.UNCHECKED_MAX

@@ -26,9 +26,9 @@ import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 
 /**
- * What all parts of a server share. Everything in it is thread-safe.
+ * The services shared by all parts of a server. All of them are thread-safe.
  *
- * @param disk encrypts, if the server's files are encrypted
+ * @param disk file access, with encryption if that is enabled
  */
 public record ServerContext(
     Settings settings,

@@ -25,11 +25,14 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What named stores add before and after a handler, under its locks. Belongs to a worker, and is
- * only used once there is a store.
+ * Applies the rules of named stores (limits, default TTL, compression, disk tier) before and after
+ * a handler, under its locks. Belongs to a worker, and is used only once a store exists.
  */
 public final class StoreRules {
-  /** Commands that look at no value: they ignore, delete or replace it. So does a plain SET. */
+  /**
+   * Commands that never need a value loaded from disk, because they ignore, delete or replace it.
+   * The same holds for a plain SET.
+   */
   private static final Set<String> KEY_ONLY =
       Set.of(
           "del",
@@ -54,7 +57,9 @@ public final class StoreRules {
           "object|freq",
           "object|idletime");
 
-  /** Writes that Redis allows when memory is full, although they can add to it without end. */
+  /**
+   * Writes that Redis allows when memory is full, although they can grow memory use without bound.
+   */
   private static final Set<String> GROWING =
       Set.of("rename", "renamenx", "smove", "xreadgroup", "xclaim", "xautoclaim");
 
@@ -69,12 +74,12 @@ public final class StoreRules {
   private final Entry entry = new Entry();
 
   /**
-   * The keys that the running command has written in stores that have rules for them, and whether
-   * each is to expire.
+   * The keys that the running command has written in stores with a default TTL or compression, each
+   * mapped to whether it should get the default TTL.
    */
   private Map<DatabaseKey, Boolean> written = new LinkedHashMap<>();
 
-  /** What has to be read before the last command that {@link #needsDisk} can run. */
+  /** The keys to load from disk before the command last checked by {@link #needsDisk} can run. */
   private List<Wanted> wanted = new ArrayList<>();
 
   private long wantedBytes;
@@ -82,7 +87,7 @@ public final class StoreRules {
   /** Whether the running command has brought a value into memory. */
   private boolean hasLoaded;
 
-  /** How much of that it has done under its locks. */
+  /** The bytes that the running command has loaded from disk while holding its locks. */
   private long loadedBytes;
 
   /**
@@ -92,10 +97,11 @@ public final class StoreRules {
    */
   public record Wanted(int database, byte[] key, boolean withValue, boolean isAhead) {
     /**
-     * Reads those of some keys that are on disk, up to {@link #loadMax}. The caller holds no lock.
+     * Loads any of the given keys that are on disk, up to {@link #loadMax} bytes. The caller holds
+     * no lock.
      *
-     * @param aheadMax from how many bytes on it reads no more for later commands
-     * @return the memory that this has taken
+     * @param aheadMax the byte count after which keys of later pipelined commands are skipped
+     * @return the memory taken by the loaded keys, in bytes
      */
     public static long prefetch(ServerContext context, List<Wanted> keys, long aheadMax) {
       long bytes = 0;
@@ -122,7 +128,7 @@ public final class StoreRules {
   }
 
   /**
-   * Prepares a command.
+   * Checks a command against its store's permissions and limits before it runs.
    *
    * @throws CommandError if it cannot run
    */
@@ -151,7 +157,8 @@ public final class StoreRules {
     if (failure != null && wouldPileUp(request, tier)) {
       throw failure;
     } else if (!request.command().hasOneKey()) {
-      // A key that came into the index later would move the others under the handler.
+      // Bring all of the command's keys into the in-memory index now. Inserting one later could
+      // move entries that the handler is using.
       request.keys(
           (i, flags) -> {
             Partition in = partitionOf(request, i);
@@ -163,7 +170,10 @@ public final class StoreRules {
     }
   }
 
-  /** Whether a write would add to much memory that only a working disk can free. */
+  /**
+   * Whether a write would add to an already large backlog in memory that can only be freed by
+   * writing to the disk tier.
+   */
   private boolean wouldPileUp(Request request, Stores.Tier tier) {
     if (request.command().keySpecs().isEmpty()) {
       return false;
@@ -202,8 +212,8 @@ public final class StoreRules {
   }
 
   /**
-   * Whether a client's command has to wait, because keys are on disk or its store has outrun the
-   * disk; its locks are held. Once it has waited, it runs whatever has happened meanwhile.
+   * Whether a client's command must wait because its keys are on disk, or because its store is
+   * written faster than the disk can absorb. Its locks are held. A command waits at most once.
    */
   boolean needsDisk(Request request) {
     Session session = request.session();
@@ -246,12 +256,12 @@ public final class StoreRules {
     }
   }
 
-  /** Adds the keys of a later command of the pipeline to those that are wanted. */
+  /** Adds the keys of a later pipelined command to the keys to prefetch from disk. */
   public void wantAhead(Request request) {
     request.keys((i, flags) -> want(request, i, true));
   }
 
-  /** Removes and returns the keys that are wanted. */
+  /** Removes and returns the keys to prefetch from disk. */
   public List<Wanted> takeWanted() {
     List<Wanted> taken = wanted;
     wanted = new ArrayList<>();
@@ -267,20 +277,26 @@ public final class StoreRules {
       try {
         hasLoaded |= Wanted.prefetch(worker.context(), takeWanted(), 0) > 0;
       } catch (TierException | NoMemoryException e) {
-        // The command will get the error.
+        // Ignore the failed prefetch: the command reports the error when it loads the key itself.
       }
     }
   }
 
-  /** From how many bytes on one command loads no more values: they would displace other stores. */
+  /**
+   * Returns the maximum number of bytes that one command may load from disk. More would displace
+   * the data of other stores.
+   */
   public static long loadMax(ServerContext context, int database) {
     long limit = context.keyspace().stores().options(database).maxmemory();
     return Math.max(limit, context.budget().smallShare());
   }
 
-  /** Gives a record that a command has found its value, if that is on disk and needed. */
+  /**
+   * Loads the value of a key that a command has looked up, if the value is on disk and the command
+   * needs it.
+   */
   void load(Request request, ColdKeys cold, Entry found) {
-    // Commands for strings only look at the type of other values.
+    // String commands do not load values of other types, since they only check the type.
     if (found.isCold()
         && needsValue(request)
         && (found.isString() || !request.command().group().equals("string"))) {
@@ -301,7 +317,7 @@ public final class StoreRules {
     String group = request.command().group();
     if (request.command().has(CommandFlags.READONLY)
         && (group.equals("string") || group.equals("bitmap"))) {
-      ColdRecord.pointAtDecompressed(found); // a copy, which these commands only read
+      ColdRecord.pointAtDecompressed(found); // a temporary copy suffices for reads
     } else {
       partition
           .copier()
@@ -326,7 +342,9 @@ public final class StoreRules {
   }
 
   /**
-   * @param mayTakeLong if not, whatever would is left to the threads of the tier
+   * Moves a store's values to disk until it is within its memory limit.
+   *
+   * @param mayTakeLong if false, slow work is left to the disk tier's threads
    */
   void demote(NamedStore store, boolean mayTakeLong) {
     Stores.Tier tier = stores.tier();
@@ -355,13 +373,17 @@ public final class StoreRules {
 
   // ---- written keys
 
-  /** When a key expires that a command writes without an expiry. */
+  /**
+   * Returns the expiry time for a key that is written without one, from its store's default TTL.
+   */
   long defaultExpiry(Request request, NamedStore store) {
     long ttl = store.ttlMillis();
     return ttl == 0 || request.isReplaying() ? Partition.NEVER : worker.nowMillis() + ttl;
   }
 
-  /** Notes a key for {@link #finish}. */
+  /**
+   * Records a written key, so that {@link #finish} applies its store's default TTL and compression.
+   */
   void written(NamedStore store, Entry key) {
     if (store.ttlMillis() > 0 || store.options().compression() != StoreOptions.Compression.NONE) {
       written.put(keyOf(store.database(), key), true);
@@ -377,7 +399,10 @@ public final class StoreRules {
     return new DatabaseKey(database, new ByteKey(key.copyKey()));
   }
 
-  /** Applies the settings of their stores to the keys that a command has written and logged. */
+  /**
+   * Applies each store's default TTL and compression to the keys that a command has written and
+   * logged.
+   */
   public void finish(Request request) {
     if (written.isEmpty()) {
       return;
@@ -401,7 +426,8 @@ public final class StoreRules {
             curve.changed(entry.hash(), bytes, entry.expireAt(), worker.nowMillis());
           }
         } catch (NoMemoryException full) {
-          // The command has succeeded. The key stays as it is until its next write.
+          // The command has already succeeded, so ignore the lack of memory. The key's next write
+          // applies the store's settings.
         }
       }
     }

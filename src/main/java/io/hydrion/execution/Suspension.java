@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 
 /** How a running command makes its client wait: for keys, or for work on another thread. */
 public final class Suspension {
-  /** What a client that found nothing to take is to wait for. */
+  /** The keys, command and timeout of a client that is about to block. */
   record Wait(
       List<DatabaseKey> keys,
       QueuedCommand command,
@@ -62,10 +62,9 @@ public final class Suspension {
   }
 
   /**
-   * As above.
+   * Blocks the client on a range of keys, and replaces some arguments for the retry.
    *
-   * @param rewritten gives a new value for an argument when the command is run again; null:
-   *     unchanged
+   * @param rewritten returns an argument's new value for the retry, or null to keep it
    */
   public void block(
       int firstKey,
@@ -117,15 +116,19 @@ public final class Suspension {
     await(task, then, () -> {});
   }
 
-  /** As above; {@code last} runs in any case, once the reply counts as the client's memory. */
+  /**
+   * Makes the client wait for a background task, then finishes the command with {@code then}.
+   * {@code last} always runs, after the reply has been charged to the client's memory.
+   */
   public void await(Runnable task, CommandHandler then, Runnable last) {
     waits = true;
     work = new Work(task, then, last, false);
   }
 
   /**
-   * As above, where {@code then} makes the change of a write command. It waits while writes are
-   * paused, and does not run if they have been refused meanwhile, as on a new replica.
+   * Makes the client wait for a background task, after which {@code then} performs a write. {@code
+   * then} waits while writes are paused, and is skipped if they are no longer allowed, e.g. because
+   * the server has become a replica.
    */
   public void awaitToWrite(Runnable task, CommandHandler then, Runnable last) {
     waits = true;
@@ -133,10 +136,10 @@ public final class Suspension {
   }
 
   /**
-   * An argument for the task of {@link #await}, which must not change it. It lies in the copy that
-   * a waiting command needs anyway.
+   * Returns an argument that stays valid for the task of {@link #await}, which must not modify it.
+   * It is a view into the copy of the command that is kept while the client waits.
    *
-   * @throws NoMemoryException when there is no memory for that
+   * @throws NoMemoryException when there is no memory for the copy
    */
   public ByteBuffer retain(int i) {
     QueuedCommand copy = request.queue();
@@ -144,7 +147,7 @@ public final class Suspension {
     return ByteBuffer.wrap(copy.bytes()).slice(copy.offsets()[i], request.length(i));
   }
 
-  /** The copy that {@link #retain} has made. */
+  /** Returns the copy of the command made by {@link #retain}, or null if there is none. */
   @Nullable QueuedCommand retained() {
     return retained;
   }
@@ -154,12 +157,15 @@ public final class Suspension {
     return waits;
   }
 
-  /** What the client is to wait for; null when it is already waiting, or waits for work. */
+  /**
+   * Returns the keys and timeout to block on, or null if the client is already blocked or waits for
+   * background work.
+   */
   @Nullable Wait waitForKeys() {
     return wait;
   }
 
-  /** The work that the client is to wait for; null: none. */
+  /** Returns the background work that the client must wait for, or null if there is none. */
   @Nullable Work work() {
     return work;
   }

@@ -56,11 +56,10 @@ public final class Transactions {
   }
 
   /**
-   * Queues a command.
+   * Queues a command in a transaction.
    *
-   * @return false when there is no memory for it; no reply has been written then
+   * @return false if there is no memory for it, in which case no reply has been written
    */
-  // only the session's own thread writes it
   public boolean add(Session session, Transaction transaction, Request request) {
     if (request.command().fullName().equals("select")) {
       select(transaction, request);
@@ -72,7 +71,8 @@ public final class Transactions {
       return false;
     }
     if (request.byteCount()
-        > LARGE) { // its query buffer is about to be released, and must not count too
+        // The query buffer is about to be released. Do not count the command there as well.
+        > LARGE) {
       session.buffers().queryCapacity =
           Math.max(0, session.buffers().queryCapacity - request.byteCount());
     }
@@ -187,7 +187,8 @@ public final class Transactions {
         out.nilArray();
       } else {
         watches.unwatchAll(session);
-        if (request.isWrite() && transaction.memory() > LARGE) { // at once, not by doubling
+        // Size the journal buffer once, not by doubling.
+        if (request.isWrite() && transaction.memory() > LARGE) {
           request.worker().effects().tryReserve(transaction.memory());
         }
         run(request.worker(), session, transaction, out);

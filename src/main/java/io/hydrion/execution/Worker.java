@@ -24,13 +24,19 @@ import org.jspecify.annotations.Nullable;
  * locks, and the counters. Belongs to that thread; others only read the counters.
  */
 public final class Worker implements MessageSender {
-  /** A receiver with more unsent bytes slows the publishers of large messages. */
+  /**
+   * A subscriber with more than this many unsent bytes applies backpressure to publishers of large
+   * messages.
+   */
   private static final int BACKLOG_BYTES = 1 << 20;
 
   /** How often to call {@link #forgetValues} for an idle worker. */
   public static final long FORGET_MILLIS = 1000;
 
-  /** How often a busy worker calls it by itself: another may be waiting for a slab to be freed. */
+  /**
+   * How often a busy worker calls {@link #forgetValues} itself, since another thread may be waiting
+   * for a slab to be freed.
+   */
   private static final long BUSY_FORGET_MILLIS = 5;
 
   private final ServerContext context;
@@ -56,7 +62,10 @@ public final class Worker implements MessageSender {
   private @Nullable RespWriter servingOut;
   private long nowMillis;
 
-  /** When the first command within the current one asked for the time; 0: none has. */
+  /**
+   * The time in microseconds that all commands of the current script or transaction see, or 0 until
+   * one of them reads it.
+   */
   private long nestedMicros;
 
   /** How long the queries within the current command have taken. */
@@ -65,10 +74,13 @@ public final class Worker implements MessageSender {
   private @Nullable Session current;
   private final List<OwnedBytes> ownMessages = new ArrayList<>();
 
-  /** Which of the replies in {@link #out} have to wait for replicas; null: none. */
+  /**
+   * The replies in {@link #out} that must wait for replica acknowledgement, or null if there are
+   * none.
+   */
   private @Nullable PendingReplies pendingReplies;
 
-  /** The same for the reply in {@link #servingOut}. */
+  /** The replica acknowledgement that the reply in {@link #servingOut} must wait for, or null. */
   private @Nullable PendingReplies servedUnconfirmed;
 
   /** Whether messages to the current client are held until its reply has been written. */
@@ -82,10 +94,16 @@ public final class Worker implements MessageSender {
   private @Nullable StoreRules storeRules;
   private long forgotMillis;
 
-  /** That of the running script or transaction; null outside a cluster, or if that was down. */
+  /**
+   * The cluster state captured when the running script or transaction began. Null if there is none,
+   * e.g. outside a cluster or if the cluster was down.
+   */
   public CommandInterceptor.@Nullable Admission admission;
 
-  /** Long commands of the current client that are about to start; null: none. */
+  /**
+   * The current client's batch of long-running commands that is about to be handed to another
+   * thread, or null.
+   */
   private LongCommands.@Nullable Turn longTurn;
 
   /** A worker for a thread that runs commands of clients. */
@@ -150,7 +168,7 @@ public final class Worker implements MessageSender {
     return batch;
   }
 
-  /** Scans the batch before it runs. */
+  /** Returns the prefetcher, which scans a batch of commands before it runs. */
   public Prefetch prefetch() {
     return prefetch;
   }
@@ -188,7 +206,7 @@ public final class Worker implements MessageSender {
     return events;
   }
 
-  /** The effects of its commands on keys. */
+  /** Returns the collector of this worker's changes for the append log and the replicas. */
   public Effects effects() {
     return effects;
   }
@@ -204,8 +222,8 @@ public final class Worker implements MessageSender {
   }
 
   /**
-   * The time in us since the epoch. Commands that run within another all get the same, until a
-   * script has been running for so long that the server is busy: it may be waiting for a deadline.
+   * Returns the time in microseconds since the epoch. The time is frozen within a script or
+   * transaction until the server becomes BUSY, since the script may be looping until a deadline.
    */
   public long nowMicros() {
     if (depth == 0 || (context.flags().restrictions() & ServerFlags.BUSY) != 0) {
@@ -223,7 +241,7 @@ public final class Worker implements MessageSender {
     }
   }
 
-  // ---- turns of clients
+  // ---- running a client's batch
 
   /**
    * Starts running a client's commands; {@link #end} must follow.
@@ -252,7 +270,7 @@ public final class Worker implements MessageSender {
     timer.begin(sinceNanos);
   }
 
-  /** How many commands have run since the turn of the current client began. */
+  /** Returns the number of commands that have run in the current client's batch. */
   public long commandsInTurn() {
     return stats.commands - commandsBeforeTurn;
   }
@@ -272,7 +290,10 @@ public final class Worker implements MessageSender {
     pendingReplies = null;
   }
 
-  /** Ends what {@link #begin} began. */
+  /**
+   * Ends the batch started by {@link #begin}: releases the locks and commits staged journal
+   * records.
+   */
   public void end() {
     try {
       timer.end();
@@ -315,23 +336,26 @@ public final class Worker implements MessageSender {
   }
 
   /**
-   * Ends a client's turn once its commands have run for this long; by default a turn never ends.
+   * Sets how long one client's commands may run before the thread serves other clients. Unlimited
+   * by default.
    */
   public void setTimeSliceNanos(long ns) {
     timer.setTimeSliceNanos(ns);
   }
 
-  /** Ends the current client's turn: the commands after the running one are left for later. */
+  /**
+   * Ends the current client's time slice: the commands after the running one are left for later.
+   */
   public void endTurn() {
     timer.endTurn();
   }
 
-  /** When the last turn ended, by the clock's nanoseconds. */
+  /** Returns when the last time slice ended, on the nanosecond clock. */
   public long timeSliceEndedNanos() {
     return timer.lastNanos();
   }
 
-  /** Whether the remaining commands have to wait for another turn. */
+  /** Whether the client's remaining commands have to wait for its next time slice. */
   public boolean isTimeSliceOver() {
     return timer.isTimeSliceOver();
   }
@@ -348,7 +372,8 @@ public final class Worker implements MessageSender {
   }
 
   /**
-   * Whether a large value may go straight to the reply's sink: it is read, and no reply is held.
+   * Whether a large value may be written straight to the connection: the command is read-only, and
+   * the server does not hold back replies.
    */
   public boolean mayReplyDirectly() {
     CommandSpec command = running();
@@ -360,7 +385,7 @@ public final class Worker implements MessageSender {
     return inputBytes;
   }
 
-  /** How much space its buffer has after {@link #inputBytes}, in bytes. */
+  /** Returns the free space in the current client's input buffer, in bytes. */
   public int inputFree() {
     return inputFree;
   }
@@ -385,7 +410,7 @@ public final class Worker implements MessageSender {
     return nested.get(depth++);
   }
 
-  /** Ends what {@link #beginNested} began. */
+  /** Leaves the nesting level entered by {@link #beginNested}. */
   public void endNested() {
     nested.get(--depth).clear();
     if (depth == 0) {
@@ -414,7 +439,7 @@ public final class Worker implements MessageSender {
     return serving;
   }
 
-  /** Where retried commands of waiting clients reply. */
+  /** Returns the writer for the replies of blocked clients' retried commands. */
   RespWriter servingOut() {
     RespWriter writer = servingOut;
     if (writer == null) {
@@ -427,9 +452,9 @@ public final class Worker implements MessageSender {
   // ---- replies that wait for replicas
 
   /**
-   * Records that the latest reply tells of what replicas have to confirm.
+   * Marks the latest reply as held until replicas have acknowledged the given replication offset.
    *
-   * @param written where it begins, counted from the writer's first byte
+   * @param written where the reply begins, counted from the writer's first byte
    */
   void holdReply(RespWriter to, long written, long offset, boolean isChange, boolean needsAll) {
     boolean isServed = to == servingOut;
@@ -446,8 +471,8 @@ public final class Worker implements MessageSender {
   }
 
   /**
-   * Returns which of the replies in {@link #out} have to wait for replicas, null when none has, and
-   * forgets it.
+   * Returns and clears the record of which replies in {@link #out} must wait for replicas. Returns
+   * null if none must.
    */
   public @Nullable PendingReplies takePendingReplies() {
     PendingReplies taken = pendingReplies;
@@ -481,7 +506,7 @@ public final class Worker implements MessageSender {
       try {
         ownMessages.forEach(this::writeMessage);
       } finally {
-        ownMessages.clear(); // none is released twice
+        ownMessages.clear(); // so that no message is released twice
       }
     }
   }

@@ -4,11 +4,14 @@ import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 
 /**
- * Workers for threads that run a command now and then: making one takes longer than most commands.
- * Thread-safe.
+ * A pool of workers for threads that run commands only occasionally, since creating a worker takes
+ * longer than most commands. Thread-safe.
  */
 public final class WorkerPool {
-  /** More than these are only needed at once when many threads wait for the same keys. */
+  /**
+   * The maximum number of idle workers kept. More are needed only when many threads wait for the
+   * same keys.
+   */
   private static final int KEPT_MAX = Math.max(8, 2 * Runtime.getRuntime().availableProcessors());
 
   private final ServerContext context;
@@ -18,7 +21,7 @@ public final class WorkerPool {
     this.context = context;
   }
 
-  /** A worker for the calling thread, until it gives it back. */
+  /** Borrows a worker for the calling thread, which must release it afterwards. */
   public Worker take() {
     Worker kept = idle.poll();
     return kept == null ? new Worker(context) : kept;
@@ -30,7 +33,7 @@ public final class WorkerPool {
     }
   }
 
-  /** See {@link Worker#forgetValues}. */
+  /** Calls {@link Worker#forgetValues} on all idle workers. */
   void forgetValues() {
     for (int i = idle.size(); i > 0; i--) {
       Worker worker = idle.poll();

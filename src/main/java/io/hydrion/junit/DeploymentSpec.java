@@ -8,11 +8,16 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** What all the annotations of a test class ask for. Equal ones can share their servers. */
+/**
+ * The merged {@link HydrionTest} configuration of a test class. Classes with equal specs can share
+ * their servers.
+ */
 record DeploymentSpec(List<String> directives, int shards, int replicas, boolean hasTls) {
   /**
-   * @param classes a test class after those that enclose it
-   * @return the farthest first
+   * Collects the {@link HydrionTest} annotations that apply to a test class.
+   *
+   * @param classes the enclosing classes, followed by the test class
+   * @return the annotations, from the most distant to the nearest
    */
   static List<HydrionTest> annotations(List<Class<?>> classes) {
     List<HydrionTest> found = new ArrayList<>();
@@ -45,7 +50,8 @@ record DeploymentSpec(List<String> directives, int shards, int replicas, boolean
     int replicas = 0;
     boolean hasTls = false;
     for (HydrionTest annotation : annotations) {
-      directives.removeAll(List.of(annotation.value())); // a user cannot be declared twice
+      // Drop duplicates: an ACL user cannot be declared twice.
+      directives.removeAll(List.of(annotation.value()));
       directives.addAll(List.of(annotation.value()));
       shards = annotation.shards() != 0 ? annotation.shards() : shards;
       replicas = annotation.replicas() != 0 ? annotation.replicas() : replicas;
@@ -54,12 +60,12 @@ record DeploymentSpec(List<String> directives, int shards, int replicas, boolean
     return new DeploymentSpec(List.copyOf(directives), shards, replicas, hasTls);
   }
 
-  /** Whether its directives declare ACL users. */
+  /** Whether the configuration declares ACL users. */
   boolean hasUsers() {
     return directives.stream().anyMatch(line -> line.matches("(?is)\\s*(user|aclfile)\\s.*"));
   }
 
-  /** The same with at least one replica, since a single server has no Sentinel. */
+  /** Returns this spec with at least one replica, since a single server has no Sentinel. */
   DeploymentSpec withSentinel() {
     if (shards > 0) {
       throw new IllegalStateException(

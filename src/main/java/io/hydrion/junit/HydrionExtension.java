@@ -37,15 +37,17 @@ public final class HydrionExtension
   private static final Set<Class<?>> PARAMETERS =
       Set.of(LocalDeployment.class, Hydrion.class, HydrionClient.class, Store.class);
 
-  /** Held during a test, so that no other one resets its servers. */
+  /**
+   * One lock per deployment, held during a test so that a parallel test does not reset its servers.
+   */
   private static final Map<LocalDeployment, Lock> TURNS =
       Collections.synchronizedMap(new WeakHashMap<>());
 
-  /** JUnit calls this. */
+  /** Creates the extension. Called by JUnit. */
   public HydrionExtension() {}
 
   @Override
-  @SuppressWarnings("LockNotBeforeTry") // afterEach unlocks it, whatever fails
+  @SuppressWarnings("LockNotBeforeTry") // afterEach always releases the lock
   public void beforeEach(ExtensionContext context) {
     LocalDeployment deployment = deployment(context);
     Lock turn = TURNS.computeIfAbsent(deployment, any -> new ReentrantLock());
@@ -61,7 +63,8 @@ public final class HydrionExtension
     }
   }
 
-  // Before JUnit 5.13, a store does not close its contents.
+  // Close the deployment explicitly: before JUnit 5.13, an extension store does not close its
+  // contents.
   @Override
   public void afterAll(ExtensionContext context) {
     if (context.getStore(NAMESPACE).remove(spec(context)) instanceof LocalDeployment own) {
@@ -89,7 +92,7 @@ public final class HydrionExtension
     return type == Store.class ? server.store() : server;
   }
 
-  @SuppressWarnings("deprecation") // its replacement computeIfAbsent requires JUnit 6
+  @SuppressWarnings("deprecation") // getOrComputeIfAbsent's replacement requires JUnit 6
   private static LocalDeployment deployment(ExtensionContext context) {
     LocalDeployment bean = usesSpring(context) ? SpringSupport.deployment(context) : null;
     if (bean != null) {
@@ -108,7 +111,10 @@ public final class HydrionExtension
     return DeploymentSpec.of(DeploymentSpec.annotations(classes(context)));
   }
 
-  /** By name, so that no class of Spring is needed to tell. */
+  /**
+   * Whether the test uses SpringExtension. Compares class names, so that Spring need not be on the
+   * class path.
+   */
   private static boolean usesSpring(ExtensionContext context) {
     return classes(context).stream()
         .flatMap(
@@ -121,7 +127,7 @@ public final class HydrionExtension
     return lineage(context).stream().<Class<?>>map(ExtensionContext::getRequiredTestClass).toList();
   }
 
-  /** From the context of the outermost class down to this one. */
+  /** Returns the extension contexts from the outermost test class down to this context. */
   private static List<ExtensionContext> lineage(ExtensionContext context) {
     List<ExtensionContext> lineage = new ArrayList<>();
     for (ExtensionContext each = context;

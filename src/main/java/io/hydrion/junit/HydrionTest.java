@@ -33,8 +33,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * annotation of your own. The nearest directive wins, as does the nearest element that is not at
  * its default. A nested class that changes nothing uses the servers of its enclosing class.
  *
- * <p>In a test of Spring, the servers belong to the application context, and last as long as Spring
- * caches it. The properties {@code spring.data.redis.*} lead to them, and {@code LocalDeployment}
+ * <p>In a Spring test, the servers belong to the application context, and last as long as Spring
+ * caches it. The properties {@code spring.data.redis.*} point to them, and {@code LocalDeployment}
  * and {@code Hydrion} are beans. The context fails to start if another property names a different
  * Redis.
  *
@@ -46,7 +46,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @Retention(RetentionPolicy.RUNTIME)
 @ExtendWith(HydrionExtension.class)
 public @interface HydrionTest {
-  /** Directives for all servers, each as a line of a configuration file, with its quotes. */
+  /** Directives for all servers, each written and quoted like a line of a configuration file. */
   String[] value() default {};
 
   /** How many primaries a cluster has; 0: no cluster. */

@@ -29,7 +29,7 @@ final class RedisAddressCheck {
           "(?i).*redisson\\.(file|config)|.*(redis|valkey|jetcache\\.remote).*[.-]"
               + "(hosts?|host-?name|nodes|sentinels|address(es)?)|jetcache\\.remote\\..*\\.cluster");
 
-  /** Its group has the addresses, without the login. */
+  /** Matches a Redis URL. Group 1 captures the addresses, without credentials. */
   private static final Pattern REDIS_URL =
       Pattern.compile("(?:redis|valkey)s?(?:-\\w+)?://(?:[^@/\\s]*@)?([\\w.:,-]*)");
 
@@ -41,7 +41,10 @@ final class RedisAddressCheck {
     this.ownAddresses = ownAddresses;
   }
 
-  /** Throws if a property leads elsewhere. The message omits values, which may hold passwords. */
+  /**
+   * Throws if a property points to a Redis other than the test's servers. The message omits values,
+   * which may hold passwords.
+   */
   void run() {
     List<String> unchecked = split(value(UNCHECKED)).toList();
     List<String> foreign =
@@ -113,7 +116,8 @@ final class RedisAddressCheck {
     try {
       return Objects.toString(environment.getProperty(name, Object.class), "").strip();
     } catch (IllegalArgumentException unresolvedPlaceholder) {
-      // Spring Boot binds such a value all the same, and a client would use the address in it.
+      // Use the raw value: Spring Boot binds it despite the unresolved placeholder, and a client
+      // would use the address in it.
       return environment.getPropertySources().stream()
           .map(source -> source.getProperty(name))
           .filter(Objects::nonNull)

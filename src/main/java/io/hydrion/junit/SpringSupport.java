@@ -44,7 +44,10 @@ final class SpringSupport implements ContextCustomizerFactory {
         : null;
   }
 
-  /** JUnit refuses a parameter that two extensions support. */
+  /**
+   * Whether Spring resolves this parameter. If so, we must not, because JUnit refuses a parameter
+   * that two extensions support.
+   */
   static boolean autowires(ParameterContext parameter, ExtensionContext context) {
     return new SpringExtension().supportsParameter(parameter, context);
   }
@@ -60,7 +63,9 @@ final class SpringSupport implements ContextCustomizerFactory {
     return annotations.isEmpty() ? null : new Customizer(DeploymentSpec.of(annotations));
   }
 
-  /** Its equality is a part of the key under which Spring caches the context. */
+  /**
+   * Adds the test servers to a Spring context. Its equality is part of Spring's context cache key.
+   */
   private record Customizer(DeploymentSpec spec) implements ContextCustomizer {
     @Override
     public void customizeContext(
@@ -88,9 +93,10 @@ final class SpringSupport implements ContextCustomizerFactory {
     private LocalDeployment start(DefaultListableBeanFactory beans, boolean needsSentinel) {
       LocalDeployment deployment = (needsSentinel ? spec.withSentinel() : spec).start();
       beans.registerSingleton(BEAN, deployment);
-      beans.registerDisposableBean(BEAN, deployment::close); // the first, so it outlasts clients
+      // Registered first, so it is closed after the clients.
+      beans.registerDisposableBean(BEAN, deployment::close);
       RootBeanDefinition primary = new RootBeanDefinition(Hydrion.class, deployment::primary);
-      primary.setScope(BeanDefinition.SCOPE_PROTOTYPE); // it changes with a failover
+      primary.setScope(BeanDefinition.SCOPE_PROTOTYPE); // the primary changes with a failover
       beans.registerBeanDefinition("hydrionTestPrimary", primary);
       return deployment;
     }
@@ -106,12 +112,12 @@ final class SpringSupport implements ContextCustomizerFactory {
     String password = deployment.password();
     properties.put(RedisAddressCheck.URL_PROPERTY, withPassword(url, password));
     boolean hasUsername = environment.containsProperty(REDIS + "username");
-    if (!hasUsers || !hasUsername) { // else the test has declared the application's user
+    if (!hasUsers || !hasUsername) { // keep the login if the test declares its own ACL users
       if (password != null) {
         properties.put(REDIS + "password", password);
       }
       if (hasUsername || environment.containsProperty(REDIS + "password")) {
-        properties.put(REDIS + "username", "default"); // without requirepass, it takes any password
+        properties.put(REDIS + "username", "default"); // accepts any password without requirepass
       }
     }
     properties.put(REDIS + "ssl.enabled", deployment.hasTls());
@@ -121,7 +127,8 @@ final class SpringSupport implements ContextCustomizerFactory {
           "spring.ssl.bundle.pem.hydrion.truststore.certificate",
           deployment.certificateFile().toUri().toString());
     }
-    // These would win over host and port. A test must not reach the application's real servers.
+    // Also override the URL and node lists, which take precedence over host and port. A test must
+    // not reach the application's real servers.
     if (environment.containsProperty(REDIS + "url")) {
       properties.put(REDIS + "url", withPassword(url, password));
     }

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * parallel query may share a budget; its count of steps is then approximate.
  */
 public final class Budget {
-  /** Counts nothing and never fails. It is for work that has another bound. */
+  /** A budget that counts nothing and never fails, for work that is bounded in some other way. */
   public static final Budget NONE = new Budget();
 
   /** {@link #spend} calls {@link #check} after this many steps. */
@@ -25,19 +25,19 @@ public final class Budget {
   private static final int BYTES_PER_STEP = 64;
 
   /**
-   * The heap is looked at this often. Its margin covers what a thread allocates meanwhile, so work
-   * that ends sooner never waits for a collection.
+   * The interval between checks of free heap. The heap's safety margin covers what a thread
+   * allocates in this time, so shorter work never waits for a garbage collection.
    */
   private static final long HEAP_CHECK_NANOS = 1_000_000;
 
   private static final long NO_LIMIT = Long.MAX_VALUE / 2;
 
-  /** Is consulted while a query runs. Its methods may block, or throw to end the query. */
+  /** Callbacks that control a running query. They may block, or throw to end the query. */
   public interface Supervisor {
-    /** Is called at each {@link Budget#check}. */
+    /** Called at each {@link Budget#check}. */
     void check();
 
-    /** Is called before the budget takes more work-memory, to reserve this many bytes. */
+    /** Called before the budget takes more work-memory to reserve {@code bytes}. */
     default void beforeGrowth(long bytes) {}
   }
 
@@ -66,12 +66,12 @@ public final class Budget {
     this(Long.MAX_VALUE);
   }
 
-  /** As above, with a limit of its own in bytes. */
+  /** Creates a standalone budget with a memory limit in bytes. */
   public Budget(long bytesMax) {
     this(bytesMax, Clock.system());
   }
 
-  /** As above, with the clock for its timeout. */
+  /** Creates a standalone budget with a memory limit in bytes and a clock for its timeout. */
   public Budget(long bytesMax, Clock clock) {
     this(null, null, 0, bytesMax, clock);
   }
@@ -79,7 +79,8 @@ public final class Budget {
   /**
    * Creates a budget that takes its memory from work-memory.
    *
-   * @param unreservedMax how far the reservation may lag behind, so that small needs cost nothing
+   * @param unreservedMax how many bytes may be used without reserving them, which keeps small
+   *     allocations cheap
    */
   public Budget(Reservation reservation, int unreservedMax, Clock clock) {
     this(null, reservation, unreservedMax, Long.MAX_VALUE, clock);
@@ -143,7 +144,7 @@ public final class Budget {
     if (reservation != null && total - reservation.bytes() > unreservedMax) {
       growReservation(reservation, more);
     }
-    // Reservations are estimates, and they know nothing of garbage.
+    // Also check the actual heap, because reservations are estimates and do not include garbage.
     if (total / Heap.UNCHECKED_MAX != before / Heap.UNCHECKED_MAX
         && !Heap.fits(total, Math.max(more, Heap.UNCHECKED_MAX))) {
       shrinkReservation(before);
@@ -170,7 +171,7 @@ public final class Budget {
     return Copies.make(length, () -> new byte[length]);
   }
 
-  /** As {@link #allocate}, for a longer copy of an array, which it replaces. */
+  /** Reserves the additional memory, and returns a longer copy that replaces the array. */
   public byte[] grow(byte[] array, int length) {
     reserve(length - array.length);
     return Copies.of(array, 0, length);
@@ -300,7 +301,7 @@ public final class Budget {
     setElapsedNanos(0);
   }
 
-  /** Sets how much time counts as used, to leave out a wait. */
+  /** Sets the elapsed time, so that a wait can be excluded from the timeout. */
   public void setElapsedNanos(long nanos) {
     beganNanos = clock.nanos() - nanos;
   }
@@ -337,9 +338,10 @@ public final class Budget {
   }
 
   /**
-   * Makes all that has been reserved count as work-memory, even if it is little.
+   * Charges all of this budget's bytes to work-memory, including the small amount that is normally
+   * exempt.
    *
-   * @throws NoMemoryException when that much is not free
+   * @throws NoMemoryException when not enough is free
    */
   public void requireReservation() {
     if (reservation != null) {

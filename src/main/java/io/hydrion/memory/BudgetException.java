@@ -10,7 +10,7 @@ public final class BudgetException extends RuntimeException {
   public enum Reason {
     TIMEOUT,
     CANCELLED,
-    /** It has exceeded {@link Budget#limitSteps}. */
+    /** The work has exceeded the limit set by {@link Budget#limitSteps}. */
     STEPS
   }
 

@@ -20,18 +20,18 @@ import org.jspecify.annotations.Nullable;
  * short. Thread-safe; shared by the servers of a process, like the heap.
  */
 public final class BufferPool {
-  /** Shorter arrays are not pooled. */
+  /** Arrays shorter than this are not pooled. */
   public static final int POOLED_MIN = 16 * 1024;
 
   private static final long IDLE_NANOS_MAX = 2_000_000_000;
 
-  /** Idle arrays take at most this much, besides one that is larger by itself. */
+  /** The maximum total size of idle arrays, not counting the largest one. */
   private static final long IDLE_BYTES_MAX = Math.min(128L << 20, Heap.capacity() / 16);
 
   /** The reference is soft, so that the collector takes idle arrays before it gives up. */
   private record Idle(SoftReference<byte[]> array, int length, long sinceNanos) {}
 
-  /** By length; the most recently used is the last. */
+  /** The idle arrays by length. Within each length, the most recently used comes last. */
   private static final NavigableMap<Integer, Deque<Idle>> IDLE = new TreeMap<>();
 
   private static volatile long idleBytes;
@@ -55,7 +55,10 @@ public final class BufferPool {
     return array != null ? array : Heap.tryBytes(rounded(length));
   }
 
-  /** As {@link #tryTake}, for data that waits and is counted by its length: little is wasted. */
+  /**
+   * Like {@link #tryTake}, but returns an array at most an eighth longer than requested. For queued
+   * data that is accounted by its length.
+   */
   public static byte @Nullable [] tryTakeTight(int length) {
     byte[] array = reuse(length, tightMax(length));
     return array != null ? array : Heap.tryBytes(length);
@@ -66,7 +69,10 @@ public final class BufferPool {
     return length + length / 8L;
   }
 
-  /** Drops an idle array whose work a new one of this length will do, or each size would stay. */
+  /**
+   * Drops a somewhat shorter idle array that a new one of this length will replace. Otherwise the
+   * pool would keep one of every size.
+   */
   private static synchronized void dropSuperseded(int length) {
     Integer shorter = IDLE.lowerKey(length);
     if (shorter != null && shorter > length / 2) {
@@ -75,7 +81,8 @@ public final class BufferPool {
   }
 
   /**
-   * As {@link #tryTake}, for callers that cannot do without. Only up to {@link Heap#UNCHECKED_MAX}.
+   * Like {@link #tryTake}, but never returns null. The length must not exceed {@link
+   * Heap#UNCHECKED_MAX}.
    */
   public static byte[] take(int length) {
     assert length <= Heap.UNCHECKED_MAX : length;
@@ -94,7 +101,10 @@ public final class BufferPool {
     return 2L * rounded(length) + 1;
   }
 
-  /** As above, with another maximum length. */
+  /**
+   * Returns an idle array with a length from {@code length} to {@code lengthMax}, or null if there
+   * is none.
+   */
   public static byte @Nullable [] reuse(int length, long lengthMax) {
     return length < POOLED_MIN ? null : poll(length, lengthMax);
   }
@@ -120,14 +130,17 @@ public final class BufferPool {
     if (length < POOLED_MIN) {
       return length;
     }
-    // Arrays of one size class can stand in for each other. With its header, one fills whole
-    // regions.
+    // Round up to a size class, so that arrays are interchangeable. Subtract the array header, so
+    // that a large array fills whole G1 regions.
     long step = Math.max(POOLED_MIN, Integer.highestOneBit(length) / 16);
     long header = SlabAllocator.ARRAY_HEADER;
     return (int) Math.max(length, Math.min(length + header + step - 1 & -step, 1L << 31) - header);
   }
 
-  /** Takes an array that nobody uses any more, and returns an empty one to put in its place. */
+  /**
+   * Returns an unused array to the pool. The result is an empty array for the caller to assign in
+   * its place.
+   */
   public static byte[] release(byte[] array) {
     if (array.length >= POOLED_MIN) {
       if (ZEROING.get() > 0) {

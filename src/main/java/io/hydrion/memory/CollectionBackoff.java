@@ -4,9 +4,9 @@ import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps a full server from collecting over and over. Shortly after a collection has freed too
- * little, another one runs only if the garbage that may have arisen since then would be enough.
- * Sizes are in bytes. Not thread-safe.
+ * Keeps a full server from running garbage collections over and over. Shortly after a collection
+ * has freed too little, another one runs only if the garbage that may have arisen since then would
+ * be enough. Sizes are in bytes. Not thread-safe.
  */
 final class CollectionBackoff {
   static final long NANOS = 250_000_000;
@@ -21,13 +21,13 @@ final class CollectionBackoff {
 
   private @Nullable Usage failed;
 
-  /** Records the heap after a collection that has freed too little. */
+  /** Records the heap usage after a garbage collection that freed too little. */
   void recordFailure(Usage after) {
     failed = after;
   }
 
   /**
-   * Returns whether a collection is worth trying.
+   * Returns whether a garbage collection is worth trying.
    *
    * @param isEnough whether freeing this many bytes would satisfy the caller
    */

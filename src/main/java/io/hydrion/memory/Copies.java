@@ -21,7 +21,10 @@ public final class Copies {
     return make(len, () -> Arrays.copyOfRange(a, off, off + len));
   }
 
-  /** See {@link Heap#tryAllocate}. */
+  /**
+   * Allocates like {@link Heap#tryAllocate}, but throws {@link NoMemoryException} instead of
+   * returning null.
+   */
   public static <T> T make(long bytes, Supplier<T> allocation) {
     T made = Heap.tryAllocate(bytes, allocation);
     if (made == null) {

@@ -15,7 +15,7 @@ public final class CreditAccount {
 
   private static final VarHandle WORDS = MethodHandles.arrayElementVarHandle(long[].class);
 
-  // These lie in the middle of the array, so that they share their cache line with nothing else.
+  // The counters lie in the middle of the array to avoid false sharing.
   private static final int USED = 8;
   private static final int CHARGED = 9;
 
@@ -23,20 +23,20 @@ public final class CreditAccount {
   private final LongConsumer sum;
 
   /**
-   * @param sum receives each change of what has been charged
+   * @param sum the shared total, which receives each change in the bytes charged
    */
   public CreditAccount(LongConsumer sum) {
     this.sum = sum;
   }
 
-  /** The exact number of bytes. */
+  /** Returns the exact number of bytes in use, without the credit charged in advance. */
   public long used() {
     return (long) WORDS.getOpaque(words, USED);
   }
 
   /**
-   * Counts more or fewer bytes. The credit never exceeds what is used, so an empty account has
-   * none.
+   * Adjusts the bytes in use. The credit charged in advance never exceeds the usage, so an empty
+   * account charges nothing.
    */
   public void add(long delta) {
     long used = words[USED] + delta;

@@ -5,13 +5,13 @@ package io.hydrion.memory;
  * nothing, the next one waits for more waste. Guarded by the arena's lock.
  */
 public final class Fragmentation {
-  /** How hard to try. */
+  /** How aggressively to defragment. */
   public enum Effort {
-    /** Only where enough can be gained. */
+    /** Defragments only where enough memory can be gained. */
     NORMAL,
-    /** Also where the last pass was futile: what was in its way may be gone. */
+    /** Also retries arenas where the last pass gained nothing, since the obstacle may be gone. */
     RETRY,
-    /** Also for small gains: a request is waiting for the memory. */
+    /** Defragments even for small gains, because a request is waiting for the memory. */
     URGENT,
     /** Moves everything, whether that helps or not; for tests. */
     EVERYTHING;
@@ -27,17 +27,23 @@ public final class Fragmentation {
     }
   }
 
-  /** One pass may add waste by opening a new chunk, which the next ones fill. */
+  /**
+   * The number of defragmentation passes without gain before backing off. One pass may add waste by
+   * opening a new chunk, which later passes fill.
+   */
   private static final int FUTILE_PASSES_MAX = 4;
 
   private int futilePasses;
 
-  /** The waste before the first of the futile passes. */
+  /** The wasted bytes before the current series of passes that gained nothing. */
   private long wasteBefore;
 
   private long futileWaste;
 
-  /** Whether free bytes that the allocator cannot give back have grown beyond the tolerated. */
+  /**
+   * Whether the waste (free bytes that the allocator cannot release) is large enough to justify a
+   * defragmentation pass.
+   */
   public boolean isWorthAPass(Effort effort, long waste, long tolerated) {
     futileWaste = effort == Effort.NORMAL ? Math.min(futileWaste, waste) : 0;
     return effort == Effort.EVERYTHING
@@ -50,7 +56,10 @@ public final class Fragmentation {
     }
   }
 
-  /** Waste that has grown during the pass comes from new deletions, and is worth another. */
+  /**
+   * Records the result of a defragmentation pass. Waste added during the pass comes from new
+   * deletions, and may justify another pass.
+   */
   public void endPass(long waste) {
     futilePasses = waste < wasteBefore - wasteBefore / 64 ? 0 : futilePasses + 1;
     futileWaste = futilePasses < FUTILE_PASSES_MAX ? 0 : wasteBefore;

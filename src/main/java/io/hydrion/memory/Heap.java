@@ -14,7 +14,10 @@ import org.jspecify.annotations.Nullable;
  * nothing. Thread-safe; shared by the servers of a process.
  */
 public final class Heap {
-  /** Shorter arrays need no check: each thread has only a few at a time. */
+  /**
+   * Allocations up to this size skip the check for free heap, since each thread holds only a few at
+   * a time.
+   */
   public static final int UNCHECKED_MAX = 1 << 20;
 
   /** The young generation, which the launcher sizes by the number of cores. */
@@ -31,7 +34,10 @@ public final class Heap {
   /** Bytes of the arrays that have been found to fit, and are being allocated. */
   private static final AtomicLong ALLOCATING = new AtomicLong();
 
-  /** Smaller allocations are not worth a shared counter. */
+  /**
+   * Allocations below this size are not added to the shared counter, since updating it would cost
+   * too much.
+   */
   private static final int SUMMED_MIN = 1 << 10;
 
   /** The sum of the small allocations that {@link #require} has seen. */
@@ -46,8 +52,9 @@ public final class Heap {
   }
 
   /**
-   * The capacity of a server whose slabs are on the heap. The collector then needs its share, and a
-   * small heap cannot be overbooked: an empty node of a cluster already keeps about 20 MB there.
+   * Returns the capacity of a server whose slabs are on the Java heap. It leaves headroom for the
+   * garbage collector, and for the baseline usage that matters on a small heap: about 20 MB for an
+   * empty cluster node.
    */
   static long capacityWithoutNativeMemory() {
     long max = Runtime.getRuntime().maxMemory();
@@ -55,26 +62,27 @@ public final class Heap {
   }
 
   /**
-   * Whether this many more bytes fit; always true up to {@link #UNCHECKED_MAX}. If garbage is in
-   * the way, it waits for a collection.
+   * Whether {@code bytes} more fit on the heap; always true up to {@link #UNCHECKED_MAX}. May wait
+   * for a garbage collection.
    */
   public static boolean fits(long bytes) {
     return (bytes >= 0 && bytes <= UNCHECKED_MAX) || fits(bytes, bytes);
   }
 
   /**
-   * Whether the limit has been reached, by whatever: those who keep allocating have to stop. A
-   * collection must leave some headroom, or they would need another one after each allocation.
+   * Whether the heap is full, so that work that keeps allocating must stop. A garbage collection
+   * must leave some headroom, or each further allocation would need another one.
    */
   public static boolean isExhausted() {
     return !fits(0, fitsBesideGarbage(0) ? 0 : HEADROOM_BYTES);
   }
 
   /**
-   * As above, for something that is allocated piece by piece.
+   * Whether a structure that is allocated piece by piece fits in memory. May wait for a garbage
+   * collection.
    *
-   * @param totalBytes its size with the pieces that are still to come
-   * @param newBytes the size of those
+   * @param totalBytes its size, including the pieces still to be allocated
+   * @param newBytes the size of the pieces still to be allocated
    */
   public static boolean fits(long totalBytes, long newBytes) {
     if (sum(MemoryBudget::storedBytes) + totalBytes > capacity()) {
@@ -82,7 +90,7 @@ public final class Heap {
     } else if (HeapTrimmer.collectUnless(freed -> fitsBesideGarbage(newBytes - freed))) {
       return true;
     }
-    // Stalled clients may be what fills the heap, and they are closed only during a shortage.
+    // Report a memory shortage, so that stalled clients, which may be filling the heap, get closed.
     BUDGETS.forEach(budget -> budget.work().recordRefusal(newBytes));
     return false;
   }
@@ -103,10 +111,11 @@ public final class Heap {
   }
 
   /**
-   * Allocates something that there may be many of, and that {@link #require} has found to fit.
+   * Runs an allocation after checking that it fits on the heap. Small allocations are checked by
+   * their sum, as in {@link #require}.
    *
-   * @param bytes the most that it needs at a time
-   * @param allocation must neither wait nor ask the heap itself
+   * @param bytes the allocation's peak memory use
+   * @param allocation must not block or check the heap itself
    */
   public static <T> T allocate(long bytes, Supplier<T> allocation) {
     if (bytes <= UNCHECKED_MAX) {
@@ -115,12 +124,12 @@ public final class Heap {
     return Copies.make(bytes, allocation);
   }
 
-  /** As {@link #allocate}, for zeroes. */
+  /** Allocates a zeroed array through {@link #allocate}. */
   public static byte[] newBytes(int length) {
     return allocate(length, () -> new byte[length]);
   }
 
-  /** As {@link #allocate}, for a copy of a range. It may be longer than the source. */
+  /** Copies a range through {@link #allocate}. The copy may extend beyond the source. */
   public static byte[] copy(byte[] from, int offset, int length) {
     return allocate(length, () -> Arrays.copyOfRange(from, offset, offset + length));
   }
@@ -128,8 +137,8 @@ public final class Heap {
   private static boolean fitsBesideGarbage(long bytes) {
     long max = Runtime.getRuntime().maxMemory();
     long used = usedBytes() + ALLOCATING.get() + bytes;
-    // Slabs are worth no full collection. The serial collector puts large arrays only in its old
-    // part.
+    // With the serial collector, ignore native slabs, which do not justify a full GC, but keep a
+    // larger margin, because large arrays fit only in the old generation.
     long besides =
         HeapTrimmer.isConcurrent() ? Math.max(sum(MemoryBudget::nativeBytes), max / 16) : max / 6;
     return used + besides <= max;
@@ -171,7 +180,7 @@ public final class Heap {
         && jvm.totalMemory() + sum(MemoryBudget::nativeBytes) > jvm.maxMemory();
   }
 
-  /** Gives up what only waits to be reused. */
+  /** Releases idle pooled buffers and free slab pages. */
   static void dropIdle() {
     BufferPool.clear();
     BUDGETS.forEach(MemoryBudget::purge);
@@ -182,7 +191,7 @@ public final class Heap {
     return BufferPool.idleBytes() + sum(MemoryBudget::heapBytes);
   }
 
-  /** As {@link #heldBytes}, with the work that is under way. */
+  /** Returns {@link #heldBytes} plus the work-memory in use. */
   static long countedBytes() {
     return heldBytes() + sum(budget -> budget.work().used());
   }

@@ -17,16 +17,25 @@ import org.jspecify.annotations.Nullable;
 public final class HeapTrimmer {
   private static final long PERIOD_NANOS = 100_000_000;
 
-  /** The heap may exceed what the server holds by this much more than after the last cycle. */
+  /**
+   * How far the heap's overhead may grow beyond its level after the last GC cycle before another
+   * cycle is due.
+   */
   private static final long SLACK_BYTES = 16L << 20;
 
-  /** What the heap of a busy server takes besides what it holds. */
+  /** The typical heap overhead of a busy server, beyond its data and idle buffers. */
   private static final long USUAL_BYTES = Heap.YOUNG_BYTES + (32L << 20);
 
-  /** Cycles take at most this share (one nth) of the time, unless the excess is a multiple. */
+  /**
+   * GC cycles take at most 1 / TIME_SHARE of the time. The share grows in proportion to the excess
+   * heap.
+   */
   private static final int TIME_SHARE = 20;
 
-  /** G1 prepares its mixed collections in one, and aims for eight. */
+  /**
+   * The most young collections to force after a concurrent cycle: G1 needs one to prepare its mixed
+   * collections, and aims for eight of those.
+   */
   private static final int MIXED_MAX = 9;
 
   private static final int FILLER_BYTES = 64 * 1024;
@@ -35,22 +44,22 @@ public final class HeapTrimmer {
   private static volatile boolean isConcurrent;
   private static volatile boolean isRequested;
 
-  // Guarded by the class's lock.
+  // The following fields are guarded by the class monitor.
   private static long endNanos = System.nanoTime();
   private static long durationNanos;
   private static final CollectionBackoff BACKOFF = new CollectionBackoff();
 
-  /** By how much the heap has exceeded what the server holds after the last cycle. */
+  /** The committed heap beyond the server's data and idle buffers, as of the last GC cycle. */
   private static long level = USUAL_BYTES;
 
-  @SuppressWarnings("unused") // so that the compiler keeps the allocation
+  @SuppressWarnings("unused") // keeps the JIT compiler from removing the allocation
   private static volatile byte @Nullable [] filler;
 
   private HeapTrimmer() {}
 
   /**
-   * Allows collections: G1's concurrent ones, by which a thread also shrinks the heap, and those of
-   * the serial collector, which has no cheaper ones.
+   * Enables explicit garbage collections. With G1 they are concurrent, and a background thread also
+   * uses them to shrink the heap. With the serial collector they are full collections.
    */
   public static void start() {
     Thread.ofPlatform().daemon().name("hydrion-heap-trimmer").start(HeapTrimmer::run);
@@ -60,17 +69,17 @@ public final class HeapTrimmer {
     return isConcurrent;
   }
 
-  /** Whether the server has the JVM to itself, and may ask for collections. */
+  /** Whether the server has the JVM to itself, and may request garbage collections. */
   public static boolean isRunning() {
     return isRunning;
   }
 
-  /** Asks for a cycle soon, whatever it gains (MEMORY PURGE). */
+  /** Requests a garbage collection soon, even if it gains little (MEMORY PURGE). */
   public static void request() {
     isRequested = true;
   }
 
-  /** Runs a cycle and waits for it; does nothing in an embedded server. */
+  /** Runs a garbage collection and waits for it. Does nothing in an embedded server. */
   public static synchronized void collect() {
     if (isRunning) {
       isRequested = false;
@@ -96,17 +105,18 @@ public final class HeapTrimmer {
 
   private static synchronized boolean collectUntil(LongPredicate wouldBeEnough) {
     BooleanSupplier isEnough = () -> wouldBeEnough.test(0);
-    if (!isEnough.getAsBoolean()) { // it may have waited for another thread's collection
+    if (!isEnough.getAsBoolean()) { // another thread may have just collected
       Heap.dropIdle();
     }
-    long counted = Heap.countedBytes(); // what is released during the cycles may survive them
+    long counted = Heap.countedBytes(); // read first: memory released during a GC may survive it
     if (!BACKOFF.allows(usage(counted), wouldBeEnough)) {
       return isEnough.getAsBoolean();
     }
     if (!isEnough.getAsBoolean() && wouldBeEnough.test(Heap.YOUNG_BYTES)) {
-      collectYoung(); // most garbage is there, and this takes a fraction of a cycle's time
+      collectYoung(); // most garbage is young, and this is much cheaper than a full cycle
     }
-    // The second cycle finds floating garbage, and gives back what the first has emptied.
+    // A second GC cycle collects floating garbage, and uncommits the regions that the first has
+    // emptied.
     for (int cycles = 0; cycles < 2 && !isEnough.getAsBoolean(); cycles++) {
       collect();
       awaitMixedCollections(isEnough);
@@ -123,9 +133,9 @@ public final class HeapTrimmer {
   }
 
   /**
-   * Garbage that shares regions with live objects is freed by the mixed collections that follow a
-   * cycle, and these happen only as the young generation fills. A server whose data is native
-   * hardly fills it, so this does.
+   * Forces G1's mixed collections, which free garbage that shares regions with live objects. They
+   * run only as the young generation fills, which rarely happens when the data is in native memory,
+   * so this method fills it.
    */
   private static void awaitMixedCollections(BooleanSupplier isEnough) {
     long least = Long.MAX_VALUE;
@@ -163,7 +173,8 @@ public final class HeapTrimmer {
     long held = Heap.heldBytes();
     long excess = Runtime.getRuntime().totalMemory() - held;
     long usual = USUAL_BYTES + held / 3;
-    // The level sinks slowly, so that what survived the last cycle is looked at again.
+    // Decay the baseline slowly, so that memory that survived the last GC cycle eventually triggers
+    // another one.
     level = Math.max(usual, Math.min(level - (level - usual) / 64, excess));
     long urgency =
         (excess - level) / (SLACK_BYTES + held / 32) + (isRequested ? TIME_SHARE / 4 : 0);

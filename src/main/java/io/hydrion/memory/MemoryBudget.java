@@ -13,26 +13,29 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The one account of what a server holds, by part. It divides the machine's memory between data,
- * which maxmemory limits, and {@link WorkMemory}. In bytes. Thread-safe.
+ * Accounts for all memory that a server holds, by category. Divides the machine's memory between
+ * data, which maxmemory limits, and {@link WorkMemory}. Sizes are in bytes. Thread-safe.
  */
 public final class MemoryBudget implements AutoCloseable {
   private enum Kind {
     DATA,
     WORK,
-    /** It has a limit of its own, and takes nothing from the others. */
+    /** Memory with its own limit, counted neither as data nor as work-memory. */
     SEPARATE
   }
 
-  /** What holds memory. */
+  /** The categories of memory use. */
   public enum Part {
     /** Keys, their index, and values, including tables. */
     KEYS(Kind.DATA),
     /** Search indexes, and the labels of time series. */
     INDEXES(Kind.DATA),
-    /** The definitions beside the keys, estimated. */
+    /**
+     * The estimated size of the catalog: definitions that are not keys, such as those of search
+     * indexes.
+     */
     CATALOG(Kind.DATA),
-    /** What the eviction policies of named stores keep. */
+    /** The state kept by the eviction policies of named stores. */
     STORES(Kind.DATA),
     /** The code of scripts and functions. */
     SCRIPTS(Kind.DATA),
@@ -44,13 +47,16 @@ public final class MemoryBudget implements AutoCloseable {
     EVENTS(Kind.DATA),
     /** Events that wait to be written. */
     APPENDS(Kind.WORK),
-    /** What running commands need besides their arguments. */
+    /** Temporary memory of running commands, excluding their arguments. */
     COMMANDS(Kind.WORK),
     /** Values that have been deleted, and are still being sent. */
     RETAINED(Kind.WORK),
     /** The arguments of commands that wait for a thread or for the disk. */
     WAITING(Kind.WORK),
-    /** The fixed arrays of databases, beyond what the usual sixteen take. Evictions free none. */
+    /**
+     * The fixed per-database arrays, beyond those of the default 16 databases. Eviction cannot free
+     * them.
+     */
     DATABASES(Kind.WORK),
     /** RESP connections and their buffers. */
     CLIENTS(Kind.WORK),
@@ -76,7 +82,10 @@ public final class MemoryBudget implements AutoCloseable {
       this.kind = kind;
     }
 
-    /** Whether it is read at each check of the limit, not only by {@link MemoryBudget#refresh}. */
+    /**
+     * Whether this part's size is read at each limit check, rather than sampled by {@link
+     * MemoryBudget#refresh}.
+     */
     private boolean isExact() {
       return this == KEYS
           || this == INDEXES
@@ -89,12 +98,15 @@ public final class MemoryBudget implements AutoCloseable {
 
   private static final Part[] PARTS = Part.values();
 
-  /** By default, work has this much and a fifteenth of all memory. */
+  /** The default work-memory is this many bytes plus 1/15 of total memory. */
   private static final long WORK_BASE_BYTES = 24L << 20;
 
   private static final long WORK_MIN = 4L << 20;
 
-  /** A lower limit is kept exactly, because the credits could take more than 1 % of it. */
+  /**
+   * Limits below this use exact accounting, because the bytes that shards charge in advance could
+   * exceed 1 % of the limit.
+   */
   private static final long CREDITS_FROM_BYTES = 12_800L << 10;
 
   /**
@@ -102,16 +114,19 @@ public final class MemoryBudget implements AutoCloseable {
    */
   private static final long EMPTY_BYTES = 1024;
 
-  /** The holes between values may take this much of their size before writers have to help. */
+  /**
+   * The fragmentation, as a percentage of the data limit, that is tolerated before writers must
+   * help to defragment.
+   */
   private static final int FRAGMENTATION_PERCENT = 7;
 
-  /** What the collector needs beside objects that live on the heap. */
+  /** The garbage collector's headroom, as a percentage of the data stored as heap objects. */
   private static final int COLLECTOR_PERCENT = 35;
 
   private final SlabAllocator slabs;
   private final WorkMemory work;
 
-  /** For data and work together. */
+  /** The bytes available for data and work-memory together. */
   private final long total;
 
   private final AtomicReferenceArray<@Nullable LongSupplier> sources =
@@ -123,19 +138,23 @@ public final class MemoryBudget implements AutoCloseable {
   private volatile long workLimit;
   private volatile long loadMargin;
 
-  /** The most data that fits beside that. */
+  /** The maximum data size that fits alongside work-memory. */
   private volatile long capacity;
 
-  // The sums of the parts that are not exact.
+  // The totals of the parts whose sizes are only sampled periodically.
   private volatile long sampledData;
   private volatile long sampledWork;
 
   /**
-   * What work has borrowed and may keep for long, as a cursor does. The data cannot grow into it.
+   * The bytes that long-lived work, such as cursors, has borrowed from the data's share. The data
+   * cannot grow into them.
    */
   private volatile long lentBytes;
 
-  /** While the slabs and objects take less than this, the limit is out of reach. */
+  /**
+   * While slabs and heap objects take less than this, the data is certainly within its limit and
+   * the full check is skipped.
+   */
   private volatile long safeBytes;
 
   /** A budget for all of the JVM's memory. */
@@ -168,7 +187,7 @@ public final class MemoryBudget implements AutoCloseable {
     return work;
   }
 
-  /** Sets who knows the size of a part. It must answer quickly, on any thread. */
+  /** Registers the supplier of a part's size in bytes. It must return quickly, on any thread. */
   public void register(Part part, LongSupplier bytes) {
     sources.set(part.ordinal(), bytes);
   }
@@ -180,10 +199,10 @@ public final class MemoryBudget implements AutoCloseable {
   }
 
   /**
-   * Sets both limits, as far as the machine allows.
+   * Sets maxmemory and work-memory, as far as the machine allows.
    *
-   * @param maxmemoryBytes unsigned; 0: none
-   * @param workBytes 0: the default
+   * @param maxmemoryBytes unsigned; 0 for no limit
+   * @param workBytes 0 for the default
    */
   public synchronized void setLimits(long maxmemoryBytes, long workBytes) {
     maxmemory = maxmemoryBytes < 0 ? Long.MAX_VALUE : maxmemoryBytes;
@@ -224,12 +243,12 @@ public final class MemoryBudget implements AutoCloseable {
     return source == null ? 0 : source.getAsLong();
   }
 
-  /** What a part holds or has reserved. */
+  /** Returns the bytes that one category holds or has reserved. */
   public long bytes(Part part) {
     return (part.isExact() ? read(part) : sampled.get(part.ordinal())) + work.reservedBytes(part);
   }
 
-  /** What all parts hold. */
+  /** Returns the total bytes used by all categories. */
   public long used() {
     return data() + work.used() + bytes(Part.UNAUTHENTICATED);
   }
@@ -239,7 +258,7 @@ public final class MemoryBudget implements AutoCloseable {
     return read(Part.KEYS) + dataBesideKeys();
   }
 
-  /** The work that its holders report, instead of having a reservation. */
+  /** Returns the work-memory that components report themselves instead of holding a reservation. */
   long reportedWork() {
     return read(Part.CLIENTS) + read(Part.HTTP) + read(Part.RETAINED) + sampledWork;
   }
@@ -249,9 +268,9 @@ public final class MemoryBudget implements AutoCloseable {
   }
 
   /**
-   * What work may borrow; negative when the data takes more than the machine has for it. Work is
-   * mostly on the heap, where it needs space to grow and for its garbage: it gets half of what is
-   * free.
+   * Returns how much work-memory may borrow from the data's share; negative if the data exceeds the
+   * machine's limit. Only half of the free space is lent, because work lives mostly on the heap and
+   * needs headroom for growth and garbage.
    */
   long unusedByData() {
     long data = data();
@@ -259,7 +278,10 @@ public final class MemoryBudget implements AutoCloseable {
     return Math.min(Math.max(0, wantedLimit() - data), Math.min(free, free / 2));
   }
 
-  /** The largest part of the data besides the keys, if those parts take half of the limit. */
+  /**
+   * Returns the largest non-key category of data if such categories together take over half of the
+   * limit, or null otherwise.
+   */
   public @Nullable Part dominantPart() {
     if (sampledData + bytes(Part.INDEXES) + bytes(Part.SCRIPTS) <= limit() / 2) {
       return null;
@@ -270,12 +292,17 @@ public final class MemoryBudget implements AutoCloseable {
         .orElseThrow();
   }
 
-  /** A twentieth of the limit: what a cache or queue that is incidental to the data may take. */
+  /**
+   * Returns the quota for an auxiliary cache or queue: 1/20 of the data limit, and at least 1 MiB.
+   */
   public long smallShare() {
     return Math.max(1 << 20, limit() / 20);
   }
 
-  /** The most that the backlog may keep. It also grows by commands that a full server allows. */
+  /**
+   * Returns the maximum size of the replication backlog. A cap is needed because even commands that
+   * a full server allows make it grow.
+   */
   public long backlogMax() {
     return Math.max(0, capacity - read(Part.KEYS) - indexBytes.get())
         + Math.max(1 << 20, capacity / 32);
@@ -295,7 +322,7 @@ public final class MemoryBudget implements AutoCloseable {
     return capacity - lentBytes - collectorBytes();
   }
 
-  /** What the collector needs beside the data on the heap. */
+  /** Returns the headroom that the garbage collector needs for data stored on the heap. */
   private long collectorBytes() {
     return slabs.objectBytes() / 100 * COLLECTOR_PERCENT + slabs.paddingBytes();
   }
@@ -310,8 +337,8 @@ public final class MemoryBudget implements AutoCloseable {
   }
 
   /**
-   * Whether the data is within the limit together with the shards' credits. A cache evicts until
-   * this holds, so that writes need not add up the shards.
+   * Whether the data is within the limit, counting the bytes that shards have charged in advance.
+   * Eviction continues until this holds, so that writes need not sum up all shards.
    */
   public boolean hasHeadroom() {
     return slabs.activeBytes() + slabs.objectBytes() + collectorBytes() < safeBytes
@@ -332,8 +359,8 @@ public final class MemoryBudget implements AutoCloseable {
   }
 
   /**
-   * Records whether a client restores a backup. The data of a full server needs a little more than
-   * the limit while it arrives in another order.
+   * Records whether a client is restoring a backup. The limit is raised slightly meanwhile, because
+   * a full server's data can take more space when inserted in a different order.
    */
   public void setRestoring(long clientId, boolean value) {
     if (value) {
@@ -344,9 +371,9 @@ public final class MemoryBudget implements AutoCloseable {
   }
 
   /**
-   * Records whether the server loads its files. The same data has other holes each time, so a
-   * server that was full to the last page needs a little more to start again. No client takes
-   * memory meanwhile.
+   * Records whether the server is loading its files. The limit is raised slightly meanwhile,
+   * because fragmentation varies and a completely full server must be able to restart. Clients use
+   * no memory during loading.
    */
   public void setLoading(boolean value) {
     loadMargin = value ? total / 32 : 0;
@@ -363,18 +390,21 @@ public final class MemoryBudget implements AutoCloseable {
         : Math.max(0, data() - machineLimit());
   }
 
-  /** Whether holes have taken the slabs so far beyond the limit that writers must help. */
+  /**
+   * Whether fragmentation has pushed the slabs so far beyond the limit that writers must help to
+   * defragment.
+   */
   public boolean isFragmented() {
     long stored = slabs.activeBytes() + slabs.objectBytes() - slabs.inTransitBytes();
     return stored > limit() / 100 * (100 + FRAGMENTATION_PERCENT) - sampledData;
   }
 
-  /** What the data takes, with its holes. */
+  /** Returns the bytes taken by the data, including fragmentation. */
   long storedBytes() {
     return slabs.activeBytes() + slabs.objectBytes() + sampledData;
   }
 
-  /** The part of that on the Java heap. */
+  /** Returns the part of {@link #storedBytes} that is on the Java heap. */
   long heapBytes() {
     return storedBytes() - (slabs.isNative() ? slabs.activeBytes() : 0);
   }

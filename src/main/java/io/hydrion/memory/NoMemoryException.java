@@ -2,7 +2,10 @@ package io.hydrion.memory;
 
 import org.jspecify.annotations.Nullable;
 
-/** There is no memory for a step, which has therefore changed nothing. */
+/**
+ * Thrown when there is not enough memory for an operation. The failed operation has changed
+ * nothing.
+ */
 public final class NoMemoryException extends RuntimeException {
   /** The reply to a command that cannot get the memory for its work. */
   public static final String WORK_ERROR =
@@ -10,7 +13,7 @@ public final class NoMemoryException extends RuntimeException {
 
   private static final long serialVersionUID = 1;
 
-  /** The error for the client; null if it is for data. */
+  /** The error reply if work-memory ran out, or null if memory for data did. */
   private final @Nullable String workError;
 
   private NoMemoryException(String message, @Nullable String workError) {
@@ -18,27 +21,30 @@ public final class NoMemoryException extends RuntimeException {
     this.workError = workError;
   }
 
-  /** For data that cannot be stored, for this reason. */
+  /** Creates an exception for data that cannot be stored. */
   public NoMemoryException(String message) {
     this(message, null);
   }
 
-  /** For this many bytes of data. */
+  /** Creates an exception for a failure to store {@code bytes} of data. */
   public static NoMemoryException forData(long bytes) {
     return new NoMemoryException("no memory to store " + bytes + " bytes");
   }
 
-  /** For this many bytes that would have been needed only for a while. */
+  /** Creates an exception for a failure to get {@code bytes} of temporary work-memory. */
   public static NoMemoryException forWork(long bytes) {
     return new NoMemoryException("work-memory has no " + bytes + " bytes free", WORK_ERROR);
   }
 
-  /** For work that exceeds another limit on its size, which the client is told. */
+  /**
+   * Creates an exception for work that exceeds some other size limit. The reason is sent to the
+   * client.
+   */
   public static NoMemoryException forWork(String reason) {
     return new NoMemoryException(reason, "OOM " + reason);
   }
 
-  /** The error reply if work has lacked the memory; null if data has. */
+  /** Returns the error reply if work-memory ran out, or null if memory for data did. */
   public @Nullable String workError() {
     return workError;
   }

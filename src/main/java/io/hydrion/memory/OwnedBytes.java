@@ -4,12 +4,15 @@ import io.hydrion.util.Bytes;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
-/** The first bytes of an array that changes hands, with a reference count if it is pooled. */
+/**
+ * A byte array and its used length, with transferable ownership. Pooled arrays are
+ * reference-counted.
+ */
 public final class OwnedBytes {
   private final byte[] array;
   private final int length;
 
-  /** Null if the array is not to be reused. */
+  /** The reference count, or null if the array is not pooled. */
   private final @Nullable AtomicInteger owners;
 
   /**
@@ -23,7 +26,7 @@ public final class OwnedBytes {
     owners = isPooled ? new AtomicInteger(1) : null;
   }
 
-  /** All of an array that others may keep reading. */
+  /** Wraps a whole array without pooling it, so others may keep reading it. */
   public static OwnedBytes wrap(byte[] array) {
     return new OwnedBytes(array, array.length, false);
   }
@@ -45,7 +48,10 @@ public final class OwnedBytes {
     return owners == null ? 1 : Math.max(1, owners.get());
   }
 
-  /** Adds an owner, and returns this. The caller must be one. None may write from now on. */
+  /**
+   * Adds a reference and returns this. The caller must already hold one. The bytes must not be
+   * modified afterwards.
+   */
   public OwnedBytes retain() {
     if (owners != null) {
       owners.incrementAndGet();
@@ -53,12 +59,15 @@ public final class OwnedBytes {
     return this;
   }
 
-  /** The array itself if it has no more bytes, else a copy. */
+  /** Returns the backing array if it has exactly the used length, or else a copy. */
   public byte[] toBytes() {
     return array.length == length ? array : Bytes.copy(array, 0, length);
   }
 
-  /** Ends one owner's use. If an owner omits this, the array is garbage. */
+  /**
+   * Drops one reference. If an owner fails to call this, the array is garbage-collected instead of
+   * returning to the pool.
+   */
   public void release() {
     if (owners != null && owners.decrementAndGet() == 0) {
       BufferPool.release(array);

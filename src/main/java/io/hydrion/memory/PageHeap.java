@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Cuts slabs of address space into runs of pages, best fit first, like TCMalloc's page heap.
- * Thread-safe; it holds no lock while the system works.
+ * Thread-safe; it holds no lock while the OS faults in or discards pages.
  */
 final class PageHeap {
   /*
@@ -25,7 +25,10 @@ final class PageHeap {
    */
   private static final int DECAY_TICKS = 15;
 
-  /** A range of a slab. Its neighbors and its place are guarded by the heap's lock. */
+  /**
+   * A run of contiguous pages in a slab. Its range and neighbor links are guarded by the page
+   * heap's lock.
+   */
   static final class Run implements Comparable<Run> {
     final ByteBuffer slab;
     private final int slabNumber;
@@ -34,7 +37,7 @@ final class PageHeap {
     private @Nullable Run previous;
     private @Nullable Run next;
 
-    /** The set that it is in; null while it is in use. */
+    /** The free set (dirty or clean) that contains this run, or null while it is in use. */
     private @Nullable NavigableSet<Run> freeIn;
 
     private Run(ByteBuffer slab, int slabNumber, int offset, int length) {
@@ -70,7 +73,9 @@ final class PageHeap {
   @GuardedBy("this")
   private int ticks;
 
-  /** The fewest dirty bytes since the last purge by {@link #decay}. */
+  /**
+   * The low-water mark of dirty (free but resident) bytes since the last purge by {@link #decay}.
+   */
   @GuardedBy("this")
   private long idleBytes;
 
@@ -136,7 +141,10 @@ final class PageHeap {
     }
   }
 
-  /** Gives dirty pages back until at most this many bytes are left; short runs are least useful. */
+  /**
+   * Returns dirty pages to the OS until at most {@code keptBytes} remain. Short runs go first,
+   * since they are least useful.
+   */
   void purge(long keptBytes) {
     for (Run run; (run = takeExcess(keptBytes)) != null; ) {
       system.discard(run.slab, run.offset, run.length);
@@ -162,7 +170,7 @@ final class PageHeap {
     return runs.ceiling(probe);
   }
 
-  /** Takes the start of a free run into use. */
+  /** Allocates the first {@code length} bytes of a free run, splitting off the rest. */
   @GuardedBy("this")
   private Run cut(Run run, int length) {
     NavigableSet<Run> runs = run.freeIn == dirty ? dirty : clean;

@@ -28,7 +28,7 @@ public final class Reservation implements AutoCloseable {
       return false;
     }
     add(more);
-    boolean fits = more <= 0 || memory.hasFree(0); // others may have had the same idea
+    boolean fits = more <= 0 || memory.hasFree(0); // recheck: others may have reserved concurrently
     if (!fits) {
       add(-more);
     }
@@ -36,7 +36,7 @@ public final class Reservation implements AutoCloseable {
   }
 
   /**
-   * As {@link #tryGrow}.
+   * Reserves this many more bytes.
    *
    * @throws NoMemoryException when they are not free
    */
@@ -46,18 +46,18 @@ public final class Reservation implements AutoCloseable {
     }
   }
 
-  /** Counts more bytes, free or not, or fewer: for work that cannot be refused any more. */
+  /** Adjusts the reservation without checking the limit, for work that can no longer be refused. */
   public void add(long delta) {
     bytes.addAndGet(delta);
     memory.add(part, delta);
   }
 
-  /** Releases what it has beyond this many bytes. */
+  /** Shrinks the reservation to at most this many bytes. */
   void shrinkTo(long most) {
     memory.add(part, Math.min(0, most - bytes.getAndAccumulate(most, Math::min)));
   }
 
-  /** Releases all of it. */
+  /** Releases the whole reservation. */
   @Override
   public void close() {
     if (bytes.get() != 0) {

@@ -17,19 +17,31 @@ public final class SlabAllocator {
   /** The longest span. */
   public static final int SPAN_MAX = Integer.MAX_VALUE - VirtualMemory.PAGE + 1;
 
-  /** An array this much shorter than a power of two fits into that, header and all. */
+  /**
+   * The bytes allowed for a Java array's header, so that the array and its header together fit into
+   * a power of two.
+   */
   public static final int ARRAY_HEADER = 64;
 
-  /** Fresh pages can cost milliseconds per MiB, so a growing server gets this many in advance. */
+  /**
+   * The bytes that a growing server faults in ahead of use, since touching fresh pages can cost
+   * milliseconds per MiB.
+   */
   private static final int PREFAULT_BYTES = 4 << 20;
 
-  /** Free pages wait for reuse up to this much, or a sixteenth of those in use. */
+  /**
+   * Free pages are kept for reuse up to this many bytes or 1/16 of the pages in use, whichever is
+   * more.
+   */
   private static final long DIRTY_MIN = 64 << 20;
 
   /** A command that begins with this much free does not fail half-way, unless it is large. */
   private static final int HEADROOM = 2 << 20;
 
-  /** As G1 chooses it. An array of half a region or more takes whole ones. */
+  /**
+   * The G1 region size, computed as G1 does. An array of half a region or more occupies whole
+   * regions.
+   */
   private static final long REGION_BYTES =
       Math.clamp(
           2 * Long.highestOneBit(Runtime.getRuntime().maxMemory() / 2048 - 1), 1 << 20, 32 << 20);
@@ -64,7 +76,9 @@ public final class SlabAllocator {
     limit = bytes;
   }
 
-  /** Sets where pages are faulted in ahead of their use; by default none are. */
+  /**
+   * Sets the executor that faults pages in ahead of their use. By default there is no prefaulting.
+   */
   public void prefaultOn(Executor executor) {
     background = executor;
   }
@@ -89,27 +103,30 @@ public final class SlabAllocator {
     return spanBytes.get();
   }
 
-  /** What they take, in whole pages. */
+  /** Returns the bytes taken by the spans in use, rounded up to whole pages. */
   public long activeBytes() {
     return activeBytes.get();
   }
 
-  /** The same with the free pages that have not been given back yet. */
+  /** Returns {@link #activeBytes} plus the free pages not yet returned to the OS. */
   public long residentBytes() {
     return activeBytes() + (pages == null ? 0 : pages.dirtyBytes());
   }
 
-  /** What the spans take that are no data: arguments, and deleted values that are being sent. */
+  /**
+   * Returns the bytes of spans that are not stored data: request arguments, and deleted values that
+   * are still being sent.
+   */
   public long inTransitBytes() {
     return receivingBytes.get() + retainedBytes();
   }
 
-  /** What the second kind takes. */
+  /** Returns the bytes of deleted values that are still being sent. */
   public long retainedBytes() {
     return retainedBytes.get();
   }
 
-  /** How much more the limit allows. */
+  /** Returns how many more bytes can be allocated within the limit. */
   public long availableBytes() {
     return limit.getAsLong() - activeBytes();
   }
@@ -125,12 +142,15 @@ public final class SlabAllocator {
     return value;
   }
 
-  /** What the collector leaves unused behind large spans on the heap. */
+  /** Returns the bytes wasted at the end of G1 regions by large on-heap spans. */
   public long paddingBytes() {
     return paddingBytes.get();
   }
 
-  /** What all keys and values take, with the {@linkplain CreditAccount credits} of the shards. */
+  /**
+   * Returns the bytes of all keys and values, including what shards have {@linkplain CreditAccount
+   * charged in advance}.
+   */
   long keyBytes() {
     return keyBytes.get();
   }
@@ -139,7 +159,10 @@ public final class SlabAllocator {
     keyBytes.addAndGet(delta);
   }
 
-  /** What the values take that are Java objects, with the credits of the shards. */
+  /**
+   * Returns the bytes of values stored as Java objects, including what shards have charged in
+   * advance.
+   */
   public long objectBytes() {
     return objectBytes.get();
   }
@@ -203,7 +226,9 @@ public final class SlabAllocator {
   }
 
   /**
-   * @param leftBytes how much the limit leaves beside the new span
+   * Allocates a span in a native slab.
+   *
+   * @param leftBytes the bytes that remain under the limit after this allocation
    */
   private @Nullable Span inSlab(PageHeap from, int length, long leftBytes) {
     PageHeap.Run run = from.takeDirty(takenBy(length));
@@ -254,7 +279,7 @@ public final class SlabAllocator {
 
   /** Gives back the pages that have been free for a while; to be called ten times a second. */
   public void decay() {
-    checkFull(); // objects change the limit
+    checkFull(); // the limit varies with the size of heap objects
     if (pages != null) {
       pages.decay();
     }

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * somebody else. Thread-safe.
  */
 public final class Span {
-  /** What its memory counts as. */
+  /** The category that a span's memory is accounted to. */
   public enum Use {
     DATA,
     /** A large argument of a request. */
@@ -28,7 +28,7 @@ public final class Span {
 
   private volatile Use use = Use.DATA;
 
-  /** Its pages; null on the Java heap. */
+  /** The span's native pages, or null if it is on the Java heap. */
   final PageHeap.@Nullable Run run;
 
   Span(SlabAllocator allocator, PageHeap.Run run, int length) {
@@ -47,7 +47,9 @@ public final class Span {
     length = buffer.capacity();
   }
 
-  /** Other spans may share it: its position and limit must stay as they are. */
+  /**
+   * Returns the backing buffer. Other spans may share it, so do not change its position or limit.
+   */
   public ByteBuffer buffer() {
     return buffer;
   }
@@ -60,7 +62,10 @@ public final class Span {
     return length;
   }
 
-  /** For the one owner that decides what it is: the request, and then the store. */
+  /**
+   * Changes the span's accounting category. Only its main owner may call this: first the request,
+   * then the store.
+   */
   public void setUse(Use value) {
     allocator.count(use, -length);
     allocator.count(value, length);
@@ -72,7 +77,7 @@ public final class Span {
     Buffers.copy(buffer, offset, target.buffer, target.offset, length);
   }
 
-  /** Whether there are several references. Whoever wants to change it has to copy it then. */
+  /** Whether the span has several references, in which case a writer must copy it first. */
   public boolean isShared() {
     return references.get() > 1;
   }

@@ -13,9 +13,10 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The memory for everything under way: work-memory, and what the data leaves of its own limit. A
- * running command takes a {@link Reservation}, or fails. A large request waits for its {@link
- * Admission} before it is read. No key is evicted for either. Sizes are in bytes. Thread-safe.
+ * Manages the temporary memory of requests and commands in progress: work-memory, plus the unused
+ * part of the data limit. A running command takes a {@link Reservation}, or fails. A large request
+ * waits for its {@link Admission} before it is read. No key is evicted for either. Sizes are in
+ * bytes. Thread-safe.
  */
 public final class WorkMemory {
   /*
@@ -32,7 +33,9 @@ public final class WorkMemory {
    * refused.
    */
 
-  /** Smaller requests never wait, and smaller needs of a command are not reserved. */
+  /**
+   * Requests below this size never wait for memory, and a command need not reserve smaller amounts.
+   */
   public static final int LARGE_BYTES = 64 * 1024;
 
   /** A request may wait for memory until this long after it has begun to arrive. */
@@ -46,7 +49,7 @@ public final class WorkMemory {
 
   private static final long SLOW_MILLIS = 1000;
 
-  /** What has become of a request for memory. */
+  /** The outcome of a request for memory. */
   public enum Decision {
     ADMITTED,
     WAITING,
@@ -58,12 +61,12 @@ public final class WorkMemory {
   private final AtomicLong reserved = new AtomicLong();
   private final AtomicLongArray reservedBy = new AtomicLongArray(Part.values().length);
 
-  /** The requests that have asked and not ended, the oldest first. */
+  /** The unfinished requests that have asked for memory, oldest first. */
   @GuardedBy("this")
   private final NavigableSet<Admission> requests =
       new TreeSet<>(Comparator.comparingLong(each -> each.ticket));
 
-  /** Those among them that wait, the one that needs least first. */
+  /** The requests that are waiting for memory, smallest need first. */
   @GuardedBy("this")
   private final NavigableSet<Admission> waiters =
       new TreeSet<>(
@@ -72,10 +75,10 @@ public final class WorkMemory {
   @GuardedBy("this")
   private long tickets;
 
-  /** What those requests have been granted. */
+  /** The total bytes granted to unfinished requests. */
   private final AtomicLong admitted = new AtomicLong();
 
-  /** From when on the oldest request counts as slow, by the monotonic clock. */
+  /** The monotonic time after which the oldest request counts as slow. */
   @GuardedBy("this")
   private long slowFromMillis;
 
@@ -89,7 +92,7 @@ public final class WorkMemory {
     this.clock = clock;
   }
 
-  /** An empty reservation, which is reported as this part. */
+  /** Returns an empty reservation that is accounted to the given category. */
   public Reservation reservation(Part part) {
     return new Reservation(this, part);
   }
@@ -99,42 +102,57 @@ public final class WorkMemory {
     return budget.workLimit();
   }
 
-  /** The most that large work could have together: with what it may borrow from the data. */
+  /**
+   * Returns the most memory that large requests and commands can use together, including what they
+   * may borrow from the data's share.
+   */
   public long max() {
     return Math.max(limit() / 4, limit() + budget.unusedByData()) - limit() / SMALL_SHARE;
   }
 
-  /** During a shortage, idle clients may keep this much, and so may idle cursors. */
+  /**
+   * Returns how much memory idle clients may keep during a shortage. Idle cursors have the same
+   * limit.
+   */
   public long idleMax() {
     return max() / 2;
   }
 
-  /** What all work holds. */
+  /** Returns the bytes of work-memory in use. */
   public long used() {
     return reserved.get() + budget.reportedWork();
   }
 
-  /** How much more can be reserved now; negative when more than that is in use. */
+  /**
+   * Returns how many more bytes can be reserved now, or a negative number if work-memory is
+   * overcommitted.
+   */
   public long available() {
     return max() - used();
   }
 
-  /** Whether this much is {@link #available}, which is mostly known without asking the data. */
+  /**
+   * Whether {@code bytes} are {@link #available}. A fast path usually avoids computing the size of
+   * the data.
+   */
   boolean hasFree(long bytes) {
     return bytes <= limit() / SMALL_SHARE - used() || bytes <= available();
   }
 
-  /** By how much work exceeds even the share of small commands; not positive unless it does. */
+  /**
+   * Returns by how many bytes usage exceeds all of work-memory, including the share kept for small
+   * commands. Zero or negative if it does not.
+   */
   public long excess() {
     return used() <= limit() / 4 ? 0 : -available() - limit() / SMALL_SHARE;
   }
 
-  /** What is reserved, of all parts. */
+  /** Returns the bytes reserved across all categories. */
   public long reservedBytes() {
     return reserved.get();
   }
 
-  /** What is reserved of one part. */
+  /** Returns the bytes reserved for one category. */
   public long reservedBytes(Part part) {
     return reservedBy.get(part.ordinal());
   }
@@ -149,19 +167,22 @@ public final class WorkMemory {
     return waiting > 0 || clock.monotonicMillis() < shortUntilMillis || available() < 0;
   }
 
-  /** Notes a refusal, unless no client that gives way would help. */
+  /**
+   * Marks memory as short after a refusal, unless the request was so large that closing other
+   * clients would not help.
+   */
   void recordRefusal(long bytes) {
     if (bytes <= max()) {
       shortUntilMillis = clock.monotonicMillis() + WAIT_MILLIS_MAX;
     }
   }
 
-  /** What the requests that have not ended have been granted. */
+  /** Returns the total bytes granted to unfinished requests. */
   public long admittedBytes() {
     return admitted.get();
   }
 
-  /** How many requests wait. */
+  /** Returns how many requests are waiting for memory. */
   public int waiting() {
     return waiting;
   }
@@ -214,7 +235,8 @@ public final class WorkMemory {
   private boolean tryAdmit(Admission request) {
     Admission oldest = requests.first();
     long others = admitted.get() - oldest.heldBytes;
-    // A command that waits for a thread or the disk is an even older request, and may still grow.
+    // Leave headroom for commands that wait for a thread or the disk: they were admitted earlier,
+    // and may still need more memory.
     long promised = (GROWTH_FACTOR - 1) * reservedBytes(Part.WAITING);
     long free = available();
     free -= Math.clamp(free, 0, promised);
@@ -237,7 +259,7 @@ public final class WorkMemory {
   }
 
   /**
-   * A place in the queue, for the requests of one sender.
+   * Creates the handle through which one sender's large requests queue for memory.
    *
    * @param listener gets the decision after a wait, on any thread; it must not block
    */
@@ -250,7 +272,7 @@ public final class WorkMemory {
     private final Reservation granted;
     private final Consumer<Decision> listener;
 
-    /** The age of the current request; 0 when there is none. */
+    /** The current request's sequence number in arrival order, or 0 if there is no request. */
     private long ticket;
 
     private long wantedBytes;
@@ -264,7 +286,8 @@ public final class WorkMemory {
     }
 
     /**
-     * What has to be free unless it is the oldest: for its growth, and as much again for others.
+     * Returns the free memory needed to admit this request if it is not the oldest: enough for its
+     * growth, and as much again for other requests.
      */
     private long neededSpace() {
       return 2 * GROWTH_FACTOR * wantedBytes + heldBytes;
@@ -275,17 +298,20 @@ public final class WorkMemory {
       slowFromMillis = this == requests.first() ? now + SLOW_MILLIS : slowFromMillis;
     }
 
-    /** What has been admitted. A sender that reports its memory otherwise closes it afterwards. */
+    /**
+     * Returns the reservation for the admitted bytes. A sender that accounts for its memory in
+     * another way closes it after doing so.
+     */
     public Reservation granted() {
       return granted;
     }
 
     /**
-     * Asks for more memory for the current request, which keeps its age until it ends. The request
-     * must not be waiting.
+     * Asks for more memory for the current request, which keeps its queue position until it ends.
+     * The request must not be waiting.
      *
-     * @param keptBytes what the sender holds besides, and will not release while it waits. A
-     *     request that could never fit beside that is refused at once.
+     * @param keptBytes other memory that the sender holds and will not release while waiting. A
+     *     request that could never fit alongside it is refused immediately.
      */
     public Decision request(long bytes, long keptBytes) {
       synchronized (WorkMemory.this) {

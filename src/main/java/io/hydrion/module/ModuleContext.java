@@ -23,11 +23,14 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a module can use of its server, and add to it. Additions are made during {@link
- * ServerModule#load}. What is added must be thread-safe, and must not block unless that is said.
+ * The server facilities that a module can use, and the extension points that it registers with
+ * during {@link ServerModule#load}. Registered code must be thread-safe, and must not block unless
+ * stated otherwise.
  */
 public interface ModuleContext {
-  /** Settings, clock, timers, disk, keys, memory budget, and the stream of key changes. */
+  /**
+   * Returns the server's settings, clock, timers, disk, keyspace, memory budget and key listeners.
+   */
   ServerContext server();
 
   Replication replication();
@@ -42,14 +45,18 @@ public interface ModuleContext {
   @Nullable Cluster cluster();
 
   /**
-   * For commands that define something beside the keys, in {@code server().keyspace().catalog()}.
+   * Returns the service through which commands change definitions, such as search indexes, in
+   * {@code server().keyspace().catalog()}.
    */
   CatalogChanges catalogChanges();
 
   /** Runs the commands that may compute for long, and keeps their cursors. */
   QueryRunner queries();
 
-  /** The server's one object of a class that several modules use; the first to ask creates it. */
+  /**
+   * Returns the per-server singleton of a class that several modules share, creating it on first
+   * use.
+   */
   <T> T shared(Class<T> type, Function<ModuleContext, T> create);
 
   void addCommands(List<CommandDefinition> rows);
@@ -70,7 +77,8 @@ public interface ModuleContext {
   void addRoutes(Function<HttpGateway, Routes> routes);
 
   /**
-   * Sets the data beside the keys that replicas and backups get.
+   * Registers module data that is stored outside the keyspace, so that it is replicated and backed
+   * up.
    *
    * @param migration connects that data to a cluster that the server joins
    * @throws IllegalStateException if another module has such data; keep yours in keys
@@ -78,8 +86,9 @@ public interface ModuleContext {
   void setExternalState(ReplicatedState state, Migration migration);
 
   /**
-   * Adds a task that follows each snapshot for the server's own files, before that is reported as
-   * done. It may block, but must take no shard's lock: its thread may hold all of them.
+   * Adds a task that runs after each snapshot saved to the server's own files, before the save is
+   * reported as done. It may block, but must not take a shard lock, since its thread may hold all
+   * of them.
    */
   void onSave(Runnable task);
 
@@ -92,10 +101,12 @@ public interface ModuleContext {
   /** Adds a task for the server's end, when no command runs any more. It may block. */
   void onClose(Runnable task);
 
-  /** Lets data beside the keys move with its slots. */
+  /** Migrates a module's data outside the keyspace together with its hash slots. */
   @FunctionalInterface
   interface Migration {
     /**
+     * Connects the module's data to the cluster's slot migrations.
+     *
      * @param migrations returns null until the node has joined
      */
     MigratingStreams join(Cluster cluster, Supplier<@Nullable SlotMigrations> migrations);

@@ -14,7 +14,10 @@ import java.util.List;
  * of a process, so it has no state: {@link #load} creates what each server needs.
  */
 public interface ServerModule {
-  /** Its name in MODULE LIST. Clients look for those of Redis's modules, such as {@code ReJSON}. */
+  /**
+   * Returns the module's name in MODULE LIST. Clients look for the names of Redis's modules, such
+   * as {@code ReJSON}.
+   */
   String name();
 
   /** 10,000 times the major version, plus 100 times the minor one, plus the patch. */
@@ -22,24 +25,27 @@ public interface ServerModule {
     return 1;
   }
 
-  /** The types of its values. Tools that read snapshots without a server get them too. */
+  /** Returns the module's value types. Offline tools that read snapshots use them too. */
   default List<ObjectType> types() {
     return List.of();
   }
 
-  /** See {@link Catalog.AuxReader}. Tools that read snapshots without a server call it too. */
+  /**
+   * Reads catalog entries from a module's auxiliary RDB data; see {@link Catalog.AuxReader}.
+   * Offline tools call this too.
+   */
   default List<CatalogEntry> readAux(ModuleInput aux) throws IOException {
     return List.of();
   }
 
-  /** Its settings, each made by {@link io.hydrion.config.DirectiveTypes}. */
+  /** Returns the module's directives, created with {@link io.hydrion.config.DirectiveTypes}. */
   default List<Directive<?>> directives() {
     return List.of();
   }
 
   /**
-   * The directories in which it keeps files of its own, relative to {@code dir}. Before the server
-   * starts, their encryption is checked, and migrated on request.
+   * The directories in which the module keeps its own files, relative to {@code dir}. Before the
+   * server starts, their encryption is checked, and migrated on request.
    */
   default List<String> directories(Settings settings) {
     return List.of();

@@ -52,7 +52,9 @@ public final class Errors {
     return error.startsWith("OOM ");
   }
 
-  /** The reply to a command that has found no memory. It names the setting to raise. */
+  /**
+   * Returns the error reply for a command that ran out of memory. It names the setting to raise.
+   */
   public static String of(NoMemoryException failure) {
     String error = failure.workError();
     return error != null ? error : OUT_OF_MEMORY;

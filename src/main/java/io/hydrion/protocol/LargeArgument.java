@@ -6,24 +6,30 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An argument that has been received into a span of its own, which the store can adopt instead of
- * copying it. It is valid until its command has run.
+ * A large command argument that was received into its own native memory span, which the store can
+ * adopt without copying. It is valid until its command has run.
  *
- * @param span has space for the head of a record before the argument
+ * @param span has space for a record header before the argument
  * @param offset where the argument begins in the span's buffer
  * @param bytes a view of the argument alone
  */
 public record LargeArgument(Span span, int offset, ByteBuffer bytes) {
-  /** Space after it, so that the end of its command needs no read of its own. */
+  /**
+   * The extra space after a large argument, so that the rest of its command can arrive in the same
+   * socket read.
+   */
   public static final int TAIL_BYTES = 64;
 
-  /** The most space before it, for the head and the key of its record. */
+  /**
+   * The maximum space reserved before a large argument, for the header and key of the record that
+   * will store it.
+   */
   private static final int HEAD_MAX = 1024;
 
   /**
-   * Allocates one with undefined content; null when there is no memory.
+   * Allocates uninitialized memory for a large argument, or returns null if there is not enough.
    *
-   * @param precedingBytes how much of its command is before it
+   * @param precedingBytes the length of the command before this argument
    */
   public static @Nullable LargeArgument tryAllocate(
       SlabAllocator slabs, int precedingBytes, int length) {

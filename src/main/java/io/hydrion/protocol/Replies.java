@@ -49,7 +49,8 @@ public final class Replies {
             switch (a[at]) {
               case '*', '~', '>' -> Math.max(0, length(a, at, lineEnd));
               case '%' -> 2 * length(a, at, lineEnd);
-              case '|' -> 2 * length(a, at, lineEnd) + 1; // the reply that it belongs to follows
+              // A RESP3 attribute is followed by the reply that it annotates.
+              case '|' -> 2 * length(a, at, lineEnd) + 1;
               default -> 0;
             };
         boolean isText = a[at] == '$' || a[at] == '=' || a[at] == '!';

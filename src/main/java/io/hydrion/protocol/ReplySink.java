@@ -11,25 +11,27 @@ public interface ReplySink {
   void take(byte[] bytes, int length);
 
   /**
-   * Takes the buffer as above, and after it a large value from where that lies, which saves a copy.
+   * Takes the buffered bytes like {@link #take}, followed by a large value directly from its
+   * storage, which saves a copy.
    *
-   * @param span contains the value, and may be retained instead of copying it; or null
-   * @return false when it has taken nothing, and the value has to go through the buffer
+   * @param span the memory that holds the value, which the sink may retain instead of copying; or
+   *     null
+   * @return false if nothing was taken, so that the value must be copied through the buffer
    */
   default boolean takeWith(byte[] bytes, int length, ByteBuffer value, @Nullable Span span) {
     return false;
   }
 
-  /** Whether it keeps whole replies on the heap, instead of sending them as they come. */
+  /** Returns whether this sink buffers whole replies on the heap instead of streaming them. */
   default boolean collects() {
     return false;
   }
 
   /**
-   * Reserves memory to {@linkplain #collects collect} this many more bytes.
+   * Reserves memory to {@linkplain #collects buffer} this many more reply bytes.
    *
-   * @param isNewReply whether it has taken nothing of the running command's reply yet
-   * @throws ReplyTooLargeException when there is none
+   * @param isNewReply whether the sink has received nothing of the current command's reply yet
+   * @throws ReplyTooLargeException if there is not enough memory
    */
   default void reserve(long bytes, boolean isNewReply) {}
 }

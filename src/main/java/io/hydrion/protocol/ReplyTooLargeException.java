@@ -1,6 +1,8 @@
 package io.hydrion.protocol;
 
-/** A reply that has to be collected exceeds the free work-memory, or 2 GiB. */
+/**
+ * Thrown when a reply that must be buffered whole exceeds the free {@code work-memory}, or 2 GiB.
+ */
 public final class ReplyTooLargeException extends RuntimeException {
   private static final long serialVersionUID = 1;
 

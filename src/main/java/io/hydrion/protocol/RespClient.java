@@ -8,17 +8,17 @@ import java.io.IOException;
 import java.util.Arrays;
 
 /**
- * A connection to another server: sends commands and reads the lines of its replies. Belongs to one
- * thread.
+ * A connection to another server: sends commands and reads the lines of its replies. Not
+ * thread-safe.
  */
 public final class RespClient implements Closeable {
   /** How much is buffered before it is sent. */
   private static final int CHUNK = 64 * 1024;
 
-  /** The maximum length kept of a line. */
+  /** Reply lines are truncated to this length. */
   private static final int LINE_MAX = 1023;
 
-  /** A longer line is an error. */
+  /** The maximum length of a reply line; a longer line is an error. */
   private static final int LINE_BYTES_MAX = 1024 * 1024;
 
   private static final byte[] NEWLINE = {'\r', '\n'};
@@ -65,7 +65,7 @@ public final class RespClient implements Closeable {
     commands.clear();
   }
 
-  /** Waits for the next line, and returns its beginning. */
+  /** Waits for the next reply line, and returns it truncated to {@code LINE_MAX} bytes. */
   public String line() throws IOException {
     byte[] line = new byte[64];
     int length = 0;

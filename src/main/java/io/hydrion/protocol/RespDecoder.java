@@ -21,20 +21,24 @@ public final class RespDecoder {
    * and however long the command, and nothing is allocated by a length that a client declares: the
    * argument arrays grow with the arguments received.
    *
-   * The caller may take the bytes of an incomplete argument out of the stream. It then counts as
-   * empty there, however often its command is parsed, until the caller releases it.
+   * The caller may "detach" an incomplete argument, receiving it into a separate buffer. It then
+   * counts as empty in the input, however often its command is parsed, until the caller releases
+   * it.
    */
 
   private static final int LINE_MAX = 64 * 1024;
   private static final int UNAUTHENTICATED_ARGUMENTS_MAX = 10;
   private static final int UNAUTHENTICATED_BULK_MAX = 16 * 1024;
 
-  /** The maximum length of an array. */
+  /** The upper bound on a bulk string's length, given by the maximum size of a Java array. */
   private static final int BULK_MAX = Integer.MAX_VALUE - 1024;
 
   private static final int KEPT_OPEN_MAX = 1024;
 
-  /** Space after a large argument, for what arrives together with its end. */
+  /**
+   * The maximum extra buffer space after a large argument, for data that arrives in the same read
+   * as its end.
+   */
   private static final int TRAILING_MAX = 256 * 1024;
 
   private long bulkLengthMax = 512L << 20;
@@ -50,7 +54,8 @@ public final class RespDecoder {
   private int resume;
 
   /**
-   * Up to where the end of the incomplete line has been searched for, relative to the same byte.
+   * How far the incomplete line has been scanned for its terminator, relative to the command's
+   * first byte.
    */
   private int searched;
 
@@ -65,7 +70,8 @@ public final class RespDecoder {
   private int lineStart;
 
   /**
-   * The arguments of the first command that are not among its bytes, by position; null: dropped.
+   * The first command's large arguments that were received into separate buffers, by argument
+   * index. A null value means that the argument was dropped for lack of memory.
    */
   private final Map<Integer, @Nullable LargeArgument> detached = new HashMap<>();
 
@@ -87,69 +93,83 @@ public final class RespDecoder {
   }
 
   /**
-   * The memory for the positions of the incomplete command's arguments, here and in its batch: for
-   * short arguments, more than their bytes. Other threads get a rough value.
+   * Returns the memory used to index the arguments of the partly received command, here and in its
+   * batch. For short arguments, this exceeds their own size. Other threads get an approximate
+   * value.
    */
   public long memory() {
     return open <= KEPT_OPEN_MAX ? 0 : 8L * Integer.BYTES * open;
   }
 
-  /** How many arguments of the incomplete command are complete. */
+  /** Returns the number of fully parsed arguments of the partly received command. */
   public int openArguments() {
     return open;
   }
 
   /**
-   * How long the incomplete command is up to the end of its current argument, as declared; or 0.
+   * Returns the declared length of the partly received command up to the end of its current
+   * argument, or 0 if no argument is in progress.
    */
   public long declaredLength() {
     return bulkLength < 0 ? 0 : (long) resume + inStream(open, bulkLength) + 2;
   }
 
-  /** Whether the bytes have ended after the head of a command. */
+  /** Returns whether the input ended in the middle of a command, after its array header. */
   public boolean isWithinCommand() {
     return remaining > 0;
   }
 
   /**
-   * The length of the incomplete argument, unless that is detached or the command's name; else 0.
+   * Returns the declared length of the argument being received; 0 if there is none, if it is the
+   * command name, or if it goes into a separate buffer.
    */
   public int awaitedLength() {
     return bulkLength < 0 || open == 0 ? 0 : inStream(open, bulkLength);
   }
 
-  /** Where that argument begins, relative to its command. */
+  /** Returns the offset of the argument being received, relative to the start of its command. */
   public int awaitedOffset() {
     return resume;
   }
 
   /**
-   * Records that the bytes of that argument will not be passed. Its command must be the first of
-   * the next calls, and be decoded alone.
+   * Records that the argument being received goes into a separate buffer, bypassing the decoder. In
+   * later calls, its command must come first and be decoded alone.
    *
-   * @param argument where they are instead; null if there is no memory for them
+   * @param argument the separate buffer, or null if there is no memory for the argument
    */
   public void detach(@Nullable LargeArgument argument) {
     detached.put(open, argument);
     hasDetached = true;
   }
 
-  /** Whether the first command has such arguments. */
+  /**
+   * Returns whether the first command has large arguments that were received into separate buffers.
+   */
   public boolean hasDetached() {
     return hasDetached;
   }
 
-  /** Whether one of them has been dropped, so that the command cannot run. */
+  /**
+   * Returns whether a large argument was dropped for lack of memory, so that its command cannot
+   * run.
+   */
   public boolean hasDropped() {
     return hasDetached && detached.containsValue(null);
   }
 
-  /** The detached argument at a position of the first command; null when it is among the bytes. */
+  /**
+   * Returns the separately buffered argument at an index of the first command, or null if that
+   * argument is in the normal input.
+   */
   public @Nullable LargeArgument detached(int position) {
     return detached.get(position);
   }
 
-  /** Releases the detached arguments: their command has run, or never will. */
+  /**
+   * Releases the separately buffered large arguments, after their command has run or been
+   * discarded.
+   */
   public void releaseDetached() {
     detached.values().stream().filter(Objects::nonNull).forEach(each -> each.span().release());
     detached.clear();
@@ -180,14 +200,17 @@ public final class RespDecoder {
   }
 
   /**
-   * Whether the last call stopped before the end although the batch has space: after an inline
-   * command whose bytes may have to be restored.
+   * Returns whether decoding stopped early after an inline command that was unescaped in place,
+   * whose bytes may need to be restored.
    */
   public boolean endedEarly() {
     return line != null;
   }
 
-  /** Reverts changes of the last call to the bytes, so that they can be passed again. */
+  /**
+   * Undoes the in-place unescaping of the last inline command, so that the input can be decoded
+   * again.
+   */
   public void restore(byte[] a) {
     byte[] changed = line;
     if (changed != null) {
@@ -368,7 +391,8 @@ public final class RespDecoder {
 
   /**
    * The offset of the byte that ends the line at an offset; -1 when it has not been received. As in
-   * Redis, a zero byte hides what follows it, and a carriage return implies the next byte.
+   * Redis, the search stops at a zero byte, and the byte after a carriage return is assumed to be a
+   * line feed.
    */
   private int lineEnd(byte[] a, int start, int at, int end, char mark, String tooLong) {
     int i = Math.max(at, start + searched);
@@ -410,7 +434,7 @@ public final class RespDecoder {
 
   private static long number(byte[] a, int from, int to) {
     int n = to - from;
-    // All negative numbers are equivalent.
+    // The protocol treats all negative lengths alike, so map them to -1.
     return Bytes.isLong(a, from, n) ? Math.max(-1, Bytes.parseLong(a, from, n)) : NOT_A_NUMBER;
   }
 

@@ -52,10 +52,10 @@ public final class RespWriter {
   private @Nullable ReplySink sink;
   private @Nullable Consumer<String> errorListener;
 
-  /** Pays for the reply that is being {@linkplain #collect collected}. */
+  /** The memory budget that is charged for a reply buffered by {@link #collect}. */
   private Budget budget = Budget.NONE;
 
-  /** Up to where the buffer has been paid for. */
+  /** The buffer length that has already been charged to the memory budget. */
   private long chargedLength;
 
   public RespWriter() {
@@ -70,10 +70,10 @@ public final class RespWriter {
   }
 
   /**
-   * Returns what a step writes, in an array from the pool.
+   * Returns the RESP output of {@code step} in a pooled array.
    *
-   * @param bytes about how long that is
-   * @throws ReplyTooLargeException when there is no memory for it
+   * @param bytes the estimated length of the output
+   * @throws ReplyTooLargeException if there is not enough memory
    */
   public static OwnedBytes pooled(long bytes, Consumer<RespWriter> step) {
     RespWriter out = pooled(bytes);
@@ -81,10 +81,14 @@ public final class RespWriter {
     return out.finish();
   }
 
-  /** As above, for a caller that writes by itself, and then calls {@link #finish}. */
+  /**
+   * Returns a writer with a pooled buffer of about the given size. The caller writes to it and then
+   * calls {@link #finish}.
+   */
   public static RespWriter pooled(long bytes) {
     RespWriter out = new RespWriter();
-    long padded = bytes + 32; // each element asks for space for the longest header
+    // Add slack, because writing an element reserves space for the longest possible header.
+    long padded = bytes + 32;
     if (padded > INITIAL) {
       byte[] array =
           padded > Integer.MAX_VALUE - 128 ? null : BufferPool.tryTakeTight((int) padded);
@@ -96,7 +100,7 @@ public final class RespWriter {
     return out;
   }
 
-  /** Gives away the buffer. The writer must not be used again. */
+  /** Transfers ownership of the buffer to the caller. The writer must not be used again. */
   public OwnedBytes finish() {
     return new OwnedBytes(buffer, length, true);
   }
@@ -114,7 +118,9 @@ public final class RespWriter {
     sink = value;
   }
 
-  /** Runs a step that passes nothing to the sink, so that what it writes can be taken back. */
+  /**
+   * Runs {@code step} with flushing to the sink disabled, so that its output can be rolled back.
+   */
   public void withoutSink(Runnable step) {
     ReplySink outer = sink;
     sink = null;
@@ -146,7 +152,10 @@ public final class RespWriter {
     }
   }
 
-  /** Appends what another writer has, which must not be used again. It copies only if it has to. */
+  /**
+   * Appends another writer's output, taking over its buffer if possible. The other writer must not
+   * be used again.
+   */
   public void moveFrom(RespWriter other) {
     if (length == 0 && sink == null && !muted && other.length > buffer.length) {
       buffer = other.buffer;
@@ -269,7 +278,7 @@ public final class RespWriter {
   /**
    * Reserves space for this many more bytes at once, instead of by doubling.
    *
-   * @throws ReplyTooLargeException when there is none
+   * @throws ReplyTooLargeException if there is not enough memory
    */
   public void reserve(long bytes) {
     ensure(bytes);
@@ -280,16 +289,19 @@ public final class RespWriter {
     return 5L + Bytes.decimalLength(length) + length;
   }
 
-  /** Whether whole replies stay on the heap, so that a large one may find no memory. */
+  /**
+   * Returns whether whole replies are buffered on the heap, so that a large reply may run out of
+   * memory.
+   */
   public boolean collects() {
     return !muted && (sink == null || sink.collects());
   }
 
   /**
-   * Reserves memory for a reply of about this size, before a write removes what it is going to
-   * return.
+   * Reserves memory for a reply of about this size. A write command calls this before it removes
+   * the data that it will return.
    *
-   * @throws ReplyTooLargeException when there is none
+   * @throws ReplyTooLargeException if there is not enough memory
    */
   public void expect(long bytes) {
     boolean deferred = defersOverflow;
@@ -303,14 +315,18 @@ public final class RespWriter {
     defersOverflow = deferred;
   }
 
-  /** From now on, a reply that finds no memory is cut short instead of throwing. */
+  /**
+   * Makes the writer truncate a reply that runs out of memory, instead of throwing, until {@link
+   * #endDeferral}.
+   */
   public void deferOverflow() {
     defersOverflow = true;
   }
 
   /**
-   * Takes {@link #deferOverflow} back, for a write that replies before it changes anything. Throws
-   * as {@link #expect} does, if earlier replies have used up the space.
+   * Cancels {@link #deferOverflow}, so that running out of reply memory throws again. For write
+   * commands that reply before changing anything. Throws immediately if earlier replies have used
+   * up the memory.
    */
   public void failOnOverflow() {
     defersOverflow = false;
@@ -318,9 +334,9 @@ public final class RespWriter {
   }
 
   /**
-   * Ends {@link #deferOverflow}.
+   * Ends the mode started by {@link #deferOverflow}.
    *
-   * @return whether the reply has been cut short
+   * @return whether the reply was truncated for lack of memory
    */
   public boolean endDeferral() {
     defersOverflow = false;
@@ -389,7 +405,10 @@ public final class RespWriter {
     }
   }
 
-  /** As above. A value of hundreds of megabytes passes through a buffer of normal size. */
+  /**
+   * Writes bytes that are already RESP-encoded. With a sink, even hundreds of megabytes are
+   * streamed through a buffer of normal size.
+   */
   public void raw(ByteBuffer bytes, int off, int len) {
     int most = sink == null ? len : DRAIN_AT;
     for (int done = 0, n; done < len; done += n) {
@@ -413,9 +432,10 @@ public final class RespWriter {
   }
 
   /**
-   * As above.
+   * Writes an error reply.
    *
-   * @param isNew whether it still has to be counted, unlike an error that a script passes on
+   * @param isNew whether to count it in the error statistics; false for an error that a script
+   *     passes on
    */
   public void error(String text, boolean isNew) {
     errors++;
@@ -425,7 +445,8 @@ public final class RespWriter {
     line('-', text);
   }
 
-  @SuppressWarnings("deprecation") // copies only the low bytes, as intended
+  // The deprecated String.getBytes copies only the low byte of each char, as intended.
+  @SuppressWarnings("deprecation")
   private void line(char type, String text) {
     int n = text.length();
     if (ensure(n + 3L)) {
@@ -459,7 +480,7 @@ public final class RespWriter {
     header(':', value);
   }
 
-  /** An unsigned integer; beyond 2^63 - 1 a big number. */
+  /** Writes an unsigned integer, as a RESP big number if it exceeds 2^63 - 1. */
   public void unsigned(long value) {
     if (value >= 0) {
       integer(value);
@@ -485,7 +506,10 @@ public final class RespWriter {
   }
 
   /**
-   * @param span contains the range, which will not change while the sink refers to it; or null
+   * Writes a buffer range as a bulk string.
+   *
+   * @param span the native memory that holds the range, which stays unchanged while the sink refers
+   *     to it; or null
    */
   public void bulk(ByteBuffer bytes, int off, int len, @Nullable Span span) {
     if (len >= DIRECT_MIN && sink != null && !muted) {
@@ -495,7 +519,7 @@ public final class RespWriter {
     }
   }
 
-  /** Writes what surrounds a bulk string, and returns where its bytes belong. */
+  /** Writes a bulk string's header and trailing CRLF, and returns the offset for its content. */
   private int frame(int len) {
     int at = length;
     byte[] b = buffer;
@@ -518,13 +542,13 @@ public final class RespWriter {
 
   private void largeBulk(ReplySink to, ByteBuffer bytes, int off, int len, @Nullable Span span) {
     if (len <= DRAIN_AT) {
-      reserve(len + 32L); // if it has to be buffered, then in one piece
+      reserve(len + 32L); // if the value must be buffered, keep it in one piece
     } else if (!defersOverflow) {
       expect(len);
     }
     header('$', len);
     if (muted) {
-      return; // it has overflowed
+      return; // the reply was truncated for lack of memory
     }
     if (to.takeWith(buffer, length, bytes.slice(off, len), span)) {
       drained += (long) length + len;
@@ -634,8 +658,9 @@ public final class RespWriter {
       Bytes.putDecimal(b, frame(Bytes.decimalLength((int) value)), (int) value);
       return;
     } else {
-      int body =
-          length + 5; // leaves space for "$", two digits and a line break; often one digit too many
+      // Leave space for "$", a two-digit length and CRLF; the text is moved if the length has
+      // one digit.
+      int body = length + 5;
       int end = DoubleText.put(b, body, value);
       int n = end - body;
       int at = length;

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 final class Backlog implements Journal.Reader, AutoCloseable {
   /*
    * Writers only ever append to memory. When the backlog far exceeds repl-backlog-size, a dedicated
-   * thread spills the oldest blocks to disk. It also reads them back, one block for each position
+   * thread spills the oldest blocks to disk. It also reads them back, one block for each reader
    * that needs one. The thread exits when nothing on disk is needed.
    */
   private static final Logger LOG = LogManager.getLogger(Backlog.class);
@@ -53,15 +53,18 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   static final class Position {
     private long offset;
 
-    /** How much of the stream has arrived; the maximum for a reader that does not acknowledge. */
+    /**
+     * The replication offset that the replica has acknowledged; Long.MAX_VALUE for a reader that
+     * sends no acknowledgements.
+     */
     private long acknowledged = Long.MAX_VALUE;
 
-    /** The last block that has been read from disk for it, and its number. */
+    /** The last backlog block that was read from disk for this reader, and its block number. */
     private @Nullable Block loaded;
 
     private long loadedBlock = -1;
 
-    /** Whether its next block has to be read from disk. */
+    /** Whether this reader is waiting for its next block to be read from disk. */
     private boolean waits;
 
     private volatile boolean isLost;
@@ -70,21 +73,24 @@ final class Backlog implements Journal.Reader, AutoCloseable {
       this.offset = offset;
     }
 
-    /** Whether it was so far behind that the bytes it needs are gone. */
+    /**
+     * Returns whether the reader fell so far behind that the backlog has discarded bytes it needs.
+     */
     boolean isLost() {
       return isLost;
     }
 
-    /** Its offset in the stream; only for its reader. */
+    /** Returns the reader's offset in the replication stream. Only that reader may call this. */
     long offset() {
       return offset;
     }
   }
 
   /**
-   * {@link #BLOCK} bytes of the stream.
+   * {@link #BLOCK} bytes of the replication stream.
    *
-   * @param span that of the large argument in which they lie; null for an array of the pool
+   * @param span the memory of the large command argument that holds the bytes, or null if they are
+   *     in a pooled array
    */
   private record Block(ByteBuffer bytes, @Nullable Span span) {
     Block(byte[] array) {
@@ -94,7 +100,10 @@ final class Backlog implements Journal.Reader, AutoCloseable {
 
   private final Runnable onBytes;
 
-  /** By the offset of their first byte, divided by {@link #BLOCK}. */
+  /**
+   * The in-memory blocks, keyed by the replication offset of their first byte divided by {@link
+   * #BLOCK}.
+   */
   @GuardedBy("this")
   private final Map<Long, Block> blocks = new HashMap<>();
 
@@ -111,11 +120,15 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   @GuardedBy("this")
   private byte @Nullable [] last;
 
-  /** How many blocks are in spans. */
+  /**
+   * The number of blocks that share memory with large command arguments instead of holding a copy.
+   */
   @GuardedBy("this")
   private int sharedBlocks;
 
-  /** Retained blocks before this one are on disk. */
+  /**
+   * Backlog blocks with a number below this have been spilled to disk, if they are still retained.
+   */
   @GuardedBy("this")
   private long onDisk;
 
@@ -129,7 +142,10 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   @GuardedBy("this")
   private boolean isPurging;
 
-  /** The longest record since the disk last caught up: none of it can spill while it is added. */
+  /**
+   * The length of the longest record since spilling to disk last caught up. It raises the memory
+   * limit, because nothing can spill while a record is being added.
+   */
   @GuardedBy("this")
   private long burst;
 
@@ -149,24 +165,27 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     this.newOverflow = newOverflow;
   }
 
-  /** Sets how many bytes are kept for disconnected replicas; it is asked again for each block. */
+  /**
+   * Sets the supplier of the backlog size: the bytes kept for disconnected replicas. It is queried
+   * again for each new block.
+   */
   synchronized void resize(LongSupplier value) {
     wantedSize = value;
     size = value.getAsLong();
     trim();
   }
 
-  /** Sets how far behind a position may be; 0: limited only by memory. */
+  /** Sets how many bytes a replica may lag behind; 0 means limited only by memory. */
   void limit(long bytes) {
     limit = bytes == 0 ? Long.MAX_VALUE : bytes;
   }
 
-  /** Sets how much memory it may take beyond its size, for replicas that lag. */
+  /** Sets how much memory the backlog may use beyond its configured size for lagging replicas. */
   void share(LongSupplier bytes) {
     share = bytes;
   }
 
-  /** Starts at the given offset, unless the bytes before it are already here. */
+  /** Empties the backlog and restarts it at the given offset, unless it already ends there. */
   @Override
   public void begin(long offset) {
     synchronized (this) {
@@ -181,10 +200,14 @@ final class Backlog implements Journal.Reader, AutoCloseable {
       first = offset;
       end = offset;
     }
-    onBytes.run(); // readers learn that their positions are lost
+    // Wake the readers, so that they notice that the backlog no longer has their data.
+    onBytes.run();
   }
 
-  /** Sets how far behind a position may be when spilling to disk; 0 disables spilling. */
+  /**
+   * Sets how many bytes a replica may lag behind when the backlog spills to disk; 0 disables
+   * spilling.
+   */
   void diskLimit(long bytes) {
     diskLimit = bytes;
   }
@@ -213,7 +236,10 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     onBytes.run();
   }
 
-  /** What stays only until replicas have read it is not copied out of its span. */
+  /**
+   * Appends bytes to the backlog. The part of a large argument that exceeds the backlog size is
+   * referenced rather than copied, because it is kept only until the replicas have read it.
+   */
   private synchronized void add(ByteBuffer piece, @Nullable Span span) {
     while (piece.hasRemaining()) {
       int at = (int) (end % BLOCK);
@@ -235,7 +261,10 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     burst = memory() - size > SPARE ? Math.max(burst, length) : length;
   }
 
-  /** The block for the next byte, which has this position in it. */
+  /**
+   * Returns the block to append to, starting a new one if needed. {@code position} is the next
+   * byte's index within the block.
+   */
   @GuardedBy("this")
   private byte[] blockAt(int position) {
     byte[] block = last;
@@ -259,7 +288,10 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     }
   }
 
-  /** The array of a block that exists; one in a span is copied to an array first. */
+  /**
+   * Returns the byte array of an existing block. A block that shares a large argument's memory is
+   * first copied to an array.
+   */
   @GuardedBy("this")
   private byte[] arrayOf(long number) {
     Block block = requireNonNull(blocks.get(number));
@@ -280,11 +312,15 @@ final class Backlog implements Journal.Reader, AutoCloseable {
       sharedBlocks--;
       block.span.release();
     } else if (block != null) {
-      BufferPool.release(block.bytes.array()); // it has grown old, where garbage would pile up
+      // Pool the array: it is in the old generation by now, where garbage would accumulate.
+      BufferPool.release(block.bytes.array());
     }
   }
 
-  /** Whether memory can take another block; otherwise the disk is not used, or too slow. */
+  /**
+   * Returns whether the backlog's memory limit allows another block. The limit is reached only if
+   * spilling to disk is off or too slow.
+   */
   @GuardedBy("this")
   private boolean hasSpace() {
     return memory() - size <= Math.max(share.getAsLong(), burst + 2L * SPARE)
@@ -300,7 +336,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
         && positions.stream().anyMatch(position -> behind(position) - size > SPARE);
   }
 
-  /** Drops the positions that lag beyond the limit. */
+  /** Drops the backlog readers that lag beyond the limit; their replicas then need a full sync. */
   @GuardedBy("this")
   private void dropSlowReaders() {
     long allowed = diskLimit > 0 ? diskLimit : limit;
@@ -316,7 +352,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     }
   }
 
-  /** Drops the positions before an offset. */
+  /** Drops the backlog readers whose offset is below {@code least}. */
   @GuardedBy("this")
   private void dropReader(long least) {
     positions.removeIf(
@@ -365,13 +401,13 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     return position;
   }
 
-  /** Moves a position to a later offset: what is in between is not needed. */
+  /** Advances a reader to a later replication offset, skipping the bytes in between. */
   synchronized void skip(Position position, long offset) {
     assert offset <= end;
     position.offset = Math.max(position.offset, offset);
   }
 
-  /** Records how much of the stream has arrived at the reader of a position. */
+  /** Records the replication offset that a reader's replica has acknowledged. */
   synchronized void acknowledge(Position position, long offset) {
     position.acknowledged = offset;
     trim();
@@ -400,7 +436,10 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     return read(position, piece) == 0 ? null : piece;
   }
 
-  /** As above, into an array of {@link #BLOCK} bytes; returns how many there are. */
+  /**
+   * Copies a reader's next backlog bytes into an array of {@link #BLOCK} bytes, advances the
+   * reader, and returns the byte count.
+   */
   synchronized int read(Position position, byte[] into) {
     long from = position.offset;
     if (from == end || position.isLost) {
@@ -419,18 +458,18 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     return n;
   }
 
-  /** How many bytes of the stream a position has not reached. */
+  /** Returns how many bytes of the replication stream a reader has yet to read. */
   synchronized long behind(Position position) {
     return end - position.offset;
   }
 
-  /** How many bytes of the stream precede those that are kept. */
+  /** Returns the replication offset of the oldest byte in the backlog. */
   synchronized long first() {
     trim();
     return first;
   }
 
-  /** How many bytes are kept. */
+  /** Returns the number of bytes in the backlog. */
   synchronized long length() {
     return end - first();
   }
@@ -440,12 +479,15 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     return (long) blocks.size() * BLOCK;
   }
 
-  /** The same without those in spans, which count as the store's. */
+  /**
+   * Returns the backlog's memory use, excluding blocks shared with large arguments, which count as
+   * dataset memory.
+   */
   synchronized long ownMemory() {
     return memory() - (long) sharedBlocks * BLOCK;
   }
 
-  // ---- on disk
+  // ---- spilling to disk
 
   /** Wakes the disk thread. */
   @GuardedBy("this")
@@ -460,14 +502,14 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     }
   }
 
-  /** Whether there is something on disk, or about to be. */
+  /** Returns whether part of the backlog is on disk or about to be spilled there. */
   synchronized boolean isWorking() {
     return isWorking;
   }
 
   /**
-   * Forgets the bytes before an offset, and waits until the files are closed. Positions that need
-   * those bytes, or any on disk, are lost.
+   * Discards the backlog before an offset, and waits until the spill files are closed. Readers that
+   * need those bytes, or any bytes on disk, are dropped.
    */
   void purge(long offset) {
     synchronized (this) {
@@ -477,14 +519,15 @@ final class Backlog implements Journal.Reader, AutoCloseable {
         removeBlock(number);
       }
       first = least;
-      if (blocks.containsKey(first / BLOCK)) { // it may go to disk as a whole
+      // Zero the purged part of the block, because the whole block may later be spilled to disk.
+      if (blocks.containsKey(first / BLOCK)) {
         Arrays.fill(arrayOf(first / BLOCK), 0, (int) (first % BLOCK), (byte) 0);
       }
       isPurging = isWorking;
       notifyAll();
     }
     Uninterruptibles.run(this::awaitPurged);
-    onBytes.run(); // affected readers learn that their positions are lost
+    onBytes.run(); // wake the readers, so that the dropped ones notice
   }
 
   private synchronized void awaitPurged() throws InterruptedException {
@@ -493,14 +536,17 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     }
   }
 
-  /** Drops all positions and frees the disk space; {@link #openFirst} still works. */
+  /**
+   * Drops all backlog readers and frees the disk space. {@link #openFirst} can still read the bytes
+   * in memory.
+   */
   @Override
   public synchronized void close() {
     isClosed = true;
     dropReader(Long.MAX_VALUE);
     trim();
     for (long number : List.copyOf(blocks.keySet())) {
-      arrayOf(number); // no span is kept
+      arrayOf(number); // copy shared blocks, so that a closed backlog retains no native memory
     }
     notifyAll();
   }
@@ -519,7 +565,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     synchronized (this) {
       loseDisk();
     }
-    onBytes.run(); // affected readers learn that their positions are lost
+    onBytes.run(); // wake the readers, so that those whose data was on disk notice the loss
   }
 
   @GuardedBy("this")
@@ -529,7 +575,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     notifyAll();
     dropReader(onDisk * BLOCK);
     first = Math.max(first, onDisk * BLOCK);
-    dropSlowReaders(); // the lag limit is lower without the disk
+    dropSlowReaders(); // replicas may lag less once spilling to disk is disabled
     trim();
   }
 
@@ -538,7 +584,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
    *
    * @return false when nothing on disk is needed any more
    */
-  @SuppressWarnings("WaitNotInLoop") // the caller loops
+  @SuppressWarnings("WaitNotInLoop") // the loop around wait() is in the caller
   private boolean serve(BacklogSpill overflow) throws IOException, InterruptedException {
     @Nullable Position reader;
     long number;
@@ -564,7 +610,9 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     if (reader != null) {
       load(reader, number, overflow.read(number));
     } else if (block != null) {
-      overflow.add(number, block); // if it is reused meanwhile, nobody will read this copy
+      // Safe without the lock: if the array is recycled meanwhile, no reader needs this block any
+      // more.
+      overflow.add(number, block);
       synchronized (this) {
         removeBlock(number);
         onDisk = number + 1;

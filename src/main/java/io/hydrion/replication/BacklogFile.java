@@ -28,7 +28,10 @@ record BacklogFile(Disk disk, Path path) {
     return Bytes.of(String.format(Locale.ROOT, "%08x", (int) crc.getValue()));
   }
 
-  /** Replaces the file. It is not synced: a damaged one only costs a full sync. */
+  /**
+   * Saves the backlog, replacing the file. The file is not fsynced, because a damaged one only
+   * causes a full sync.
+   */
   void write(String id, Backlog backlog) throws IOException {
     disk.delete(path);
     try (Disk.Output out = disk.create(path)) {

@@ -24,9 +24,9 @@ public final class BacklogReader implements Closeable {
   }
 
   /**
-   * Returns the next bytes; null when there are none yet.
+   * Returns the next bytes of the replication stream, or null if there are none yet.
    *
-   * @throws IOException when they are not kept any more
+   * @throws IOException if the backlog no longer has them
    */
   public byte @Nullable [] read() throws IOException {
     byte[] piece = backlog.read(position);

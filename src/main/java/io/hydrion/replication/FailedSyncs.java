@@ -19,7 +19,10 @@ final class FailedSyncs {
   @GuardedBy("this")
   private final LinkedHashMap<String, Failure> byAddress = new LinkedHashMap<>();
 
-  /** Redis may exit after one attempt. A Hydrion tries again, so its second failure counts. */
+  /**
+   * Records a failed full sync. A Redis replica is reported at once, because it may exit after one
+   * attempt. A Hydrion replica retries, so it is reported from its second failure.
+   */
   synchronized void failed(Replica replica, long nowMillis) {
     boolean isRepeated = byAddress.remove(address(replica)) != null;
     byAddress.put(address(replica), new Failure(nowMillis, isRepeated || !replica.knowsEvents()));

@@ -107,7 +107,7 @@ public final class Failover {
       Replica next = await(target, timeoutMillis, isForced);
       synchronized (this) {
         if (!isWaiting()) {
-          return; // aborted
+          return; // the failover was aborted
         }
         state = next == null ? State.NONE : State.HANDING_OVER;
       }
@@ -155,13 +155,17 @@ public final class Failover {
   }
 
   /**
-   * Whether the failover of this thread still waits; after an abort, another one may have begun.
+   * Returns whether this thread's failover is still waiting for a replica to catch up. After an
+   * abort, another thread may have started a new failover.
    */
   private synchronized boolean isWaiting() {
     return state == State.WAITING && Thread.currentThread().equals(latest);
   }
 
-  /** Waits for commands that began before the pause: their changes are not in the stream yet. */
+  /**
+   * Waits for commands that started before writes were paused, because their changes are not in the
+   * replication stream yet.
+   */
   private void awaitRunningCommands() {
     Keyspace keyspace = replication.context().keyspace();
     keyspace.locks().beginUndeclaredAccess(Long.MAX_VALUE);
@@ -178,7 +182,7 @@ public final class Failover {
     if (worked) {
       state = State.NONE;
       pause.releaseWrites();
-    } else { // in another thread, because it waits for the caller to end
+    } else { // abort on another thread, because aborting waits for the calling thread to end
       new Thread(() -> abort("Failover target rejected psync request"), "hydrion-failover").start();
     }
   }

@@ -48,8 +48,9 @@ public final class PrimaryLink implements Runnable {
   private static final long POLL_MILLIS = 10;
 
   /**
-   * The longest delay before a full sync that repairs a divergence. The first has none; then it
-   * doubles from a second on, until a repair has lasted this long.
+   * The maximum backoff before a full sync that repairs a diverged replica. The first repair starts
+   * at once. The delay then doubles from one second, and resets once a repair has held for this
+   * long.
    */
   private static final long RESYNC_MILLIS_MAX = 60_000;
 
@@ -57,12 +58,12 @@ public final class PrimaryLink implements Runnable {
   private static final int ACK_MILLIS = 1000;
 
   /**
-   * The offset is also acknowledged after this many bytes, because the primary retains them until
-   * then.
+   * The replica also sends an acknowledgement after this many bytes, because the primary retains
+   * unacknowledged bytes.
    */
   private static final int ACK_BYTES = 1024 * 1024;
 
-  /** What the thread is doing, as ROLE calls it. */
+  /** The state of the link to the primary, as reported by ROLE. */
   public enum State {
     CONNECT,
     CONNECTING,
@@ -71,22 +72,25 @@ public final class PrimaryLink implements Runnable {
     CONNECTED
   }
 
-  /** Keys that have been quarantined, and are superseded by any copy with this replication id. */
+  /**
+   * A quarantine file with this replica's dropped keys. It can be deleted once a full sync with
+   * this replication ID succeeds.
+   */
   private record Fallback(Path file, String id) {}
 
   /**
-   * Why the link is down.
+   * Why the link to the primary is down.
    *
-   * @param reason with which the last attempt has ended
-   * @param sinceMillis when the first one has, on the monotonic clock
+   * @param reason the error of the latest connection attempt
+   * @param sinceMillis the time of the first failed attempt, on the monotonic clock
    */
   public record Failure(String reason, long sinceMillis) {}
 
   /**
-   * A change of the primary that could not be applied.
+   * A replicated write that this replica could not apply.
    *
-   * @param sinceMillis when that was, or when it was repaired, on the monotonic clock
-   * @param isRepaired whether a full sync has followed
+   * @param sinceMillis when it failed or was repaired, on the monotonic clock
+   * @param isRepaired whether a full sync has completed since
    */
   public record Divergence(String reason, long sinceMillis, boolean isRepaired) {}
 
@@ -115,22 +119,28 @@ public final class PrimaryLink implements Runnable {
   private long resyncMillis;
   private volatile @Nullable ReplicationApplier applying;
 
-  /** The latest offset known to be safely stored. */
+  /** The latest replication offset that is as durable as the fsync policy requires. */
   private long safeOffset;
 
   /** The offset that was on disk at the last acknowledgement. */
   private long syncedOffset;
 
-  /** A later offset, and the position that the append log had then. */
+  /**
+   * The next replication offset that is waiting for an fsync, and the corresponding append log
+   * position.
+   */
   private long loggedOffset;
 
   private long loggedPosition;
 
-  /** Represents the primary on this connection or, between two, on the last one. */
+  /**
+   * The session that represents the primary on the current connection or, while disconnected, on
+   * the previous one.
+   */
   private volatile @Nullable Session session;
 
   /**
-   * @param database the one that the stream has selected
+   * @param database the database selected in the replication stream
    * @param handsOver whether the other server is still a replica of this one, and is to take over
    */
   PrimaryLink(Replication replication, String host, int port, int database, boolean handsOver) {
@@ -165,12 +175,15 @@ public final class PrimaryLink implements Runnable {
     return state == State.CONNECTED;
   }
 
-  /** Null while the link is up, and during its first attempt. */
+  /**
+   * Returns why the link to the primary is down; null while it is up, and during the first
+   * connection attempt.
+   */
   public @Nullable Failure failure() {
     return failure;
   }
 
-  /** The latest one; null when there has been none. */
+  /** Returns the latest failure to apply a replicated write, or null if there has been none. */
   public @Nullable Divergence divergence() {
     return divergence;
   }
@@ -185,12 +198,12 @@ public final class PrimaryLink implements Runnable {
     return downMillis;
   }
 
-  /** The size of the copy that is being received, in bytes; 0 when it is not known. */
+  /** Returns the size in bytes of the RDB snapshot being received, or 0 if unknown. */
   public long copyBytes() {
     return copyBytes;
   }
 
-  /** The database that the stream has selected. */
+  /** Returns the database selected in the replication stream. */
   int database() {
     Session current = session;
     return current == null ? firstDatabase : current.database();
@@ -201,7 +214,7 @@ public final class PrimaryLink implements Runnable {
     mustAcknowledge = true;
   }
 
-  /** Ends the connection for good, and waits until no more of it will be applied. */
+  /** Closes the link permanently, and waits until no more replicated commands will be applied. */
   void close() {
     isClosed = true;
     ReplicationApplier applier = applying;
@@ -209,9 +222,12 @@ public final class PrimaryLink implements Runnable {
       applier.stop();
     }
     disconnect();
-    LockSupport.unpark(thread); // an interrupt would close the files that it writes
+    // Unpark instead of interrupting, which would close the file channels that the thread is
+    // writing.
+    LockSupport.unpark(thread);
     boolean isInterrupted = false;
-    while (thread.isAlive() && state != State.CONNECTING) { // connecting cannot be interrupted
+    // Do not wait for a thread that is connecting, which cannot be interrupted.
+    while (thread.isAlive() && state != State.CONNECTING) {
       try {
         thread.join(POLL_MILLIS);
       } catch (InterruptedException e) {
@@ -276,7 +292,7 @@ public final class PrimaryLink implements Runnable {
     divergence = new Divergence(reason, now, false);
   }
 
-  /** How long to wait after the attempt that has just ended. */
+  /** Returns the backoff before the next attempt to connect to the primary. */
   private long nextDelayMillis() {
     long delay = retryMillis;
     retryMillis = Math.min(2 * retryMillis, RETRY_MILLIS_MAX);
@@ -298,7 +314,10 @@ public final class PrimaryLink implements Runnable {
     return (int) Math.min(settings.get(REPL_TIMEOUT) * 1000L, Integer.MAX_VALUE);
   }
 
-  /** A cluster node checks its primary's id, so it may use the last known address of a name. */
+  /**
+   * Returns the primary's address. A cluster node may fall back to the last known address if DNS
+   * fails, because it verifies the primary's node ID.
+   */
   private String target() throws IOException {
     return replication.nodes() == null
         ? host
@@ -311,7 +330,7 @@ public final class PrimaryLink implements Runnable {
     LOG.info("Connecting to MASTER {}:{}", host, port);
     try (Network.Link opened = replication.network().connect(target(), port, timeoutMillis())) {
       link = opened;
-      enter(State.HANDSHAKE); // from here on, close waits for this thread
+      enter(State.HANDSHAKE); // from here on, close() waits for this thread to exit
       ReplicationHandshake handshake =
           new ReplicationHandshake(
               new RespClient(opened), host + ':' + port, opened.isEncrypted(), replication);
@@ -327,7 +346,8 @@ public final class PrimaryLink implements Runnable {
           byte[] greeting = Bytes.of(AdmissionControl.REPLICA_GREETING);
           opened.write(greeting, 0, greeting.length);
         }
-        if (replication.history().isOwn()) { // the offset must not move once the primary has it
+        // Local writes must not advance the replication offset after it is sent to the new primary.
+        if (replication.history().isOwn()) {
           applier.runAlone(replication.history()::follow);
         }
         follow(introduce(handshake), handshake, applier, primary, opened);
@@ -345,7 +365,11 @@ public final class PrimaryLink implements Runnable {
     }
   }
 
-  /** Any other primary may be of another make. Over TLS, a full one does not say that it is. */
+  /**
+   * Returns whether to ask the primary for one of its connections reserved for replicas. Outside a
+   * cluster the primary may not be Hydrion, so this is done only after a "too many clients" error,
+   * or after any failure over TLS, where that error is not sent.
+   */
   private boolean asksForReservedPlace(Network.Link opened) {
     Failure last = failure;
     return replication.nodes() != null
@@ -360,7 +384,9 @@ public final class PrimaryLink implements Runnable {
     boolean worked = false;
     try {
       ReplicationHandshake.Answer answer = handshake.begin(true);
-      worked = true; // also with a full sync, which follows when FORCE has left changes behind
+      // The failover also succeeds with a full sync, which is needed if FORCE promoted a lagging
+      // replica.
+      worked = true;
       return answer;
     } finally {
       handsOver = false;
@@ -399,7 +425,8 @@ public final class PrimaryLink implements Runnable {
     Disk.Input stream = handshake.stream();
     if (answer.isFull()) {
       enter(State.SYNC);
-      retryMillis = RETRY_MILLIS_MAX; // copies are expensive
+      // Use the longest retry delay, because full syncs are expensive.
+      retryMillis = RETRY_MILLIS_MAX;
       SnapshotTransfer transfer = handshake.transfer();
       copyBytes = transfer.size();
       LOG.info("MASTER <-> REPLICA sync: Loading DB in memory");
@@ -430,7 +457,8 @@ public final class PrimaryLink implements Runnable {
         }
         throw e;
       } finally {
-        replication.context().keyspace().dropLoaded(); // or what has been replaced
+        // Free the partly loaded dataset or, after a successful sync, the old one.
+        replication.context().keyspace().dropLoaded();
         replication.replicatedState().drop();
       }
     } else {
@@ -456,7 +484,8 @@ public final class PrimaryLink implements Runnable {
     enter(State.CONNECTED);
     opened.setReadTimeout(ACK_MILLIS);
     safeOffset = replication.history().offset();
-    syncedOffset = 0; // these may belong to another stream
+    // Reset the fsync tracking, whose offsets may belong to a previous replication stream.
+    syncedOffset = 0;
     loggedOffset = 0;
     loggedPosition = 0;
     mustAcknowledge = true;
@@ -495,7 +524,10 @@ public final class PrimaryLink implements Runnable {
     }
   }
 
-  /** Records the current offset, if a whole command has been applied since the last call. */
+  /**
+   * Records the replication offset in the append log, if a whole command has been applied since the
+   * last call.
+   */
   private void recordPosition() {
     long offset = replication.history().offset();
     if (offset != notedOffset) {
@@ -509,7 +541,8 @@ public final class PrimaryLink implements Runnable {
     long now = clock.millis();
     if (mustAcknowledge
         || unacknowledgedBytes >= ACK_BYTES
-        || Math.abs(now - acknowledgedMillis) >= ACK_MILLIS) { // the clock may jump back
+        // Use the absolute difference, because the wall clock may jump back.
+        || Math.abs(now - acknowledgedMillis) >= ACK_MILLIS) {
       mustAcknowledge = false;
       unacknowledgedBytes = 0;
       acknowledgedMillis = now;
@@ -519,8 +552,8 @@ public final class PrimaryLink implements Runnable {
   }
 
   /**
-   * How much of the stream has been applied, and is as safe in the append log as what this server
-   * acknowledges to its own clients.
+   * Waits until the applied changes are as durable as this server's own acknowledged writes, and
+   * returns the replication offset up to which that holds.
    */
   private long safe(long offset) {
     AppendLog log = replication.context().journal().log();
@@ -528,19 +561,23 @@ public final class PrimaryLink implements Runnable {
       replication.durability().await(log == null ? 0 : log.appendedPosition());
       safeOffset = offset;
     } catch (UncheckedIOException e) {
-      LOG.debug("Not acknowledged: {}", e.toString()); // the log itself has reported it
+      // Debug level is enough, because the append log has already reported its failure.
+      LOG.debug("Not acknowledged: {}", e.toString());
     }
     return safeOffset;
   }
 
-  /** How much of the stream the append log has on disk; -1 without one. */
+  /**
+   * Returns the replication offset up to which the append log is fsynced, or -1 if there is no
+   * append log.
+   */
   private long synced(long offset) {
     AppendLog log = replication.context().journal().log();
     if (log == null) {
       return -1;
     }
     if (replication.durability().isIncomplete()) {
-      return 0; // a restart would not find this log yet
+      return 0; // the append log lacks its initial snapshot, so a restart would not load it yet
     }
     if (log.syncedPosition() >= loggedPosition) {
       syncedOffset = loggedOffset;

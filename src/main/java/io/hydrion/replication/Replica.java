@@ -15,12 +15,12 @@ import org.jspecify.annotations.Nullable;
 
 /** A server that receives this one's changes, or is about to. Thread-safe. */
 public final class Replica {
-  /** How many bytes are given to the connection before it has transmitted earlier ones. */
+  /** The maximum number of unsent bytes queued on a replica's connection. */
   private static final int PENDING_MAX = 256 * 1024;
 
   /** The replica's sync stage. */
   public enum State {
-    /** It has only introduced itself. */
+    /** The replica has begun the handshake, but has not requested a sync yet. */
     NEW(""),
     WAITING("wait_bgsave"),
     COPYING("send_bulk"),
@@ -68,7 +68,7 @@ public final class Replica {
   private volatile @Nullable Position position;
 
   /**
-   * @param onSent counts the bytes of the stream that it is sent
+   * @param onSent counts the replication stream bytes sent to the replica
    */
   Replica(Session session, LongConsumer onSent) {
     this.onSent = onSent;
@@ -95,7 +95,7 @@ public final class Replica {
     return state == State.ONLINE;
   }
 
-  /** Its listening address, as far as it has announced it. */
+  /** Returns the address that the replica has announced, or else the address of its connection. */
   public String address() {
     return address;
   }
@@ -112,7 +112,7 @@ public final class Replica {
     port = value;
   }
 
-  /** Its id in the cluster; empty if it is no node of it. */
+  /** Returns the replica's cluster node ID, or an empty string if it is not a cluster node. */
   public String nodeId() {
     return nodeId;
   }
@@ -121,7 +121,7 @@ public final class Replica {
     nodeId = value;
   }
 
-  /** Whether it can resume under a new replication id (capa psync2). */
+  /** Returns whether the replica can resume under a new replication ID (capa psync2). */
   public boolean knowsNewIds() {
     return knowsNewIds;
   }
@@ -130,7 +130,7 @@ public final class Replica {
     knowsNewIds = value;
   }
 
-  /** Whether it has an event store (capa events). */
+  /** Returns whether the replica has an event store (capa events). */
   public boolean knowsEvents() {
     return knowsEvents;
   }
@@ -139,23 +139,27 @@ public final class Replica {
     knowsEvents = value;
   }
 
-  /** Records the version of Valkey that it has announced. */
+  /** Records the Valkey version that the replica has announced. */
   public void setValkeyVersion(String version) {
     announcedDialect = RdbDialect.ofValkey(version);
   }
 
-  /** Whether it is Valkey 8 or later. Hydrion and its tools announce such a version too. */
+  /**
+   * Returns whether the replica is Valkey 8 or later. This excludes Hydrion and its tools, which
+   * also announce a Valkey version.
+   */
   private boolean isValkey() {
     return announcedDialect != null && !knowsEvents && port > 0;
   }
 
-  /** The dialect of its full syncs. */
+  /** Returns the RDB dialect to use for this replica's full syncs. */
   RdbDialect dialect() {
     return isValkey() ? requireNonNull(announcedDialect) : RdbDialect.REDIS;
   }
 
   /**
-   * Names data that this replica cannot store; null if none is known. Redis announces no version.
+   * Describes data in the keyspace that this replica cannot store, or returns null if none is
+   * known. Only Valkey replicas are checked, because Redis announces no version.
    */
   public @Nullable String unsupportedData(Keyspace keyspace) {
     if (!isValkey()) {
@@ -171,13 +175,17 @@ public final class Replica {
   }
 
   /**
-   * Whether it is a server that has been sent a copy, or a part of one, and has not confirmed it.
+   * Returns whether this is a replica server that was sent all or part of a full sync, but has not
+   * acknowledged it.
    */
   boolean hasUnconfirmedCopy() {
     return wasSentCopy && !hasAcknowledged && acknowledges && !wantsFileOnly && port > 0;
   }
 
-  /** Whether it takes a copy of unknown length, which ends with a mark (capa eof). */
+  /**
+   * Returns whether the replica accepts an RDB transfer of unknown length, terminated by an EOF
+   * marker (capa eof).
+   */
   public boolean findsEnd() {
     return findsEnd;
   }
@@ -186,7 +194,10 @@ public final class Replica {
     findsEnd = value;
   }
 
-  /** Whether it wants only the copy, as {@code redis-cli --rdb} does. */
+  /**
+   * Returns whether the client wants only the RDB snapshot and no replication stream, as {@code
+   * redis-cli --rdb} does.
+   */
   public boolean wantsFileOnly() {
     return wantsFileOnly;
   }
@@ -195,7 +206,7 @@ public final class Replica {
     wantsFileOnly = value;
   }
 
-  /** Whether the copy should contain functions but no keys. */
+  /** Returns whether the replica's RDB snapshot should contain functions but no keys. */
   public boolean wantsFunctionsOnly() {
     return wantsFunctionsOnly;
   }
@@ -204,32 +215,40 @@ public final class Replica {
     wantsFunctionsOnly = value;
   }
 
-  /** How much of the stream it has applied, in bytes. */
+  /** Returns the replication offset that the replica has acknowledged as applied. */
   public long acknowledged() {
     return acknowledged;
   }
 
-  /** Whether it has confirmed any offset on this connection, and so has loaded its copy. */
+  /**
+   * Returns whether the replica has acknowledged any offset on this connection, which implies that
+   * it has loaded its snapshot.
+   */
   public boolean hasAcknowledged() {
     return hasAcknowledged;
   }
 
-  /** How much of the stream its append log has on disk, in bytes. */
+  /** Returns the replication offset up to which the replica has fsynced its append log. */
   public long synced() {
     return synced;
   }
 
-  /** When it last acknowledged its offset, in ms since the epoch. */
+  /** Returns when the replica last acknowledged its offset, in ms since the epoch. */
   public long lastContactMillis() {
     return lastContactMillis;
   }
 
-  /** Records that it has used SYNC, whose clients do not acknowledge anything. */
+  /**
+   * Records that the replica used the legacy SYNC command, and so will send no acknowledgements.
+   */
   void expectNoAcknowledgements() {
     acknowledges = false;
   }
 
-  /** Whether it has been silent for too long. While Redis loads a copy, it sends empty lines. */
+  /**
+   * Returns whether the replica has been silent for too long. The empty lines that Redis sends
+   * while loading a snapshot count as activity.
+   */
   boolean isTimedOut(long nowMillis, long timeoutMillis) {
     return isOnline()
         && acknowledges
@@ -259,15 +278,18 @@ public final class Replica {
     return isFirst;
   }
 
-  // ---- the stream
+  // ---- the replication stream
 
-  /** Sets the replica's starting point in the stream. Nothing is sent until {@link #begin}. */
+  /**
+   * Sets the replica's starting point in the replication stream. Nothing is sent until {@link
+   * #begin}.
+   */
   void setSource(Backlog of, Position from) {
     backlog = of;
     position = from;
   }
 
-  /** Skips ahead to the stream offset of the full sync. */
+  /** Skips ahead to the replication offset of the full sync's snapshot. */
   void skip(long offset) {
     Backlog from = backlog;
     Position at = position;
@@ -277,10 +299,10 @@ public final class Replica {
   }
 
   /**
-   * Sends the stream from now on.
+   * Marks the replica as online and starts streaming to it.
    *
-   * @param isReady whether it takes the stream at once; otherwise it is looking for the mark that
-   *     ends the copy, and begins with an acknowledgement
+   * @param isReady whether to start at once; otherwise the replica is still scanning for the
+   *     snapshot's EOF marker, and streaming starts at its first acknowledgement
    */
   void begin(long nowMillis, boolean isReady) {
     this.isReady = isReady;
@@ -288,19 +310,25 @@ public final class Replica {
     state = State.ONLINE;
   }
 
-  /** Closes the connection; it gets nothing that is added to the stream from now on. */
+  /**
+   * Closes the replica's connection. Nothing added to the replication stream afterwards is sent to
+   * it.
+   */
   void disconnect() {
     isDisconnected = true;
     session.output().close(false);
   }
 
-  /** Releases its position in the stream. */
+  /** Stops streaming to the replica, and releases its position in the backlog. */
   void end() {
     state = State.NEW;
     free();
   }
 
-  /** Stops receiving the stream, but needs what it has not acknowledged until {@link #free}. */
+  /**
+   * Stops streaming to a disconnected replica, but retains its unacknowledged backlog until {@link
+   * #free}.
+   */
   void leave(long nowMillis) {
     state = State.NEW;
     lastContactMillis = nowMillis;
@@ -319,25 +347,25 @@ public final class Replica {
     }
   }
 
-  /** Whether it was so far behind that it needs a new copy. */
+  /** Returns whether the replica fell so far behind that it needs a full sync. */
   boolean isLost() {
     Position at = position;
     return at == null || at.isLost();
   }
 
-  /** Whether it may still need the stream before an offset. */
+  /** Returns whether the replica may still need replication data before the given offset. */
   boolean lacks(long offset) {
     return !isLost() && (acknowledges ? acknowledged < offset : behind() > 0);
   }
 
-  /** How many bytes of the stream have not been given to the connection. */
+  /** Returns the number of replication stream bytes not yet handed to the replica's connection. */
   long behind() {
     Backlog from = backlog;
     Position at = position;
     return from == null || at == null ? 0 : from.behind(at);
   }
 
-  /** Called when there are more bytes. */
+  /** Schedules a send to the replica after the replication stream has grown. */
   void wake() {
     if (isReady && isOnline() && !isAwake.get() && !isAwake.getAndSet(true)) {
       session.output().execute(this::send);
@@ -368,9 +396,9 @@ public final class Replica {
   }
 
   /**
-   * Whether it has been this far behind for too long.
+   * Returns whether the replica has lagged by at least {@code bytes} for {@code seconds}.
    *
-   * @param bytes 0: never too far
+   * @param bytes the lag limit, or 0 for none
    */
   boolean lags(long bytes, long seconds, long nowMillis) {
     if (bytes == 0 || behind() < bytes) {

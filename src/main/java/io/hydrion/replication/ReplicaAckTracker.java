@@ -37,7 +37,10 @@ public final class ReplicaAckTracker {
   private final AtomicBoolean isCheckPlanned = new AtomicBoolean();
   private volatile LongSupplier inSync = () -> Long.MAX_VALUE;
 
-  /** Learns whether replies have been confirmed. Any thread may call it; it must not block. */
+  /**
+   * A callback that is told whether the replicas acknowledged a write. Any thread may call it, and
+   * it must not block.
+   */
   @FunctionalInterface
   public interface Listener {
     /**
@@ -46,7 +49,10 @@ public final class ReplicaAckTracker {
     void ended(boolean isConfirmed);
   }
 
-  /** Not a record: waits are compared by identity. */
+  /**
+   * A pending wait for replica acknowledgements. Not a Java record, because instances are compared
+   * by identity.
+   */
   private static final class Wait {
     final BooleanSupplier isConfirmed;
     final long untilNanos;
@@ -73,7 +79,7 @@ public final class ReplicaAckTracker {
     inSync = value;
   }
 
-  /** Whether replies need not wait. */
+  /** Returns whether enough replicas have acknowledged the changes for these replies to be sent. */
   public boolean isConfirmed(PendingReplies replies) {
     long offset = replies.offset();
     return (!replies.isInSync() || inSync.getAsLong() >= offset)
@@ -81,7 +87,10 @@ public final class ReplicaAckTracker {
             || replicas.count(offset, Replica::acknowledged) >= settings.get(MIN_REPLICAS_SYNC));
   }
 
-  /** Notifies a listener once, perhaps before this method returns. */
+  /**
+   * Notifies the listener once, when replicas have confirmed the replies' changes or the wait
+   * fails. This may happen before the method returns.
+   */
   public void await(PendingReplies replies, Listener listener) {
     await(replies.offset(), () -> isConfirmed(replies), listener);
   }
@@ -95,16 +104,17 @@ public final class ReplicaAckTracker {
     Wait wait = new Wait(isConfirmed, clock.nanos() + nanosMax, listener);
     waits.add(wait);
     replicas.askFor(offset);
-    if (isConfirmed.getAsBoolean()) { // in between
+    // Check again: the acknowledgement may have arrived before the wait was registered.
+    if (isConfirmed.getAsBoolean()) {
       end(wait, true);
     }
     planCheck();
   }
 
   /**
-   * Waits until replies are confirmed.
+   * Blocks until replicas have confirmed the changes that the replies report.
    *
-   * @throws UncheckedIOException when they are not
+   * @throws UncheckedIOException if the confirmation times out or becomes impossible
    */
   public void await(PendingReplies replies) {
     CompletableFuture<Boolean> told = new CompletableFuture<>();
@@ -124,7 +134,10 @@ public final class ReplicaAckTracker {
         || flags.areReplicasLagging();
   }
 
-  /** Waits for a stream offset, counting only replicas that have an event store. */
+  /**
+   * Notifies the listener when replicas have acknowledged a replication offset, counting only
+   * replicas that have an event store.
+   */
   public void awaitEvents(long offset, Listener listener) {
     boolean needsAll = needsAll();
     await(
@@ -151,7 +164,7 @@ public final class ReplicaAckTracker {
     }
   }
 
-  /** Ends all waits: the stream that they are about is no longer this server's. */
+  /** Fails all waits for replica acknowledgements, because this server is no longer the primary. */
   void refuseAll() {
     for (Wait wait : waits) {
       end(wait, false);
@@ -167,7 +180,7 @@ public final class ReplicaAckTracker {
 
   private void endLate() {
     isCheckPlanned.set(false);
-    check(); // a replica that was awaited may have been given up
+    check(); // a replica that was being waited for may no longer be required
     long now = clock.nanos();
     for (Wait wait : waits) {
       if (now - wait.untilNanos >= 0) {

@@ -47,7 +47,7 @@ public final class Replicas {
   private static final long WAIT_NANOS = 1_000_000;
   private static final byte[] PAUSE = {'\n'};
 
-  /** The maximum number of disconnected replicas to wait for. */
+  /** The maximum number of disconnected replicas for which the backlog is retained. */
   private static final int AWAY_MAX = 100;
 
   private final ServerContext context;
@@ -61,10 +61,10 @@ public final class Replicas {
   /** The clients in WAIT and WAITAOF, and whether their conditions are met. */
   private final Map<Session, BooleanSupplier> waiting = new ConcurrentHashMap<>();
 
-  /** Recently disconnected replicas that still need the stream, by id or listening address. */
+  /** Recently disconnected replicas that still need the backlog, by id or listening address. */
   private final Map<String, Replica> away = new ConcurrentHashMap<>();
 
-  /** The replicas that are receiving the stream. */
+  /** The replicas that are receiving the replication stream. */
   private volatile Replica[] online = {};
 
   private final FailedSyncs failedSyncs = new FailedSyncs();
@@ -73,7 +73,10 @@ public final class Replicas {
   private final AtomicLong refused = new AtomicLong();
   private final AtomicLong sentBytes = new AtomicLong();
 
-  /** Nothing more goes into the stream: the server is shutting down. */
+  /**
+   * Whether shutdown is waiting for the replicas to catch up. Nothing more is added to the
+   * replication stream.
+   */
   private volatile boolean isEnding;
 
   /** The deadline for replicas during shutdown, in ms since the epoch. */
@@ -82,12 +85,15 @@ public final class Replicas {
   private volatile ReplicatedState replicatedState = ReplicatedState.NONE;
   private volatile long pingedMillis;
 
-  /** How much of the stream replicas have been asked to confirm. */
+  /** The replication offset covered by the last acknowledgement request (REPLCONF GETACK). */
   private volatile long askedOffset;
 
   private volatile Runnable onAcknowledged = () -> {};
 
-  /** The last time this server either had a replica or kept no backlog of its own. */
+  /**
+   * The start of the backlog's idle period: the last time this server had a replica, or had no
+   * backlog of its own.
+   */
   private volatile long neededMillis;
 
   Replicas(
@@ -110,7 +116,10 @@ public final class Replicas {
     replicatedState = value;
   }
 
-  /** Whether the stream should include events; false if there are only non-Hydrion replicas. */
+  /**
+   * Returns whether the replication stream should include event store changes; false if all
+   * replicas are non-Hydrion servers.
+   */
   public boolean takeEvents() {
     boolean others = false;
     for (Replica replica : bySession.values()) {
@@ -160,7 +169,10 @@ public final class Replicas {
     return replica.nodeId().isEmpty() ? replica.address() + " " + replica.port() : replica.nodeId();
   }
 
-  /** Called when a replica resumes or gets a full sync. */
+  /**
+   * Releases the backlog retained for a disconnected replica, now that it has resumed or begun a
+   * full sync.
+   */
   private void expireDisconnected(Replica back) {
     Replica before = away.remove(name(back));
     if (before != null) {
@@ -168,7 +180,10 @@ public final class Replicas {
     }
   }
 
-  /** Stops keeping the stream for replicas that have been away for longer than repl-backlog-ttl. */
+  /**
+   * Stops retaining the backlog for replicas that have been disconnected for longer than
+   * repl-backlog-ttl.
+   */
   private void expireDisconnected(List<Replica> connected, long now) {
     long millisMax = SECONDS.toMillis(settings.get(REPL_BACKLOG_TTL));
     away.forEach(
@@ -182,7 +197,7 @@ public final class Replicas {
         });
   }
 
-  /** All replicas that have asked for the stream, in the order of their connections. */
+  /** Returns all replicas that have requested a sync, in the order in which they connected. */
   public List<Replica> connected() {
     return bySession.values().stream()
         .filter(replica -> replica.state() != Replica.State.NEW)
@@ -210,12 +225,14 @@ public final class Replicas {
     return refused.get();
   }
 
-  /** How many bytes of copies and of the stream have been sent. */
+  /**
+   * Returns the number of bytes sent to replicas, both in snapshots and in the replication stream.
+   */
   public long sentBytes() {
     return sentBytes.get();
   }
 
-  /** Resets these counts. */
+  /** Resets the sync counters and the count of bytes sent. */
   public void resetCounts() {
     copied.set(0);
     resumed.set(0);
@@ -223,7 +240,7 @@ public final class Replicas {
     sentBytes.set(0);
   }
 
-  /** Called when the stream has grown. */
+  /** Wakes all online replicas after the replication stream has grown. */
   void wake() {
     for (Replica replica : online) {
       replica.wake();
@@ -245,7 +262,7 @@ public final class Replicas {
    */
   public boolean resume(Replica replica, String id, long offset) {
     if (id.equals("?")) {
-      return false; // it asks for a copy
+      return false; // the replication ID "?" requests a full sync
     }
     if (!open(replica, id, offset)) {
       LOG.info("Partial resynchronization of {} not accepted", replica.session().address());
@@ -267,10 +284,10 @@ public final class Replicas {
   }
 
   /**
-   * Sends a copy of all keys to a replica, and then the stream. Returns when the copy has been
-   * sent.
+   * Performs a full sync: sends an RDB snapshot to the replica, followed by the replication stream.
+   * Returns when the snapshot has been sent.
    *
-   * @param tellsPlace whether to announce the copy's place in the stream first
+   * @param tellsPlace whether to send +FULLRESYNC with the replication ID and offset first
    */
   public void copyTo(Replica replica, boolean tellsPlace) {
     Session session = replica.session();
@@ -293,7 +310,8 @@ public final class Replicas {
       session.output().close(false);
     }
     if (!bySession.containsKey(session) && !away.containsValue(replica)) {
-      replica.end(); // it may have disconnected before it had a position to give back
+      // Release the backlog position, which the replica may have been given after it disconnected.
+      replica.end();
     }
   }
 
@@ -356,7 +374,8 @@ public final class Replicas {
     @Override
     public void begun(RdbFileWriter.Replication at) {
       if (!replica.wantsFileOnly()) {
-        replica.skip(at.offset()); // a PING may have come since atMoment
+        // A PING may have advanced the replication offset since atMoment ran.
+        replica.skip(at.offset());
       }
       if (tellsPlace) {
         String line = "+FULLRESYNC " + at.id() + " " + at.offset() + "\r\n";
@@ -370,7 +389,7 @@ public final class Replicas {
     }
   }
 
-  /** Retains the stream for a replica from an earlier offset; false if that data is gone. */
+  /** Retains the backlog for a replica from an earlier offset; false if that data is gone. */
   private boolean open(Replica replica, String id, long offset) {
     Backlog backlog = history.backlog();
     Position position = backlog == null ? null : history.openFor(id, offset);
@@ -382,7 +401,7 @@ public final class Replicas {
     return true;
   }
 
-  /** Retains the stream for a replica from now on. No change may be in progress. */
+  /** Retains the backlog for a replica from now on. No change may be in progress. */
   private void open(Replica replica) {
     neededMillis = now();
     Backlog backlog = history.open(true);
@@ -395,7 +414,7 @@ public final class Replicas {
   private void begin(Replica replica, boolean isReady) {
     replica.begin(now(), isReady);
     update();
-    replica.wake(); // for data added before the replica was registered
+    replica.wake(); // send any data that was added before the replica was registered as online
     if (replica.knowsEvents()) {
       replicatedState.notifyEnd();
     }
@@ -404,9 +423,9 @@ public final class Replicas {
   // ---- acknowledgements
 
   /**
-   * Notes how much of the stream a replica has applied, and how much its log has on disk.
+   * Records a replica's applied and fsynced replication offsets.
    *
-   * @param synced -1: unknown
+   * @param synced the fsynced offset, or -1 if unknown
    */
   public void acknowledge(Session session, long offset, long synced) {
     Replica replica = bySession.get(session);
@@ -438,11 +457,12 @@ public final class Replicas {
   /**
    * The lowest offset among the given replicas; -1 if one of them is not connected.
    *
-   * @param ids of their nodes
+   * @param ids the replicas' cluster node IDs
    */
   public long leastOf(Set<String> ids) {
     long least = Long.MAX_VALUE;
-    Set<String> missing = new HashSet<>(ids); // one may have an old connection and a new one
+    // Track IDs instead of counting, because a replica may have both an old and a new connection.
+    Set<String> missing = new HashSet<>(ids);
     for (Replica replica : online) {
       if (ids.contains(replica.nodeId())) {
         least = Math.min(least, replica.acknowledged());
@@ -459,7 +479,7 @@ public final class Replicas {
   public void await(Session client, BooleanSupplier isReached) {
     client
         .output()
-        .execute( // once it is blocked
+        .execute( // deferred, so that this runs after the client is blocked
             () -> {
               waiting.put(client, isReached);
               journal.signal(GETACK);
@@ -467,7 +487,7 @@ public final class Replicas {
             });
   }
 
-  /** Ends the waits whose conditions are met. */
+  /** Unblocks the clients in WAIT or WAITAOF whose conditions are met. */
   public void serveWaiting() {
     waiting.forEach(
         (client, wanted) -> {
@@ -483,9 +503,9 @@ public final class Replicas {
   // ---- shutting down
 
   /**
-   * Waits until all replicas have the whole stream, which has stopped growing.
+   * Waits at shutdown until all replicas have acknowledged the whole replication stream.
    *
-   * @return false when {@link #stopWaiting} has been called
+   * @return false if {@link #stopWaiting} cancelled the wait
    */
   public boolean awaitAll(long millisMax) {
     if (online.length == 0) {
@@ -511,15 +531,18 @@ public final class Replicas {
     return isEnding;
   }
 
-  /** How much longer {@link #awaitAll} waits at most, in ms; -1: no call is waiting. */
+  /**
+   * Returns the remaining time in ms that shutdown waits for replicas, or -1 if it is not waiting.
+   */
   public long shutdownMillisLeft() {
     return isEnding ? Math.max(0, endMillis - now()) : -1;
   }
 
   /**
-   * Waits until all replicas have what is in the stream now; false when that takes too long.
+   * Waits until all replicas have acknowledged the current replication offset. Returns false on
+   * timeout.
    *
-   * @param millisMax how long at most
+   * @param millisMax the timeout in ms
    */
   public boolean awaitNow(long millisMax) {
     long offset = journal.offset();
@@ -535,8 +558,9 @@ public final class Replicas {
   }
 
   /**
-   * Requests a last acknowledgement, and then adds no request or ping to the stream until {@link
-   * #resumeSignals}. A server whose stream is longer than its successor's needs a full sync.
+   * Requests a final acknowledgement, and then adds no GETACK or PING to the replication stream
+   * until {@link #resumeSignals}. A demoted primary whose offset is ahead of the new primary's
+   * would need a full sync.
    */
   public void pauseSignals() {
     journal.pauseSignals(GETACK);
@@ -555,16 +579,17 @@ public final class Replicas {
    * Requests an acknowledgement from all replicas, unless an earlier request covers this offset.
    */
   public void askFor(long offset) {
-    if (askedOffset < offset || history.offset() < askedOffset) { // another stream
+    // An offset that went backwards means that the replication stream was replaced.
+    if (askedOffset < offset || history.offset() < askedOffset) {
       askedOffset = journal.changedOffset();
       journal.signal(GETACK);
     }
   }
 
   /**
-   * Ends {@link #awaitAll}.
+   * Cancels the shutdown's wait for replicas ({@link #awaitAll}).
    *
-   * @return false when no call is waiting
+   * @return false if there was no such wait
    */
   public boolean stopWaiting() {
     boolean waits = isEnding;
@@ -572,10 +597,13 @@ public final class Replicas {
     return waits;
   }
 
-  // ---- every second
+  // ---- periodic checks, once per second
 
   /**
-   * @param mayPing false while the stream must not advance, because another server continues it
+   * Runs the periodic replica checks and pings.
+   *
+   * @param mayPing false while this server must not advance the replication offset, as on a replica
+   *     or during a failover
    */
   void check(boolean mayPing) {
     long now = now();
@@ -608,7 +636,9 @@ public final class Replicas {
       replica
           .session()
           .output()
-          .send(PAUSE, () -> replica.state() == Replica.State.WAITING); // else it is in the copy
+          // Only while the replica is waiting; later, the keepalive newline would corrupt the RDB
+          // transfer.
+          .send(PAUSE, () -> replica.state() == Replica.State.WAITING);
     } else if (replica.isTimedOut(now, SECONDS.toMillis(settings.get(REPL_TIMEOUT)))) {
       LOG.warn("Disconnecting timedout replica: {}", replica.session().address());
       replica.session().output().close(false);

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * stream, and a backup is a full sync. Thread-safe; a full sync is received by one thread.
  */
 public interface ReplicatedState {
-  /** There is nothing besides the keys. */
+  /** The no-op implementation, for servers that replicate no module data outside the keyspace. */
   ReplicatedState NONE = new ReplicatedState() {};
 
   /** Accepts auxiliary fields to include in a full sync alongside the keys. */
@@ -18,7 +18,7 @@ public interface ReplicatedState {
     void add(String name, byte[] value) throws IOException;
   }
 
-  /** Current state that the received one lacks. */
+  /** Local module data that a received full sync does not contain. */
   @FunctionalInterface
   interface Surplus {
     void write(AuxFields to) throws IOException;
@@ -35,12 +35,17 @@ public interface ReplicatedState {
     return null;
   }
 
-  /** The end position; 0: there is nothing. May block. */
+  /**
+   * Returns the end position of the module's replicated data, or 0 if there is no data. May block.
+   */
   default long end() throws IOException {
     return 0;
   }
 
-  /** Whether the replication stream has got as far as this position. Does not block. */
+  /**
+   * Returns whether the module's data up to this position has reached the replication stream. Does
+   * not block.
+   */
   default boolean hasReached(long position) {
     return position <= 0;
   }
@@ -53,8 +58,8 @@ public interface ReplicatedState {
   default void apply(byte[] a, int off, int len) throws IOException {}
 
   /**
-   * Announces the end position, so that a replica with missing data requests a full sync. Does not
-   * block.
+   * Sends the end position of the module's data to the replicas, so that a replica with missing
+   * data requests a full sync. Does not block.
    */
   default void notifyEnd() {}
 
@@ -66,20 +71,21 @@ public interface ReplicatedState {
   default void receive(String name, byte[] a, int off, int len) {}
 
   /**
-   * What {@link #replace} would lose; null: nothing.
+   * Returns the local data that {@link #replace} would lose by installing the full sync, or null if
+   * there is none.
    *
-   * @param isAborted checked repeatedly, also by the result; if true, they fail
+   * @param isAborted polled by this method and by the returned object; true makes them fail
    */
   default @Nullable Surplus surplus(BooleanSupplier isAborted) throws IOException {
     return null;
   }
 
   /**
-   * Replaces the current state with the received one; does nothing if the copy has no auxiliary
-   * fields.
+   * Replaces the module's data with the data received in a full sync. Does nothing if the snapshot
+   * had no auxiliary fields for the module.
    */
   default void replace() throws IOException {}
 
-  /** Discards the received state. */
+  /** Discards the module data received in a full sync. */
   default void drop() {}
 }

@@ -66,7 +66,10 @@ public final class Replication implements AutoCloseable {
   private final Failover failover;
   private final AtomicLong receivedBytes = new AtomicLong();
 
-  /** Keeps the thread of an old link from overwriting the conditions of a new role. */
+  /**
+   * Serializes updates of the role-dependent server flags, so that the thread of an old replication
+   * link cannot overwrite those of a new role.
+   */
   private final Object conditionsLock = new Object();
 
   private volatile ReplicatedState replicatedState = ReplicatedState.NONE;
@@ -79,10 +82,15 @@ public final class Replication implements AutoCloseable {
   private volatile boolean isSynced;
   private volatile boolean isStopping;
 
-  /** The slots whose keys here are copies of what another shard has. Guarded by itself. */
+  /**
+   * The slots whose local keys are only copies of keys on another cluster shard. Guarded by its own
+   * monitor.
+   */
   private final BitSet copiedSlots = new BitSet();
 
-  /** How many full syncs there have been, and how many of them the files are known to have. */
+  /**
+   * The number of full syncs received, and the number known to be persisted in this server's files.
+   */
   private final AtomicLong copies = new AtomicLong();
 
   private volatile long savedCopies;
@@ -129,9 +137,11 @@ public final class Replication implements AutoCloseable {
     settings.addListener(this::updateServerFlags, REPLICA_READ_ONLY, REPLICA_SERVE_STALE_DATA);
   }
 
-  // ---- the parts
+  // ---- component accessors
 
-  /** Sets what is replicated besides the keys, once. */
+  /**
+   * Registers the module data that is replicated in addition to the keys. May be called only once.
+   */
   public void setReplicatedState(ReplicatedState value) {
     if (replicatedState != ReplicatedState.NONE) {
       throw new IllegalStateException("only one module can replicate data beside the keys");
@@ -164,7 +174,10 @@ public final class Replication implements AutoCloseable {
     return durability;
   }
 
-  /** Where data goes that is about to be dropped, and may be the only copy. */
+  /**
+   * Returns the quarantine, which saves data that is about to be dropped and may exist nowhere
+   * else.
+   */
   public Quarantine quarantine() {
     return quarantine;
   }
@@ -193,7 +206,10 @@ public final class Replication implements AutoCloseable {
     return failover;
   }
 
-  /** How many bytes of copies and of the stream have come from primaries. */
+  /**
+   * Returns the number of bytes received from primaries, both in snapshots and in the replication
+   * stream.
+   */
   public long receivedBytes() {
     return receivedBytes.get();
   }
@@ -217,12 +233,14 @@ public final class Replication implements AutoCloseable {
     replicas.wake();
   }
 
-  /** Where a snapshot of this moment belongs in the stream. */
+  /** Returns the replication ID, offset and selected database for a snapshot taken now. */
   private RdbFileWriter.Replication place() {
     PrimaryLink current = link;
-    long offset = context.journal().takenOffset(); // first: the stream may select another database
+    // Read the offset first, because the replication stream may still select another database.
+    long offset = context.journal().takenOffset();
     int database = current == null ? context.journal().database() : current.database();
-    context.journal().selectAgain(); // tools skip the snapshot, and the database that it names
+    // Force a SELECT, because some tools skip the snapshot and so miss the database recorded in it.
+    context.journal().selectAgain();
     return history.isKept()
         ? new RdbFileWriter.Replication(database, history.knownId(offset), offset)
         : RdbFileWriter.Replication.NONE;
@@ -235,7 +253,10 @@ public final class Replication implements AutoCloseable {
 
   // ---- roles
 
-  /** Continues the stream of the files that have been loaded, before any key changes. */
+  /**
+   * Restores the replication ID and offset from the loaded files. Must be called before any key
+   * changes.
+   */
   public void restore() {
     updateServerFlags();
     RdbFileWriter.Replication replicationOffset = loading.replicationOffset();
@@ -253,10 +274,10 @@ public final class Replication implements AutoCloseable {
   }
 
   /**
-   * Forgets the stream so far, which would otherwise stay in the backlog's files, or get there.
-   * Connected replicas have repl-timeout to receive it; those that then lack some need a full sync.
+   * Discards the current backlog, so that its data does not remain on disk or get there later.
+   * Connected replicas get repl-timeout to catch up; those still behind then need a full sync.
    *
-   * @param isAborted checked repeatedly; if true, this fails
+   * @param isAborted polled repeatedly; true makes this method fail
    */
   public void purgeBacklog(BooleanSupplier isAborted) throws IOException {
     Backlog backlog = history.backlog();
@@ -267,7 +288,8 @@ public final class Replication implements AutoCloseable {
     long until = context.clock().monotonicMillis() + SECONDS.toMillis(settings.get(REPL_TIMEOUT));
     BooleanSupplier isNeeded =
         () -> replicas.connected().stream().anyMatch(replica -> replica.lacks(offset));
-    if (isNeeded.getAsBoolean() && !isPaused()) { // during a failover, the offset must not move
+    // GETACK advances the replication offset, which must not happen during a failover.
+    if (isNeeded.getAsBoolean() && !isPaused()) {
       replicas.askAll();
     }
     while (isNeeded.getAsBoolean() && context.clock().monotonicMillis() < until) {
@@ -298,16 +320,16 @@ public final class Replication implements AutoCloseable {
   }
 
   /**
-   * Two nodes of a cluster.
+   * The two cluster nodes of a replication link.
    *
-   * @param primary its id
-   * @param replica {@code id@host:port}, as it announces itself
+   * @param primary the primary's node ID
+   * @param replica the replica's announced {@code id@host:port}
    */
   public record NodePair(String primary, String replica) {}
 
   /**
-   * Becomes a replica of a cluster node once that agrees, and of no other server that appears at
-   * its address.
+   * Starts replicating a specific cluster node. The node must confirm this in the handshake, so
+   * another server at the same address is never replicated.
    */
   public synchronized void replicaOfNode(NodePair ids, String host, int port) {
     nodes = ids;
@@ -315,8 +337,8 @@ public final class Replication implements AutoCloseable {
   }
 
   /**
-   * Records whether this node of a cluster is shutting down. It says so when it connects to a
-   * primary, whose replies would otherwise wait for it until a timeout.
+   * Records whether this cluster node is shutting down. The node reports this when it connects to a
+   * primary, which would otherwise hold back replies for its acknowledgements until a timeout.
    */
   public void setStopping(boolean value) {
     isStopping = value;
@@ -335,12 +357,15 @@ public final class Replication implements AutoCloseable {
     return isSynced;
   }
 
-  /** Called when the keys here are no longer those of this server's shard. */
+  /** Records that this server's dataset no longer matches that of its cluster shard. */
   public void setUnsynced() {
     isSynced = false;
   }
 
-  /** Records whether the keys of slots are mere copies, which need not be quarantined. */
+  /**
+   * Records whether the keys in these slots are only copies of another cluster shard's keys, and so
+   * can be dropped without being quarantined.
+   */
   public void setCopied(BitSet slots, boolean areCopies) {
     synchronized (copiedSlots) {
       if (areCopies) {
@@ -351,7 +376,10 @@ public final class Replication implements AutoCloseable {
     }
   }
 
-  /** See {@link #setCopied}. */
+  /**
+   * Returns the slots whose local keys are only copies of another cluster shard's keys; see {@link
+   * #setCopied}.
+   */
   public BitSet copiedSlots() {
     synchronized (copiedSlots) {
       return (BitSet) copiedSlots.clone();
@@ -410,7 +438,8 @@ public final class Replication implements AutoCloseable {
       return;
     }
     old.close();
-    replicas.disconnect(); // they can resume, but must learn the new id
+    // The replicas can resync partially, but must reconnect to learn the new replication ID.
+    replicas.disconnect();
     history.lead();
     hasDroppedKeys = false;
     link = null;
@@ -430,12 +459,16 @@ public final class Replication implements AutoCloseable {
     listener.accept(link != null);
   }
 
-  /** Applies what the role and the settings demand of every command. */
+  /**
+   * Updates the replica, read-only and stale flags that restrict commands, based on the role and
+   * the settings.
+   */
   void updateServerFlags() {
     synchronized (conditionsLock) {
       PrimaryLink current = link;
       ServerFlags flags = context.flags();
-      // At startup the link comes last, but no key may expire or change before.
+      // Check the replicaof setting too: at startup the link is created last, but a replica must
+      // not expire or change keys before that.
       boolean isReplica = current != null || !settings.get(REPLICAOF).isEmpty();
       onRole.accept(isReplica);
       flags.restrict(ServerFlags.REPLICA, isReplica);
@@ -473,7 +506,10 @@ public final class Replication implements AutoCloseable {
     }
   }
 
-  /** Continues the stream of the primary, which may have a new id. */
+  /**
+   * Continues replication after a partial resync, in which the primary may have sent a new
+   * replication ID.
+   */
   void resume(String id) {
     boolean isRenamed = !id.equals(history.ids().id());
     history.resume(id);
@@ -482,19 +518,23 @@ public final class Replication implements AutoCloseable {
     }
   }
 
-  /** Abandons the stream, forcing a full sync from the primary. */
+  /** Changes the replication ID, which forces a full sync from the primary. */
   public void requireFullSync() {
     history.rename();
   }
 
-  /** Sets what tells whether a cluster counts on this replica's keys, which it then keeps. */
+  /**
+   * Sets the check for whether the cluster may promote this replica. While it may, the replica does
+   * not drop its keys to free memory for a full sync.
+   */
   public void setMayTakeOver(BooleanSupplier value) {
     mayTakeOver = value;
   }
 
   /**
-   * Whether this replica has dropped its keys for a copy that has not arrived yet, or is still
-   * replacing its files by that. They may be those of another shard, with a higher offset.
+   * Returns whether this replica has dropped its keys for a full sync that has not completed, or
+   * has not yet persisted a completed one. Its old files may then hold another cluster shard's
+   * data, with a higher offset.
    */
   public boolean isReplacingData() {
     long received = copies.get();
@@ -505,11 +545,11 @@ public final class Replication implements AutoCloseable {
   }
 
   /**
-   * Called when the primary's keys did not fit beside this replica's. It drops its own for the next
-   * attempt if it is a cache that may evict any key, or a node that can quarantine them.
+   * Called when a full sync did not fit in memory alongside the current dataset. Drops the current
+   * dataset for the next attempt, if the eviction policy is allkeys or the node can quarantine it.
    *
-   * @param isAborted checked repeatedly; if true, this fails
-   * @return the file in which they have been quarantined; null: none
+   * @param isAborted polled repeatedly; true makes this method fail
+   * @return the quarantine file, or null if none was written
    */
   @Nullable Path dropKeysForCopy(ReplicationApplier applier, BooleanSupplier isAborted)
       throws IOException {
@@ -526,8 +566,9 @@ public final class Replication implements AutoCloseable {
       return null;
     }
     context.keyspace().dropLoaded();
-    context.keyspace().slabs().purge(); // a snapshot needs buffers
-    // Even if the primary has all of them: it may fail before the copy is complete.
+    context.keyspace().slabs().purge(); // free memory for the buffers of the quarantine snapshot
+    // Quarantine the keys even if the primary has them all, because it may fail before the full
+    // sync completes.
     Path file = isCache || hasOnlyCopies() ? null : save(null, null, isAborted);
     LOG.warn("There is no memory for the primary's keys beside this replica's, which are dropped.");
     hasDroppedKeys = true;
@@ -538,9 +579,9 @@ public final class Replication implements AutoCloseable {
   }
 
   /**
-   * Quarantines what the copy that has just been received may lack.
+   * Saves to a quarantine file any local data that the received full sync may lack.
    *
-   * @param isAborted checked repeatedly; if true, this fails
+   * @param isAborted polled repeatedly; true makes this method fail
    */
   void quarantineOwnData(boolean hasOwnData, BooleanSupplier isAborted) throws IOException {
     ReplicatedState.Surplus surplus =
@@ -550,11 +591,12 @@ public final class Replication implements AutoCloseable {
     }
   }
 
-  /** See {@link Quarantine#save}. */
+  /** Writes a quarantine file before a full sync replaces the data; see {@link Quarantine#save}. */
   private @Nullable Path save(
       @Nullable BitSet slots, ReplicatedState.@Nullable Surplus surplus, BooleanSupplier isAborted)
       throws IOException {
-    // Whoever closes the link waits for this thread, and may hold locks that a snapshot needs.
+    // Save on another thread to avoid a deadlock: a thread that closes the replication link waits
+    // for this one, and may hold locks that the snapshot needs.
     FutureTask<@Nullable Path> saving =
         new FutureTask<>(
             () ->
@@ -579,12 +621,13 @@ public final class Replication implements AutoCloseable {
     return saving.resultNow();
   }
 
-  /** Replaces all keys by the primary's, and continues its stream from there. */
+  /** Replaces the dataset with the primary's snapshot, and adopts its replication ID and offset. */
   void replaceKeys(
       ReplicationApplier applier, DatasetLoader.Copy copy, ReplicationHandshake.Answer from)
       throws IOException {
-    replicas.disconnect(); // theirs have to be replaced, too
-    replicatedState.replace(); // first, so that the next attempt starts over if it fails
+    replicas.disconnect(); // this server's own replicas need a full sync too
+    // Replace the module data before the keys, so that a failure causes another full sync.
+    replicatedState.replace();
     durability.replaceKeys(
         () ->
             applier.replaceKeys(

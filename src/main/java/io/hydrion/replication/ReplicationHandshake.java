@@ -28,7 +28,7 @@ final class ReplicationHandshake {
 
   private final RespClient client;
 
-  /** As {@code host:port}. */
+  /** The primary's address as {@code host:port}. */
   private final String primary;
 
   private final Replication replication;
@@ -65,7 +65,8 @@ final class ReplicationHandshake {
     if (isError(pong)
         && !pong.startsWith("-NOAUTH")
         && !pong.startsWith("-NOPERM")
-        && !pong.startsWith("-MISCONF") // its disk is full, so it needs a replica all the more
+        // A primary with a full disk needs a replica all the more, so tolerate MISCONF.
+        && !pong.startsWith("-MISCONF")
         && !pong.startsWith("-ERR operation not permitted")) {
       throw new IOException("Error reply to PING from master: '" + pong + "'");
     }
@@ -114,7 +115,7 @@ final class ReplicationHandshake {
     }
   }
 
-  /** Returns the text of the reply. */
+  /** Sends an authentication command to the primary, and returns the text of its reply. */
   private String auth(String... words) throws IOException {
     String reply = ask(words);
     if (isError(reply)) {
@@ -124,8 +125,9 @@ final class ReplicationHandshake {
   }
 
   /**
-   * In a cluster, another node may have the primary's address by now, and none of its data. Or this
-   * node has restarted with an old topology, and its former primary has other slots today.
+   * Verifies that the peer is this cluster node's primary. A different node may now have the
+   * primary's address, or this node may have restarted with a stale topology while its former
+   * primary now serves other slots.
    */
   private void checkNode() throws IOException {
     Replication.NodePair expected = replication.nodes();
@@ -148,7 +150,10 @@ final class ReplicationHandshake {
     return mayHaveOwnData && (hasKeys() || copy.lacksFunctions());
   }
 
-  /** Whether the primary is known to have seen all changes of the keys that are quarantined. */
+  /**
+   * Returns whether the primary is known to have every change in this replica's dataset, so that a
+   * quarantine file is redundant after a full sync.
+   */
   boolean includesKeys() {
     return !mayHaveOwnData;
   }
@@ -159,7 +164,8 @@ final class ReplicationHandshake {
 
   private void compareKeys() throws IOException {
     Quarantine quarantine = replication.quarantine();
-    if (quarantine.isBackingOff()) { // another copy would fail too
+    // Another full sync would fail too while quarantining is not possible.
+    if (quarantine.isBackingOff()) {
       throw new IOException("this node's data has not been quarantined yet");
     }
     mayHaveOwnData =
@@ -173,7 +179,8 @@ final class ReplicationHandshake {
     ReplicationHistory history = replication.history();
     ReplicationHistory.Ids ids = history.ids();
     long offset = history.changedOffset();
-    // A node gets a new id when it starts, or takes over, even if it then changes nothing.
+    // Check the previous replication ID too: a node gets a new ID when it starts or is promoted,
+    // even if it then writes nothing.
     return history.isKept()
         && ((offset <= ids.previousEnd() && includes(ids.previousId(), offset))
             || includes(ids.id(), offset));
@@ -183,7 +190,7 @@ final class ReplicationHandshake {
     return !isError(ask("REPLCONF", "cluster-includes", id + ":" + offset));
   }
 
-  /** Tells the primary something that it may ignore. */
+  /** Sends an optional REPLCONF setting to the primary. An error reply is only logged. */
   private void configure(String... what) throws IOException {
     String[] words = new String[what.length + 1];
     words[0] = "REPLCONF";
@@ -196,7 +203,8 @@ final class ReplicationHandshake {
 
   private Answer synchronize(boolean handsOver) throws IOException {
     ReplicationHistory history = replication.history();
-    String own = history.isKept() ? idToResume() : null; // otherwise nobody has counted the bytes
+    // Without a backlog, the replication offset was not tracked, so a partial resync is impossible.
+    String own = history.isKept() ? idToResume() : null;
     boolean mayResume = own != null && !history.isPartial(own);
     String id = own != null && mayResume ? own : "?";
     String next = mayResume ? Long.toString(history.offset() + 1) : "-1";
@@ -217,8 +225,10 @@ final class ReplicationHandshake {
   }
 
   /**
-   * A node of a cluster starts as a primary with a new id, but its files may be a replica's. Its
-   * events may be newer than their offset; resuming compares only those that the primary has.
+   * Returns the replication ID to send in PSYNC. A cluster node always starts as a primary with a
+   * new ID, so the ID in its loaded files is preferred. That requires the primary to have all of
+   * this node's events, which may be newer than the files' offset: a partial resync compares only
+   * events that the primary has.
    */
   private String idToResume() throws IOException {
     String restored = replication.nodes() == null ? null : replication.history().restoredId();
@@ -252,9 +262,9 @@ final class ReplicationHandshake {
   }
 
   /**
-   * Tells the primary how much of its stream has been applied.
+   * Sends REPLCONF ACK with the applied replication offset.
    *
-   * @param synced how much of that the append log has on disk; -1: there is none
+   * @param synced the offset up to which the append log is fsynced, or -1 if there is no append log
    */
   void acknowledge(long offset, long synced) throws IOException {
     client.command(synced < 0 ? 3 : 5);
@@ -273,7 +283,7 @@ final class ReplicationHandshake {
     return SnapshotTransfer.stream(client, replication::countReceived);
   }
 
-  /** Waits for the copy of all keys to begin. */
+  /** Waits for the primary to start sending the RDB snapshot. */
   SnapshotTransfer transfer() throws IOException {
     return SnapshotTransfer.begin(client, replication::countReceived);
   }

@@ -45,24 +45,30 @@ public final class ReplicationHistory {
   private final AtomicInteger tails = new AtomicInteger();
   private volatile Ids ids;
 
-  /** The id from the last {@link #lead}, until a replica learns it; otherwise null. */
+  /**
+   * The replication ID created at the last promotion to primary, as long as no replica has learned
+   * it; otherwise null.
+   */
   private volatile @Nullable String unsharedId;
 
-  /** Where the loaded files end; null once the keys belong to another stream. */
+  /**
+   * The replication ID and offset of the files loaded at startup; null once the dataset belongs to
+   * another replication stream.
+   */
   private volatile RdbFileWriter.@Nullable Replication restored;
 
   /**
-   * The id of the loaded files if they lack the keys of some stores; otherwise null. Their offset
-   * still tells who has newer data, but no replica may resume from there.
+   * The replication ID of the loaded files if they omit non-persistent stores; otherwise null.
+   * Their offset still shows which node has newer data, but cannot be used for a partial resync.
    */
   private volatile @Nullable String partialId;
 
   private volatile @Nullable Backlog backlog;
 
   /**
-   * @param newId makes a random id
-   * @param onBytes runs when the stream has grown; it must be quick
-   * @param newOverflow see {@link Backlog}
+   * @param newId generates a random replication ID
+   * @param onBytes runs when the replication stream has grown; it must be quick
+   * @param newOverflow creates the disk storage for a {@link Backlog} that outgrows memory
    */
   ReplicationHistory(
       Journal journal,
@@ -101,41 +107,45 @@ public final class ReplicationHistory {
   }
 
   /**
-   * The id under which other servers know the stream up to an offset. After a takeover that is
-   * still the previous id, until the stream grows or a replica learns the new one.
+   * Returns the ID under which other servers know the replication stream up to an offset. After a
+   * takeover that is still the previous id, until the stream grows or a replica learns the new one.
    */
   String knownId(long offset) {
     Ids now = ids;
     return now.id.equals(unsharedId) && offset == now.previousEnd ? now.previousId : now.id;
   }
 
-  /** Whether the stream consists of this server's own changes, not those of a primary. */
+  /**
+   * Whether the replication stream consists of this server's own changes, not those of a primary.
+   */
   boolean isOwn() {
     return journal.isLeading();
   }
 
-  /** The length of the stream so far, in bytes. */
+  /** Returns the current replication offset. */
   public long offset() {
     return journal.offset();
   }
 
-  /** The length of the stream up to the last record that may have changed a key, in bytes. */
+  /** Returns the replication offset after the last record that may have changed a key. */
   public long changedOffset() {
     return journal.changedOffset();
   }
 
-  /** Whether the latest part of the stream is kept, for replicas that reconnect. */
+  /** Returns whether a replication backlog exists. */
   public boolean isKept() {
     return backlog != null;
   }
 
-  /** How many bytes of the stream precede those that are kept. */
+  /**
+   * Returns the replication offset of the oldest byte in the backlog, or 0 if there is no backlog.
+   */
   public long keptFrom() {
     Backlog current = backlog;
     return current == null ? 0 : current.first();
   }
 
-  /** How many bytes are kept. */
+  /** Returns the number of bytes in the replication backlog. */
   public long keptBytes() {
     Backlog current = backlog;
     return current == null ? 0 : current.length();
@@ -147,17 +157,18 @@ public final class ReplicationHistory {
     return current == null ? 0 : current.ownMemory();
   }
 
-  /** The latest part of the stream; null before there was a replica or a primary. */
+  /** Returns the replication backlog; null until this server has had a replica or a primary. */
   @Nullable Backlog backlog() {
     return backlog;
   }
 
   /**
-   * Starts keeping a backlog. The offset was not tracked until now, so the stream gets a new id
-   * unless it is another server's.
+   * Creates the backlog if there is none. The offset was not tracked without one, so a primary also
+   * gets a new replication ID.
    */
   synchronized Backlog open(boolean isOwn) {
-    unsharedId = null; // a full sync must name the stream that follows it
+    // A full sync must carry the current replication ID, under which streaming continues.
+    unsharedId = null;
     Backlog current = backlog;
     if (current == null) {
       if (isOwn) {
@@ -182,7 +193,7 @@ public final class ReplicationHistory {
 
   /**
    * Drops the backlog after a long time without replicas. The offset is no longer tracked, so the
-   * stream loses its id.
+   * replication ID is replaced too.
    */
   synchronized void expire() {
     close();
@@ -198,12 +209,12 @@ public final class ReplicationHistory {
     }
   }
 
-  /** Takes over the stream of a primary, whose keys have just replaced all others. */
+  /** Adopts the primary's replication ID and offset after a full sync. */
   synchronized void adopt(String id, long offset, int database) {
     adopt(id, offset, database, newBacklog());
   }
 
-  /** Starts over at offset 0 of a stream that nobody has, as an empty replica. */
+  /** Resets to the state of an empty replica: offset 0 under a new replication ID. */
   synchronized void forget() {
     rename();
     adopt(ids.id(), 0, 0);
@@ -219,8 +230,8 @@ public final class ReplicationHistory {
   }
 
   /**
-   * Resumes where the loaded files end. Replicas at that offset need no full sync, nor do those
-   * that lack only data in the file written by {@link #save}.
+   * Continues the replication stream at the offset of the loaded files. Replicas at that offset
+   * need no full sync, nor do those that lack only data in the file written by {@link #save}.
    *
    * @param isPrimary whether this server's own changes follow
    * @param isPartial whether there are stores that are not persisted
@@ -249,18 +260,24 @@ public final class ReplicationHistory {
     }
   }
 
-  /** The id of the stream in the loaded files, if nothing has been added since; otherwise null. */
+  /**
+   * Returns the replication ID of the loaded files if the offset has not advanced since; otherwise
+   * null.
+   */
   @Nullable String restoredId() {
     RdbFileWriter.Replication place = restored;
     return place != null && place.offset() == offset() ? place.id() : null;
   }
 
-  /** Whether this server has lost keys of a stream in a restart, so that only a full sync helps. */
+  /**
+   * Returns whether a restart lost non-persistent keys written under this replication ID, so that a
+   * full sync is required.
+   */
   boolean isPartial(String id) {
     return id.equals(partialId);
   }
 
-  /** Keeps no more than fits into memory: no replica will be served any more. */
+  /** Deletes the on-disk part of the backlog, once no replica will be served any more. */
   void leaveDisk() {
     Backlog current = backlog;
     if (current != null) {
@@ -268,7 +285,7 @@ public final class ReplicationHistory {
     }
   }
 
-  /** Saves the backlog once the stream has stopped growing. */
+  /** Saves the backlog to a file. The replication stream must have stopped growing. */
   synchronized void save(BacklogFile file) {
     Backlog current = backlog;
     if (current != null) {
@@ -280,7 +297,10 @@ public final class ReplicationHistory {
     }
   }
 
-  /** Continues the stream of a primary, which may have a new id. */
+  /**
+   * Continues replication after a partial resync, adopting the primary's replication ID if it has
+   * changed.
+   */
   synchronized void resume(String id) {
     Ids old = ids;
     if (!id.equals(old.id)) {
@@ -290,12 +310,14 @@ public final class ReplicationHistory {
     open(false);
   }
 
-  /** Stops adding this server's own changes to the stream. No command may be running. */
+  /**
+   * Stops adding this server's own changes to the replication stream. No command may be running.
+   */
   void follow() {
     journal.follow();
   }
 
-  /** Continues the stream with this server's own changes, under a new id. */
+  /** Continues the replication stream as a primary, under a new replication ID. */
   synchronized void lead() {
     long offset = journal.offset();
     Ids next = new Ids(newId.get(), knownId(offset), offset);
@@ -313,18 +335,21 @@ public final class ReplicationHistory {
     return new BacklogReader(journal, current, position, tails::decrementAndGet);
   }
 
-  /** Whether any {@link #tail} is open. */
+  /** Returns whether any in-process reader of the replication stream ({@link #tail}) is open. */
   boolean hasTails() {
     return tails.get() > 0;
   }
 
-  /** Gives the stream a new id, so that no replica can resume. */
+  /** Generates a new replication ID, so that no replica can resync partially. */
   public synchronized void rename() {
     restored = null;
     ids = Ids.of(newId.get());
   }
 
-  /** Whether this server's data has all changes of a stream up to an offset, or later ones. */
+  /**
+   * Returns whether this server's dataset includes all changes up to the given replication ID and
+   * offset.
+   */
   public boolean includes(String id, long offset) {
     Ids now = ids;
     return isKept()
@@ -334,10 +359,10 @@ public final class ReplicationHistory {
   }
 
   /**
-   * Starts reading the stream at a replica's offset.
+   * Opens a backlog reader for a partial resync.
    *
-   * @param id the replica's replication id
-   * @return null when the replica has another stream, or lacks too much of it
+   * @param id the replica's replication ID
+   * @return null if the ID does not match, or the offset is not in the backlog
    */
   Backlog.@Nullable Position openFor(String id, long offset) {
     Backlog current = backlog;

@@ -9,18 +9,22 @@ import java.util.Arrays;
 import java.util.function.IntConsumer;
 
 /**
- * The copy of all keys that a primary sends in a full sync: of a known size, or followed by a mark.
- * Belongs to one thread.
+ * Receives the RDB snapshot of a full sync, which has either a known size or an EOF marker. Not
+ * thread-safe.
  */
 public final class SnapshotTransfer {
-  /** For REPLCONF VERSION: Valkey sends only files that this version of it can read. */
+  /**
+   * The version announced with REPLCONF VERSION. A Valkey primary sends only RDB files that the
+   * announced version can read.
+   */
   public static final String VALKEY_VERSION = "9.1.2";
 
   private static final int MARK_LENGTH = 40;
   private static final int BUFFER = 256 * 1024;
 
   /**
-   * The most empty lines that a primary sends while it prepares its copy: one a second for days.
+   * The maximum number of keepalive newlines accepted while the primary prepares its snapshot. At
+   * one per second, this lasts for days.
    */
   private static final int PAUSES_MAX = 1_000_000;
 
@@ -37,7 +41,7 @@ public final class SnapshotTransfer {
   }
 
   /**
-   * Waits for the copy to begin.
+   * Waits for the RDB transfer to begin.
    *
    * @param counter gets the number of bytes of each read
    */
@@ -69,7 +73,7 @@ public final class SnapshotTransfer {
     return new Received(client, counter, Long.MAX_VALUE);
   }
 
-  /** The size in bytes; 0: not known. */
+  /** Returns the snapshot's size in bytes, or 0 if unknown. */
   public long size() {
     return size;
   }
@@ -78,17 +82,20 @@ public final class SnapshotTransfer {
     return new Received(client, counter, mark.length > 0 ? Long.MAX_VALUE : size);
   }
 
-  /** Takes bytes in their order. */
+  /** Receives the bytes of the RDB snapshot in order. */
   @FunctionalInterface
   public interface Sink {
     void write(byte[] a, int length) throws IOException;
   }
 
-  /** Passes the copy on without parsing it. The primary must send nothing after it. */
+  /**
+   * Copies the RDB snapshot to a sink without parsing it. The primary must send nothing after the
+   * snapshot.
+   */
   public void drainTo(Sink sink) throws IOException {
     Disk.Input in = input();
     byte[] buffer = new byte[BUFFER];
-    int held = 0; // the last bytes may be the mark
+    int held = 0; // the last bytes are held back, because they may be the EOF marker
     long left = size;
     while (mark.length == 0 ? left > 0 : !Arrays.equals(buffer, 0, held, mark, 0, mark.length)) {
       int n = in.read(buffer, held, buffer.length - held);
@@ -104,10 +111,10 @@ public final class SnapshotTransfer {
   }
 
   /**
-   * Checks that the copy has ended.
+   * Verifies the end of the RDB transfer.
    *
-   * @param rest what follows the keys
-   * @return what follows the copy
+   * @param rest the input that remains after parsing the RDB data
+   * @return the replication stream that follows the transfer
    */
   public Disk.Input end(Disk.Input rest) throws IOException {
     if (mark.length == 0) {
@@ -130,7 +137,7 @@ public final class SnapshotTransfer {
     return rest;
   }
 
-  /** The next bytes from the primary. */
+  /** An input that reads up to a given number of bytes from the primary. */
   private static final class Received implements Disk.Input {
     private final RespClient client;
     private final IntConsumer counter;

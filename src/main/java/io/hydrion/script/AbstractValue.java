@@ -4,17 +4,20 @@ import org.jspecify.annotations.Nullable;
 
 /** What {@link ScriptAnalysis} knows about the value of an expression. */
 sealed interface AbstractValue {
-  /** Values without a name or content of their own. */
+  /** Categories of Lua values that the script analysis tracks without further details. */
   enum Kind implements AbstractValue {
     ANY,
 
-    /** A number, a boolean or an argument of the script: never a string that it has extended. */
+    /**
+     * A number, a boolean or a script argument, but never a string that the script has built by
+     * concatenation.
+     */
     PLAIN,
     /** A table that nothing else refers to yet. */
     NEW_TABLE,
     /** The length of a string or table. */
     LENGTH,
-    /** What {@code string.gmatch} returns. */
+    /** The iterator that {@code string.gmatch} returns. */
     MATCHES,
     /** The global KEYS. */
     KEYS,
@@ -24,7 +27,7 @@ sealed interface AbstractValue {
     KEY,
     /** Several elements of KEYS. */
     SEVERAL_KEYS,
-    /** {@code redis.call} or {@code redis.pcall}. */
+    /** The function {@code redis.call} or {@code redis.pcall}. */
     COMMAND_CALL
   }
 

@@ -62,7 +62,7 @@ final class CommandCaller {
     out.setErrorListener(context.telemetry().errors()::count);
   }
 
-  /** How long the replies to the running script's commands have been, together. */
+  /** Returns the total size in bytes of the replies to the running script's commands. */
   long repliedBytes() {
     return repliedBytes;
   }
@@ -98,7 +98,7 @@ final class CommandCaller {
     }
   }
 
-  /** The current run, or null while a library is being loaded. */
+  /** Returns the running script invocation, or null while a function library is being loaded. */
   @Nullable ScriptRun run() {
     return run;
   }
@@ -148,7 +148,8 @@ final class CommandCaller {
     executor.runNested(w, running, out);
     repliedBytes += out.length();
     Object reply = replies.read(out.bytes(), out.length());
-    out.clear(); // a large buffer can then hold the script's result
+    // Return a large buffer to the pool now, so that it can be reused for the script's result.
+    out.clear();
     return reply;
   }
 
@@ -201,7 +202,7 @@ final class CommandCaller {
     } else if (!command.has(CommandFlags.WRITE) || current.hasWritten) {
       return null;
     } else if (request.isReplaying() || current.session.isPrimary()) {
-      return null; // the script has already run elsewhere
+      return null; // a replayed or replicated script was already accepted when it first ran
     }
     if ((flags.restrictions() & ServerFlags.LACKS_REPLICAS) != 0) {
       return Errors.NO_REPLICAS;
@@ -213,9 +214,10 @@ final class CommandCaller {
   }
 
   /**
-   * Checks a store before the first write after a SELECT, as the first one is at the start.
+   * Checks a store's limits before the script's first write to it after a SELECT. The initial
+   * database is checked when the script starts.
    *
-   * @return the error if it is full
+   * @return the error if the store is full, otherwise null
    */
   private @Nullable String enterStore(ScriptRun current, Request request) {
     int database = session.database();

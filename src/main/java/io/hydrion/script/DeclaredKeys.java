@@ -20,7 +20,7 @@ final class DeclaredKeys {
           | CommandFlags.ALL_SHARDS
           | CommandFlags.NOSCRIPT;
 
-  /** Longer names are not looked up. */
+  /** The maximum length of a name that the script analysis looks up. */
   static final int NAME_MAX = 64;
 
   private DeclaredKeys() {}
@@ -50,7 +50,10 @@ final class DeclaredKeys {
     return command != null && command.has(CommandTrait.QUERY);
   }
 
-  /** Whether the arguments name a command that may follow a value's links to other keys. */
+  /**
+   * Returns whether the arguments name a command that may access other keys that a value refers to,
+   * such as time series compaction targets.
+   */
   static boolean followsLinks(CommandTable commands, List<AbstractValue> arguments) {
     CommandSpec command = command(commands, arguments);
     return command != null && command.has(CommandFlags.FOLLOWS_LINKS);

@@ -9,15 +9,18 @@ import org.jspecify.annotations.Nullable;
 
 /** The worst-case cost of calling one function of a script, based on the code analysed so far. */
 final class FunctionCost {
-  /** A script that may take more steps is not brief. */
+  /** The maximum worst-case step count for a script to be classified as bounded (short-running). */
   static final long STEPS_MAX = 500_000;
 
-  /** The maximum number of iterations of the innermost nested loop. */
+  /**
+   * The maximum total number of iterations of nested loops in a script that is classified as
+   * bounded.
+   */
   static final long TURNS_MAX = 10_000;
 
   /**
-   * The cost of a loop over data, or of a function that reads all its data. Nesting one inside the
-   * other exceeds the limit.
+   * The steps assumed for a loop over data, or for a function that reads all its input. Nesting two
+   * such operations exceeds the limit for bounded scripts.
    */
   static final long DATA_STEPS = 1000;
 
@@ -39,7 +42,7 @@ final class FunctionCost {
   /** False while the function is being analysed; a call to it during that time is recursive. */
   boolean isComplete;
 
-  /** Whether it may add to a table. */
+  /** Whether the function may add elements to a table. */
   boolean writes;
 
   private final Syntax.Function function;
@@ -60,7 +63,10 @@ final class FunctionCost {
     return steps;
   }
 
-  /** Begins a loop; the result is for {@link #endLoop}. */
+  /**
+   * Enters a loop with {@code count} iterations. Returns the enclosing iteration count, to be
+   * passed to {@link #endLoop}.
+   */
   long beginLoop(long count) {
     long outer = turns;
     turns = Math.min(outer * Math.min(count, TURNS_MAX + 1), TURNS_MAX + 1);

@@ -16,7 +16,8 @@ public record FunctionLibrary(
   /**
    * A function that FCALL runs.
    *
-   * @param isBrief whether its whole library {@linkplain ScriptTraits#isBrief is brief}
+   * @param isBrief whether its whole library is proven to have a {@linkplain ScriptTraits#isBrief
+   *     bounded running time}
    */
   public record Function(
       String name,

@@ -26,7 +26,9 @@ final class FunctionLoader {
    * loading, the metatable exposes only a few names, including register_function. Afterwards it
    * exposes everything available to scripts.
    */
-  /** Ten times as long as in Redis: a JVM that has just started is slow. */
+  /**
+   * The timeout for FUNCTION LOAD. It is ten times Redis's, because a freshly started JVM is slow.
+   */
   private static final long LOAD_MILLIS_MAX = 5000;
 
   private static final LuaString INDEX = LuaString.of("__index");

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The function libraries that FCALL runs. A thread that changes them or runs a function holds the
- * exclusive right to lock additional shards; other threads only read. Thread-safe.
+ * exclusive permit for undeclared keys; other threads only read. Thread-safe.
  */
 public final class Functions {
   /*
@@ -52,7 +52,7 @@ public final class Functions {
   private static final class State {
     final Map<String, FunctionLibrary> libraries = new ConcurrentSkipListMap<>();
 
-    /** By name in lower case. */
+    /** The registered functions, keyed by lower-case name. */
     final Map<String, Function> functions = new ConcurrentHashMap<>();
 
     volatile long codeBytes;
@@ -201,7 +201,10 @@ public final class Functions {
     state = new State();
   }
 
-  /** Adds several libraries, or none of them. See {@link #load} for the task. */
+  /**
+   * Adds all of the given libraries or none. {@code beforeChange} runs after their code has been
+   * evaluated, before they are added.
+   */
   public void restore(List<byte[]> codes, Policy policy, Runnable beforeChange)
       throws InvalidScriptException {
     State target = policy == Policy.FLUSH ? new State() : state;
@@ -261,7 +264,8 @@ public final class Functions {
     scripts.checkRunnable(request, function.flags(), isReadOnly);
     ScriptRun run = scripts.newRun(function.name(), true, request, function.flags(), isReadOnly);
     if (function.isBrief()) {
-      host.call(run, function.callback(), keys, out); // too brief to need tracking
+      // A function with a bounded running time needs no slow-script tracking.
+      host.call(run, function.callback(), keys, out);
       return;
     }
     scripts.running().begin(run);

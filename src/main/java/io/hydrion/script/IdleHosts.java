@@ -27,7 +27,7 @@ final class IdleHosts {
       new AtomicReferenceArray<>((SLOTS + 1) * STRIDE);
   private final Deque<LuaHost> others = new ConcurrentLinkedDeque<>();
 
-  /** Returns null if the caller has to create a state. */
+  /** Takes an idle Lua state from the pool, or returns null if the caller must create one. */
   @Nullable LuaHost take() {
     LuaHost own = slots.getAndSet(SLOT.get(), null);
     return own != null ? own : others.pollFirst();

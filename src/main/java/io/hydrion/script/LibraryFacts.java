@@ -51,7 +51,10 @@ final class LibraryFacts {
 
   private static final Set<String> CONSTANTS = Set.of("cjson.null", "math.huge", "math.pi");
 
-  /** Functions that take KEYS and neither change nor return it. */
+  /**
+   * The library functions that can safely be given the KEYS table, because they neither modify nor
+   * return it.
+   */
   private static final Set<String> READERS =
       Set.of(
           "cjson.encode", "cmsgpack.pack", "next", "table.concat", "table.getn", "type", "unpack");
@@ -61,7 +64,9 @@ final class LibraryFacts {
 
   private static final int PATTERN_MAX = 100;
 
-  /** The maximum size of a result of {@code string.rep}, in bytes. */
+  /**
+   * The largest result of {@code string.rep}, in bytes, for which a script still counts as bounded.
+   */
   private static final int REPEATED_MAX = 10_000;
 
   static {
@@ -85,7 +90,7 @@ final class LibraryFacts {
         "string.reverse string.sub string.upper",
         "table.maxn table.sort");
     put(FunctionCost.DOUBLING_STEPS, "string.gsub");
-    put( // a table may hold the same string many times
+    put( // serializing a table is costly, because it may hold the same long string many times
         4 * FunctionCost.DOUBLING_STEPS, "cjson.encode cmsgpack.pack struct.pack table.concat");
   }
 
@@ -105,7 +110,7 @@ final class LibraryFacts {
       return AbstractValue.Kind.KEYS;
     } else if (name.equals("ARGV")) {
       return AbstractValue.Kind.ARGV;
-    } else if (name.equals("server")) { // Valkey's name for it
+    } else if (name.equals("server")) { // "server" is Valkey's name for the redis table
       return new AbstractValue.Library("redis");
     } else if (LIBRARIES.contains(name)) {
       return new AbstractValue.Library(name);
@@ -137,7 +142,10 @@ final class LibraryFacts {
     return READERS.contains(function);
   }
 
-  /** An approximate upper bound on a function's steps; above the limit if unknown. */
+  /**
+   * Returns an approximate upper bound on a library function's cost in steps. For an unknown
+   * function, the result exceeds the limit for bounded scripts.
+   */
   static long steps(String function) {
     return STEPS.getOrDefault(function, FunctionCost.STEPS_MAX + 1);
   }
@@ -152,7 +160,10 @@ final class LibraryFacts {
     };
   }
 
-  /** Whether a function stays within its {@link #steps} for these arguments. */
+  /**
+   * Returns whether the cost estimate from {@link #steps} holds when a library function is called
+   * with these arguments.
+   */
   static boolean isBrief(String function, List<AbstractValue> arguments) {
     return switch (function) {
       case "pcall", "xpcall" ->
@@ -170,11 +181,13 @@ final class LibraryFacts {
               && replacement.length() <= 1;
       case "string.gmatch" ->
           literal(arguments, 1) instanceof LuaString pattern && isLinear(pattern, false);
-      case "string.format" -> // %q may make a string longer again and again
+      // Exclude %q, because repeated quoting makes a string grow without bound.
+      case "string.format" ->
           literal(arguments, 0) instanceof LuaString format
               && format.length() <= PATTERN_MAX
               && format.toString().indexOf('q') < 0;
-      case "table.insert" -> arguments.size() == 2; // append only: an insert shifts elements
+      // Only appending is cheap; inserting at a position shifts elements.
+      case "table.insert" -> arguments.size() == 2;
       case "table.remove" -> arguments.size() == 1;
       default -> true;
     };
@@ -209,7 +222,9 @@ final class LibraryFacts {
       if (c == '%') {
         i++;
         if (i < length && (pattern.at(i) == 'b' || Character.isDigit(pattern.at(i)))) {
-          return false; // one scans to the closing character, the other compares a capture
+          // Not linear: %b scans to the closing character, and a back-reference compares a whole
+          // capture.
+          return false;
         }
       } else if (c == '[') {
         i = classEnd(pattern, i + 1);

@@ -24,7 +24,10 @@ final class LuaHost {
   /** The arguments of EVAL and FCALL before the keys: the name, what to run, how many keys. */
   private static final int HEAD = 3;
 
-  /** The result of a script that has read no more than this is written without measuring it. */
+  /**
+   * If a script has received at most this many reply bytes from its commands, its result is written
+   * without measuring its size first.
+   */
   private static final int UNMEASURED_MAX = 1 << 20;
 
   private final LuaState lua;
@@ -123,7 +126,8 @@ final class LuaHost {
     long drained = out.drained();
     try {
       if (result instanceof LuaTable && caller.repliedBytes() > UNMEASURED_MAX && out.collects()) {
-        out.expect(replyBytes(result, out.isResp3())); // half a reply could not be taken back
+        // Reserve memory first, because a partly written reply cannot be rolled back.
+        out.expect(replyBytes(result, out.isResp3()));
       }
       write(result, out);
     } catch (ReplyTooLargeException e) {

@@ -21,17 +21,25 @@ final class LuaToResp {
    */
   private static final int DEPTH_MAX = 2000;
 
-  /** A table may occur many times in a value, so a few tables can produce an endless reply. */
+  /**
+   * Limits the reply elements that come from repeated tables. A Lua value may refer to the same
+   * table many times, so a few tables can produce an endless reply.
+   */
   private static final long REPEATED_ELEMENTS_MAX = 1 << 22;
 
-  /** How much of the heap a reply may take, whatever its client may hold: a quarter. */
+  /**
+   * The maximum size of a script's reply, regardless of the client's limits: a quarter of the heap.
+   */
   private static final long REPLY_MAX = Runtime.getRuntime().maxMemory() / 4;
 
   private final RespWriter out;
   private final boolean isResp3;
   private long elementsLeft;
 
-  /** The tables being written. Scripts may nest them too deeply for the call stack. */
+  /**
+   * An explicit stack of the Lua tables being written, because scripts may nest tables too deeply
+   * for recursion.
+   */
   private final Deque<Open> open = new ArrayDeque<>();
 
   /** The reply type of a table. */
@@ -92,7 +100,8 @@ final class LuaToResp {
     while (!open.isEmpty()) {
       long bytes = out.drained() + out.length() - start;
       if (bytes > bytesMax) {
-        bytesMax = Math.min(work.max(), REPLY_MAX); // this adds up all shards
+        // Queried only for large replies, because computing the limit sums over all shards.
+        bytesMax = Math.min(work.max(), REPLY_MAX);
       }
       if (elementsLeft < 0 || bytes > bytesMax) {
         throw new ReplyTooLargeException();
@@ -125,7 +134,9 @@ final class LuaToResp {
     return Math.abs(number) < 0x1p63 ? (long) number : Long.MIN_VALUE;
   }
 
-  /** A format of three characters, which is what clients expect. */
+  /**
+   * Pads or truncates the format of a verbatim string to the three characters that clients expect.
+   */
   private static String threeLetters(LuaString format) {
     return (Printable.upToZero(format.toString()) + "   ").substring(0, 3);
   }

@@ -21,14 +21,17 @@ import org.jspecify.annotations.Nullable;
 final class RedisLibrary {
   private static final Logger LOG = LogManager.getLogger(RedisLibrary.class);
 
-  /** Indexed by level number, starting at LOG_DEBUG. */
+  /** The log levels for redis.log, indexed by level number from LOG_DEBUG. */
   private static final List<Level> LEVELS =
       List.of(Level.TRACE, Level.DEBUG, Level.INFO, Level.WARN);
 
   private static final List<String> LEVEL_NAMES =
       List.of("LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING");
 
-  /** Longer messages are truncated, because thousands of them may wait to be written. */
+  /**
+   * The length at which redis.log messages are truncated, because thousands of them may be queued
+   * for writing.
+   */
   private static final int LOGGED_MAX = 4096;
 
   static final int REPL_ALL = 3;
@@ -43,7 +46,7 @@ final class RedisLibrary {
     this.caller = caller;
   }
 
-  /** Puts the table into the globals of a state whose commands go through a caller. */
+  /** Installs the {@code redis} table in a Lua state. Its commands are run by {@code caller}. */
   static void install(LuaState lua, CommandCaller caller) {
     RedisLibrary library = new RedisLibrary(lua, caller);
     LuaTable table = lua.newTable(0, 32);
@@ -60,7 +63,10 @@ final class RedisLibrary {
     publish(table, lua.globals());
   }
 
-  /** Publishes the table as a global. Scripts written for Valkey call it {@code server}. */
+  /**
+   * Publishes the API table as the global {@code redis}, and as {@code server} for scripts written
+   * for Valkey.
+   */
   static void publish(LuaTable redis, LuaTable globals) {
     globals.put(LuaString.of("redis"), redis);
     globals.put(LuaString.of("server"), redis);
@@ -68,7 +74,8 @@ final class RedisLibrary {
 
   /** Adds the members that are available to EVAL scripts but not to functions. */
   static void addDebugging(LuaTable redis) {
-    put(redis, "breakpoint", (s, args) -> false); // there is no debugger to stop in
+    // redis.breakpoint does nothing, because there is no Lua debugger.
+    put(redis, "breakpoint", (s, args) -> false);
     put(redis, "debug", (s, args) -> LuaFunction.NONE);
     put(redis, "replicate_commands", (s, args) -> true);
   }
@@ -149,7 +156,7 @@ final class RedisLibrary {
     return number == null ? 0 : number.intValue();
   }
 
-  // ---- texts
+  // ---- string helpers
 
   private Object sha1(@Nullable Object[] args) {
     if (args.length != 1) {

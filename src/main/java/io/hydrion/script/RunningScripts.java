@@ -58,11 +58,13 @@ final class RunningScripts {
 
   void end(ScriptRun run) {
     if (isClosed && run.isKilled() && run.hasWritten) {
-      run.caller.worker().effects().abandon(); // never log half a script
+      // Never propagate the partial effects of a killed script.
+      run.caller.worker().effects().abandon();
     }
     running.remove(run);
     if (slow != null || (context.flags().restrictions() & ServerFlags.BUSY) != 0) {
-      findSlow(); // before the reply, or the client's next command would be refused
+      // Clear the BUSY state before replying, or the client's next command would be refused.
+      findSlow();
     }
   }
 
@@ -73,7 +75,9 @@ final class RunningScripts {
   }
 
   private void runWatchdog() {
-    isWatched.set(false); // first, so that a script that begins meanwhile is not missed
+    // Clear the flag first, so that a script that starts during this check schedules the watchdog
+    // again.
+    isWatched.set(false);
     findSlow();
     stopIfHeapIsExhausted();
     if (!running.isEmpty()) {
@@ -82,8 +86,8 @@ final class RunningScripts {
   }
 
   /**
-   * Covers what the scripts' own memory accounting misses: their stacks, and many scripts growing
-   * at once.
+   * Kills long-running scripts if the heap is exhausted. This covers what their own memory
+   * accounting misses: their stacks, and many scripts growing at once.
    */
   private void stopIfHeapIsExhausted() {
     List<ScriptRun> suspects = running.stream().filter(run -> millis(run) >= LOOK_MILLIS).toList();
@@ -107,7 +111,8 @@ final class RunningScripts {
       return;
     }
     slow = found;
-    if (found != null && !running.contains(found)) { // it may have ended without seeing the mark
+    // Check again: the script may have ended before it was marked as slow.
+    if (found != null && !running.contains(found)) {
       findSlow();
       return;
     }

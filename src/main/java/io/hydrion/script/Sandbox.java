@@ -34,7 +34,10 @@ final class Sandbox {
 
   private Sandbox() {}
 
-  /** A state with all libraries that Redis has; {@link #protect} must follow. */
+  /**
+   * Creates a Lua state with all the libraries that Redis provides. The caller must then call
+   * {@link #protect}.
+   */
   static LuaState open(Settings settings, Clock clock, Rand48 random, LuaMemory memory) {
     LuaState lua = BaseLibrary.newState(memory);
     StringLibrary.install(lua);
@@ -56,13 +59,19 @@ final class Sandbox {
     return lua;
   }
 
-  /** Redis's own form of pcall: without arguments it calls {@code true}. */
+  /**
+   * Implements Redis's variant of pcall. As in Redis, pcall() without arguments tries to call the
+   * value {@code true}.
+   */
   private static @Nullable Object pcall(
       LuaFunction plain, LuaState state, @Nullable Object[] args) {
     return textOnly(args.length == 0 ? plain.call(state, true) : plain.call(state, args));
   }
 
-  /** Errors used to be strings rather than tables, and programs still expect strings from pcall. */
+  /**
+   * Converts an error table returned by pcall to its message. Errors were strings in older Redis
+   * versions, and scripts still expect that.
+   */
   private static @Nullable Object textOnly(@Nullable Object outcome) {
     if (outcome instanceof Object[] results
         && results.length == 2
@@ -79,7 +88,9 @@ final class Sandbox {
     protect(lua, lua.globals());
   }
 
-  /** The same for a table that takes the place of the global variables. */
+  /**
+   * Makes a table that serves as the globals read-only, along with everything reachable from it.
+   */
   static void protect(LuaState lua, LuaTable globals) {
     rejectUnknown(lua, globals);
     protect(globals);

@@ -7,13 +7,16 @@ import org.jspecify.annotations.Nullable;
 
 /** A program that EVAL runs. Thread-safe. */
 final class Script {
-  /** The SHA-1 of its text, 40 hexadecimal digits. */
+  /** The SHA-1 of the script's source, as 40 hexadecimal digits. */
   final String sha;
 
   final ByteKey body;
   final Chunk chunk;
 
-  /** Null if the source declares no flags; then only its commands determine what it may do. */
+  /**
+   * The flags in the script's shebang line. Null without one, in which case each command is checked
+   * as the script calls it.
+   */
   final @Nullable Set<ScriptFlag> flags;
 
   final ScriptTraits traits;
@@ -21,7 +24,7 @@ final class Script {
   /** Whether the script may be evicted. */
   volatile boolean isTransient;
 
-  /** Higher means more recently used. Approximate under concurrent use. */
+  /** The script's LRU stamp; higher means more recently used. Approximate under concurrent use. */
   long lastUse;
 
   Script(

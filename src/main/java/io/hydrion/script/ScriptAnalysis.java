@@ -23,10 +23,10 @@ import org.jspecify.annotations.Nullable;
 /** Determines a script's {@link ScriptTraits} in a single pass. */
 final class ScriptAnalysis {
   /*
-   * Each expression is given a Value. A variable keeps its Value only if it is never reassigned.
-   * Values that unknown code could misuse, especially KEYS and the functions that run commands, may
-   * only be used in recognised ways; any other use aborts the analysis. So an unknown callee is
-   * never one of these values.
+   * Each expression is given an AbstractValue. A variable keeps its AbstractValue only if it is
+   * never reassigned. Values that unknown code could misuse, especially KEYS and the functions that
+   * run commands, may only be used in recognised ways; any other use aborts the analysis. So an
+   * unknown callee is never one of these values.
    *
    * To bound the running time, script and library functions may only be called by name, which also
    * exposes all recursion. Steps are multiplied by the iteration counts of the enclosing loops; a
@@ -34,10 +34,15 @@ final class ScriptAnalysis {
    * to it, or it might never end.
    */
 
-  /** More deeply nested scripts are not analysed; this bounds the recursion here. */
+  /**
+   * The maximum nesting depth of scripts that are analysed. This bounds the analyser's recursion.
+   */
   private static final int DEPTH_MAX = 300;
 
-  /** Numbers up to this bound can be counted in steps of one. */
+  /**
+   * The largest loop bound that the analysis accepts. Up to this magnitude, adding 1 always
+   * advances a double.
+   */
   private static final double BOUND_MAX = 1e9;
 
   private final CommandTable commands;
@@ -160,7 +165,7 @@ final class ScriptAnalysis {
         release(i.key());
         write(i.object());
       }
-      default -> abandon(); // a global
+      default -> abandon(); // an assignment to a global variable cannot be analysed
     }
   }
 
@@ -196,7 +201,10 @@ final class ScriptAnalysis {
     return (long) (Math.abs(to - from) / Math.abs(by)) + 1;
   }
 
-  /** A number, {@link FunctionCost#DATA_STEPS} for a length, or NaN. */
+  /**
+   * Returns the value assumed for a loop bound: a numeric literal's value, {@link
+   * FunctionCost#DATA_STEPS} for a length, or NaN if unknown.
+   */
   private static double bound(AbstractValue value) {
     if (value == Kind.LENGTH) {
       return FunctionCost.DATA_STEPS;
@@ -241,7 +249,7 @@ final class ScriptAnalysis {
         : null;
   }
 
-  /** For {@link FunctionCost#iterated}. */
+  /** Returns the entry that identifies a loop's table in {@link FunctionCost#iterated}. */
   private Object iterated(Expression table, AbstractValue value) {
     Variable variable = ownTable(table);
     if (variable != null) {
@@ -289,7 +297,7 @@ final class ScriptAnalysis {
     return value == Kind.SEVERAL_KEYS ? Kind.KEY : value;
   }
 
-  /** Reads an expression. */
+  /** Analyses an expression, and returns what is known about its value. */
   private AbstractValue value(Expression e) {
     if (depth >= DEPTH_MAX) {
       abandon();
@@ -371,7 +379,10 @@ final class ScriptAnalysis {
     return Kind.LENGTH;
   }
 
-  /** Only the variable that a table was created for identifies it; any other is an alias. */
+  /**
+   * Returns what is known about a variable's value. A new table is reported as unknown, because
+   * reading it from its original variable creates an alias.
+   */
   private AbstractValue known(Variable variable) {
     AbstractValue value = values.getOrDefault(variable, Kind.ANY);
     return value == Kind.NEW_TABLE ? Kind.ANY : value;
@@ -492,7 +503,10 @@ final class ScriptAnalysis {
     return !list.isEmpty() && Syntax.isOpen(list.getLast());
   }
 
-  /** Only strings have methods, unless a script puts functions of its own into a table. */
+  /**
+   * Analyses a method call as a call into the string library. Only strings have methods, unless the
+   * script stores its own functions in a table.
+   */
   private AbstractValue methodCall(Syntax.MethodCall m) {
     List<Expression> arguments = new ArrayList<>(m.arguments().size() + 1);
     arguments.add(m.object());
@@ -529,7 +543,7 @@ final class ScriptAnalysis {
     };
   }
 
-  /** Counts calls of a function that the script defines. */
+  /** Adds the cost of calling a script-defined function the given number of times. */
   private void run(AbstractValue.Defined function, long times) {
     FunctionCost cost = function.cost();
     current.add(times * (cost.steps() + 1));

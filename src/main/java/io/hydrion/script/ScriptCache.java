@@ -23,12 +23,18 @@ import org.jspecify.annotations.Nullable;
 final class ScriptCache {
   private static final int EVALUATED_MAX = 500;
 
-  /** The fractions (one nth) of the memory limit for scripts of EVAL, and of SCRIPT LOAD. */
+  /**
+   * The memory limit is divided by these numbers to get the cache quotas for EVAL scripts and for
+   * SCRIPT LOAD scripts.
+   */
   private static final int EVALUATED_SHARE = 25;
 
   private static final int LOADED_SHARE = 4;
 
-  /** Either kind may take this much, however low the limit is. */
+  /**
+   * The minimum cache quota in bytes for EVAL scripts, and likewise for SCRIPT LOAD scripts,
+   * however low the memory limit is.
+   */
   private static final long SHARE_MIN = 4 << 20;
 
   private final CommandTable commands;
@@ -53,7 +59,8 @@ final class ScriptCache {
   }
 
   private @Nullable Script used(@Nullable Script script) {
-    // Threads that write to the same fields in every call would slow each other down.
+    // Update the LRU stamp only when needed, because writing it on every call would cause cache
+    // line contention.
     if (script != null && script.isTransient && script.lastUse != uses) {
       script.lastUse = ++uses;
     }
@@ -165,7 +172,7 @@ final class ScriptCache {
     try {
       return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-1").digest(bytes));
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException(e); // every JVM has it
+      throw new IllegalStateException(e); // every JVM supports SHA-1
     }
   }
 }

@@ -12,7 +12,7 @@ import io.hydrion.util.text.Printable;
 final class ScriptErrors {
   static final LuaString ERR = LuaString.of("err");
 
-  /** This field is true in errors that were already counted when they occurred. */
+  /** The field that marks an error table as already counted in the error statistics. */
   private static final LuaString COUNTED = LuaString.of("ignore_error_stats_update");
 
   private ScriptErrors() {}
@@ -35,7 +35,7 @@ final class ScriptErrors {
     return table;
   }
 
-  /** The same for an error that the statistics have already counted. */
+  /** Creates an error table for an error reply that the error statistics have already counted. */
   static LuaTable counted(LuaState lua, String reply) {
     LuaTable table = ofReply(lua, reply);
     table.put(COUNTED, true);

@@ -14,7 +14,7 @@ public enum ScriptFlag {
   /** An Upstash flag: the script locks only its keys. That is the default here. */
   ALLOW_KEY_LOCKING;
 
-  /** Its name in scripts: {@code no-writes}. */
+  /** Returns the flag's name as written in scripts, such as {@code no-writes}. */
   public String text() {
     return Bytes.lower(name()).replace('_', '-');
   }

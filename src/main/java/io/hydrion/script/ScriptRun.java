@@ -16,7 +16,7 @@ final class ScriptRun {
 
   final boolean isFunction;
 
-  /** The command that runs it. */
+  /** The EVAL or FCALL request that runs the script. */
   final Request caller;
 
   final Session session;
@@ -27,10 +27,13 @@ final class ScriptRun {
   final long beganNanos;
   final boolean isReadOnly;
 
-  /** Whether commands that need memory are refused, because there was none left at the start. */
+  /**
+   * Whether the server was out of memory when the script started, so that its DENYOOM commands are
+   * refused.
+   */
   final boolean lacksMemory;
 
-  /** The database that was last checked for space. */
+  /** The database whose limits were last checked before a write by this script. */
   int admittedDatabase;
 
   /**

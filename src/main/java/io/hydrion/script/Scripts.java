@@ -24,10 +24,10 @@ import org.jspecify.annotations.Nullable;
 public final class Scripts {
   /*
    * A script runs under the locks of the keys that its call declares. Unless its source proves that
-   * it touches no others, it also holds the exclusive right to lock additional shards (ShardLocks).
-   * Such scripts run one at a time, but concurrently with all other commands. A potentially slow
-   * script runs on its own thread (Flags.LONG). Both are flags of the call, derived from the
-   * script's source.
+   * it touches no others, it also holds the exclusive permit to lock additional shards
+   * (ShardLocks). Such scripts run one at a time, but concurrently with all other commands. A
+   * potentially slow script runs on its own thread (CommandFlags.LONG). Both are flags of the call,
+   * derived from the script's source.
    *
    * Each thread that runs a script takes an idle Lua state or creates one.
    */
@@ -83,12 +83,14 @@ public final class Scripts {
     try {
       script = find(arguments, isSha);
     } catch (InvalidScriptException e) {
-      return base & ~CommandFlags.UNDECLARED_KEYS; // reported when the command runs
+      // The invalid script is reported when the command runs.
+      return base & ~CommandFlags.UNDECLARED_KEYS;
     } catch (NoMemoryException e) {
       script = null;
     }
     if (script == null) {
-      return base | CommandFlags.LONG; // it may be loaded by then
+      // Assume a slow script, because it may be loaded before the command runs.
+      return base | CommandFlags.LONG;
     }
     int flags = script.traits.keepsToKeys() ? base & ~CommandFlags.UNDECLARED_KEYS : base;
     flags &= script.traits.avoidsLinks() ? ~CommandFlags.FOLLOWS_LINKS : ~0;
@@ -141,7 +143,8 @@ public final class Scripts {
     checkRunnable(request, script.flags, isReadOnly);
     ScriptRun run = newRun(script.sha, false, request, script.flags, isReadOnly);
     if (script.traits.isBrief()) {
-      eval(run, script, keys, out); // too brief to need tracking
+      // A script with a bounded running time needs no slow-script tracking.
+      eval(run, script, keys, out);
     } else {
       running.begin(run);
       try {
@@ -178,10 +181,11 @@ public final class Scripts {
   }
 
   /**
-   * How many keys a call of EVAL or FCALL declares.
+   * Returns the number of keys that an EVAL or FCALL call declares.
    *
-   * @param notNumber the error if the count is not a number
-   * @return -1 if the count is invalid, after writing an error reply
+   * @param notNumber the error message if numkeys is not an integer
+   * @throws CommandError if numkeys is not an integer, is negative, or exceeds the number of
+   *     remaining arguments
    */
   static int keys(Request request, String notNumber) {
     long keys = request.integer(2, notNumber);
@@ -193,7 +197,12 @@ public final class Scripts {
     return (int) keys;
   }
 
-  /** Checks that a script with these flags may run; writes an error reply if not. */
+  /**
+   * Checks that a script with the given flags (null if it declares none) may run now.
+   *
+   * @throws CommandError if the flags conflict with cluster mode or a read-only command, or if the
+   *     server refuses the script because its data is stale, writes are refused or memory is full
+   */
   void checkRunnable(Request request, @Nullable Set<ScriptFlag> flags, boolean isReadOnly) {
     if (flags != null && flags.contains(ScriptFlag.NO_CLUSTER) && context.settings().isSharded()) {
       throw new CommandError("ERR Can not run script on cluster, 'no-cluster' flag is set.");
@@ -276,7 +285,7 @@ public final class Scripts {
     running.close();
   }
 
-  // ---- figures
+  // ---- statistics
 
   public int count() {
     return cache.size();

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 record Shebang(int length, @Nullable Set<ScriptFlag> flags, String name, String engine) {
   private static final Shebang NONE = new Shebang(0, null, "", "");
 
-  /** The line of a script, if it has one. */
+  /** Parses a script's optional shebang line. */
   static Shebang ofScript(byte[] body) throws InvalidScriptException {
     if (!begins(body)) {
       return NONE;
@@ -54,7 +54,7 @@ record Shebang(int length, @Nullable Set<ScriptFlag> flags, String name, String 
     return new Shebang(end, flags, "", "");
   }
 
-  /** The line that a library must have. */
+  /** Parses a function library's mandatory shebang line. */
   static Shebang ofLibrary(byte[] code) throws InvalidScriptException {
     if (!begins(code)) {
       throw new InvalidScriptException("Missing library metadata");
@@ -93,7 +93,7 @@ record Shebang(int length, @Nullable Set<ScriptFlag> flags, String name, String 
     return words == null ? List.of() : words;
   }
 
-  /** The source after the line. The line break is kept to preserve line numbers. */
+  /** Returns the source after the shebang line. The line break is kept to preserve line numbers. */
   byte[] rest(byte[] text) {
     return length == 0 ? text : Arrays.copyOfRange(text, length, text.length);
   }

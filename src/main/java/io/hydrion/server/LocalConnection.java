@@ -36,17 +36,24 @@ import org.jspecify.annotations.Nullable;
  * subscriptions. Thread-safe.
  */
 public final class LocalConnection implements ClientOutput, AutoCloseable {
-  /** The user of the connection. Any thread may call it. */
+  /**
+   * The callbacks of the component that owns an in-process connection. Any thread may call them.
+   */
   public interface User {
     /** Takes push messages, such as published ones, as RESP. */
     void send(byte[] messages);
 
-    /** How many bytes the user holds for the client. */
+    /**
+     * Returns the number of output bytes that the connection's owner is buffering for the client.
+     */
     default long pendingBytes() {
       return 0;
     }
 
-    /** See {@link ClientOutput#isBusy}. */
+    /**
+     * Returns whether the client is being served without running commands, so that it does not
+     * count as idle.
+     */
     default boolean isBusy() {
       return false;
     }
@@ -57,7 +64,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   /*
    * Everything but the queue of calls belongs to the executor, which runs one task at a time: the
-   * session, the worker, the current call. A blocked or postponed call leaves the thread; its
+   * session, the worker, the current call. A blocked or postponed call releases the thread; its
    * output is told when to resume.
    */
   /** Up to this size, replies are not counted as the client's memory. */
@@ -65,7 +72,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   private static final int ARRAY_MAX = Integer.MAX_VALUE - 128;
 
-  /** Space after a large value, for the rest of its reply. */
+  /** The extra buffer space reserved after a large value, for the rest of its reply. */
   private static final int TRAILING_BYTES = 120;
 
   private final Backend backend;
@@ -82,7 +89,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   private boolean isHalted;
   private volatile int repliesMax;
 
-  /** How many bytes of replies the current call has so far, if they are limited. */
+  /** The size of the current call's replies so far. Tracked only if reply size is limited. */
   private volatile int repliesBytes;
 
   private boolean hasLackedMemory;
@@ -103,12 +110,12 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     /** Which of the replies wait for replicas; null: none. */
     @Nullable PendingReplies pendingReplies;
 
-    /** Whether it has changed keys before its last wait. */
+    /** Whether this call may have changed keys before it was last suspended. */
     boolean hasChanged;
 
     /**
-     * Whether its replies may have what writes have removed. They may then reach twice their limit:
-     * an estimate may be low, and refusals need space, too.
+     * Whether this call's replies may contain data that its writes removed. They may then reach
+     * twice the size limit, because estimates can be low and error replies need space too.
      */
     boolean removes;
 
@@ -164,7 +171,10 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     heldBytes = bytes;
   }
 
-  /** Whether the client has been closed for its memory, with replies within their limit. */
+  /**
+   * Returns whether the client was closed for lack of memory, rather than for exceeding the reply
+   * size limit.
+   */
   public boolean lacksMemory() {
     return (session.isCutOff() || hasLackedMemory) && !exceedsLimit;
   }
@@ -185,7 +195,10 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     return call(request, request.length).thenApply(OwnedBytes::toBytes);
   }
 
-  /** As above, for the first bytes of an array, and without a copy of the replies. */
+  /**
+   * Runs the RESP commands in the first {@code length} bytes of an array, like {@link
+   * #call(byte[])}, but returns the replies without copying them.
+   */
   public CompletableFuture<OwnedBytes> call(byte[] request, int length) {
     Call call = new Call(request, length);
     executor.execute(
@@ -209,13 +222,16 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
         calls.remove();
         completeWhenSafe(call);
       } else if (!isHalted) {
-        executor.execute(this::run); // other clients of the executor have their turn first
+        executor.execute(this::run); // requeue, so that the executor's other clients run first
         return;
       }
     }
   }
 
-  /** Runs the commands of a call; false when they have to wait, or their turn is over. */
+  /**
+   * Runs the commands of a call. Returns false if a command has to wait or the time slice has
+   * ended.
+   */
   private boolean run(Call call) {
     hasLackedMemory = false;
     RespWriter out = worker.out();
@@ -287,7 +303,10 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       return call.hasChanged || worker.stats().dirty != changesBefore;
     }
 
-    /** A call that only reads fails later, and only if its replies really are that long. */
+    /**
+     * Handles a reply that is expected to exceed the size limit. A write fails at once; a read-only
+     * call fails later, and only if its replies really exceed the limit.
+     */
     private void exceedLimit(boolean isNewReply) {
       if (writes() && isNewReply && !isScript()) {
         if (!hasChanged() && !worker.isNested()) {
@@ -298,13 +317,17 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       }
     }
 
-    /** A script has run when it replies. */
+    /**
+     * Returns whether the current command is a script, which has already run by the time it writes
+     * its reply.
+     */
     private boolean isScript() {
       return worker.request().command().has(CommandFlags.UNDECLARED_KEYS);
     }
 
     private void grow(long needed) {
-      // What a write has removed would be lost without memory for its conversion, too.
+      // For a write, require memory for converting the reply as well; otherwise data that the write
+      // removed could be lost.
       long wanted = writes() ? 2 * needed : needed;
       boolean isFree = wanted - repliesBytes <= backend.context().budget().work().available();
       byte[] array =
@@ -366,7 +389,10 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     }
   }
 
-  /** Moves a call's replies to an array of this length; closes a limited client without memory. */
+  /**
+   * Moves a call's replies to an array of the given length. If there is not enough memory and the
+   * client has a reply limit, closes the client and returns false.
+   */
   private boolean resize(Call call, int length) {
     byte[] array = BufferPool.reuse(length);
     if (array == null) {
@@ -380,11 +406,12 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     return true;
   }
 
-  /** Completes a call once its changes are safe in the log. */
+  /** Completes a call once the append log and any required replicas have its changes. */
   private void completeWhenSafe(Call call) {
     if (repliesBytes > 0) {
       repliesBytes = 0;
-      backend.context().clientMemory().update(session); // or it would pass for a slow reader
+      // Update the client's memory use, or it would be mistaken for a slow reader.
+      backend.context().clientMemory().update(session);
     }
     session.totals().outputBytes += call.repliesLength;
     OwnedBytes replies = new OwnedBytes(call.replies, call.repliesLength, true);
@@ -405,7 +432,8 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   }
 
   /**
-   * A command may fail when part of its reply has gone to the sink. Stale bytes follow that part.
+   * Returns whether the replies are incomplete. A command may fail after writing part of its reply,
+   * and the buffer has stale bytes after that part.
    */
   private boolean isTruncated(OwnedBytes replies) {
     return replies.length() == 0
@@ -441,7 +469,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     }
   }
 
-  // ---- called by others for this client
+  // ---- ClientOutput methods, called by other threads
 
   @Override
   public void reply(OwnedBytes bytes, long position, @Nullable PendingReplies pending) {
@@ -482,13 +510,15 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       if (served.size() > 1
           && needed > call.replies.length
           && needed <= (repliesMax == 0 ? ARRAY_MAX : repliesMax)) {
-        resize(call, (int) needed); // at once, not by doubling
+        // Grow to the final size at once instead of by repeated doubling.
+        resize(call, (int) needed);
       }
       servedBytes = 0;
-      call.hasChanged = true; // or may have: another thread has run the command
+      call.hasChanged = true; // assume that keys changed, because another thread ran the command
       for (OwnedBytes part : served) {
         append(call, part.array(), part.length(), servedUnconfirmed);
-        servedUnconfirmed = null; // it covers all parts
+        // The pending replica confirmation covers all parts of the reply, so add it only once.
+        servedUnconfirmed = null;
         part.release();
       }
       call.position = Math.max(call.position, servedPosition);
@@ -555,7 +585,10 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
         });
   }
 
-  /** Idle workers still point at the session, and so would keep a reply that nobody takes. */
+  /**
+   * Drops undelivered replies. Idle workers still refer to the session, and would otherwise keep
+   * those replies in memory.
+   */
   private synchronized void dropServed() {
     isDisconnected = true;
     served.clear();

@@ -9,12 +9,12 @@ import io.hydrion.util.Buffers;
 import java.nio.ByteBuffer;
 
 /**
- * A value with several elements. A flyweight: {@link #open} points it at an entry, whose value it
- * reads and changes; an entry without a record is an empty value, and gets a record with its first
- * element. Valid until the partition is changed in another way or its lock is released.
+ * A collection value. This is a flyweight: {@link #open} points it at an entry, whose value it then
+ * reads and changes. An entry without a record is an empty collection, and gets a record with its
+ * first element. Valid until the partition is changed by other means or its lock is released.
  */
 public abstract class AggregateValue implements Value {
-  /** Creates records for values. */
+  /** Allocates and resizes the records that hold collection values. */
   public interface Owner {
     /**
      * Stores a record for the entry's key whose value has {@code n} bytes, keeping the first bytes
@@ -22,7 +22,7 @@ public abstract class AggregateValue implements Value {
      */
     void store(Entry entry, ValueType type, Encoding encoding, int n);
 
-    /** The limits of packed values. */
+    /** The settings that limit the size of collections in the packed encoding. */
     Settings limits();
   }
 
@@ -40,7 +40,7 @@ public abstract class AggregateValue implements Value {
     overflow = new OverflowBlocks(partition, entry);
   }
 
-  /** For values that are only read or freed. */
+  /** A placeholder owner for values that are only read or freed. */
   private static final Owner NO_OWNER =
       new Owner() {
         @Override
@@ -61,7 +61,7 @@ public abstract class AggregateValue implements Value {
     return value;
   }
 
-  /** The value of a copied record, whose blocks are in an arena that does not change. */
+  /** Returns the value of a copied record, reading its overflow blocks from an immutable arena. */
   static AggregateValue of(Partition partition, Entry copy, Arena blocks) {
     AggregateValue value = partition.types().create(NO_OWNER, partition, copy);
     value.overflow.build(partition, blocks, copy.valueLength);
@@ -69,9 +69,10 @@ public abstract class AggregateValue implements Value {
     return value;
   }
 
-  /** Points at the value of an entry that has just been looked up. */
+  /** Points this flyweight at the value of an entry that has just been looked up. */
   public void open(Partition ofPartition, Entry ofEntry) {
-    // Storing a reference into an old object costs a write barrier, and most stay the same.
+    // Assign only references that changed, which is rare: storing into an old-generation object
+    // costs a GC write barrier.
     if (partition != ofPartition) {
       partition = ofPartition;
     }
@@ -101,26 +102,29 @@ public abstract class AggregateValue implements Value {
     resized(now - elements, now);
   }
 
-  /** As {@link #grew}, for a caller that knows both numbers. */
+  /** Updates the size histogram like {@link #grew}, given the old and the new element count. */
   protected final void resized(long from, long to) {
     partition.sizes().change(type, from, to);
   }
 
-  /** Frees all blocks outside the record. */
+  /** Frees all of the value's overflow blocks, which lie outside the key's record. */
   public abstract void freeParts();
 
   /**
-   * Moves the blocks outside the record out of chunks that are being evacuated.
+   * Moves the value's overflow blocks out of the chunks that defragmentation is evacuating.
    *
-   * @return false when the cursor has paused, and this has to be called again
+   * @return false if the cursor has paused, in which case this must be called again
    */
   public abstract boolean relocateParts(DefragCursor cursor);
 
-  /** The length of the record's value when it is a root, in bytes. */
+  /**
+   * The size in bytes of the root, the part of a LINKED value that stays in the record and points
+   * to the overflow blocks.
+   */
   public abstract int rootBytes();
 
   /**
-   * Copies all elements of this value, which is linked.
+   * Copies all elements of this value, which must have the LINKED encoding.
    *
    * @param to a value under construction
    * @throws NoMemoryException when there is no memory; everything copied has been freed then
@@ -134,7 +138,7 @@ public abstract class AggregateValue implements Value {
     return keyEntry.exists() && keyEntry.isLinked();
   }
 
-  /** The array that contains the record. */
+  /** The buffer that contains the key's record. */
   protected ByteBuffer record() {
     return keyEntry.chunk;
   }
@@ -145,9 +149,10 @@ public abstract class AggregateValue implements Value {
   }
 
   /**
-   * Turns the record, which is packed or missing, into the root of completed blocks.
+   * Converts a packed or missing record to the LINKED encoding, pointing it at fully built overflow
+   * blocks.
    *
-   * @throws NoMemoryException when there is no memory; the caller must then free the blocks
+   * @throws NoMemoryException if there is no memory; the caller must then free the blocks
    */
   protected void link(OverflowBlocks built) {
     resize(Encoding.LINKED, rootBytes());
@@ -160,14 +165,17 @@ public abstract class AggregateValue implements Value {
     overflow.open(partition, keyEntry);
   }
 
-  /** Moves a value that has grown to an arena of its own, or one that has shrunk out of it. */
+  /**
+   * Moves a value that has grown large into its own arena, or moves one that has shrunk back into
+   * the shared arena.
+   */
   protected void settle() {
     if (overflow.isOwn()
         ? overflow.bytes() < OverflowBlocks.OWN_UNTIL
         : overflow.bytes() > OverflowBlocks.OWN_FROM) {
       try {
         moveParts();
-      } catch (NoMemoryException full) { // it stays where it is
+      } catch (NoMemoryException full) { // The value stays in its current arena.
       }
     }
   }
@@ -189,7 +197,7 @@ public abstract class AggregateValue implements Value {
     }
   }
 
-  /** Frees everything outside the record, which is about to be overwritten or deleted. */
+  /** Frees the value's overflow blocks before its record is overwritten or deleted. */
   void release() {
     if (overflow.isOwn()) {
       partition.dropOwnArena(OverflowBlocks.ownArena(record(), keyEntry.valueOffset));

@@ -13,8 +13,8 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A large record with its value as it was at one moment: a snapshot can write it without blocking
- * others, while the key keeps changing. Created under the lock of the key's shard; one thread reads
+ * A point-in-time view of a large record and its value, which a snapshot can write without blocking
+ * clients while the key keeps changing. Created under the lock of the key's shard; one thread reads
  * and closes it.
  */
 public final class BeforeImage {
@@ -23,7 +23,7 @@ public final class BeforeImage {
   private final Entry imageEntry = new Entry();
   private byte[] key = Bytes.EMPTY;
 
-  /** A copy of the record, unless that is a string that stays in its span. */
+  /** A copy of the record. Unused for a large string, whose memory span is shared instead. */
   private byte[] copy = Bytes.EMPTY;
 
   private @Nullable Span span;
@@ -76,10 +76,10 @@ public final class BeforeImage {
   }
 
   /**
-   * An image that can be read at once, of a {@linkplain Partition#isLarge large} record, which must
-   * not change before {@link #release}. Null when there is no memory for it.
+   * Returns an immediately readable image of a {@linkplain Partition#isLarge large} record, or null
+   * if there is no memory. The record must not change before {@link #release}.
    *
-   * @param key a copy of its name, for {@link #isOf}
+   * @param key a copy of the key name, for {@link #isOf}
    */
   public static @Nullable BeforeImage ofUnchanged(
       int database, Partition partition, Entry entry, byte[] key) {
@@ -94,7 +94,10 @@ public final class BeforeImage {
     return image;
   }
 
-  /** Must be called before the image's record is changed. */
+  /**
+   * Turns on copy-on-write for the value's blocks. Must be called before the record that this image
+   * shares is changed.
+   */
   public synchronized void release(Entry of) {
     if (of.isLinked() && !isClosed) {
       partition.arenaOf(of).protect();
@@ -102,8 +105,8 @@ public final class BeforeImage {
   }
 
   /**
-   * An image that can be read after {@link #copy}, of a large record, which may change at once.
-   * Null when there is no memory for it.
+   * Returns a point-in-time image of a large record, or null if there is no memory. The record may
+   * change immediately, but the image is readable only after {@link #copy}.
    */
   public static @Nullable BeforeImage of(int database, Partition partition, Entry entry) {
     if (entry.isLinked()
@@ -119,10 +122,10 @@ public final class BeforeImage {
   }
 
   /**
-   * Copies what the value shares with the image, which may take long.
+   * Copies the blocks that this image still shares with the live value, which may take a long time.
    *
-   * @param between runs repeatedly meanwhile
-   * @return false when there was no memory for that: the image is then useless
+   * @param between called repeatedly during the copy
+   * @return false if memory ran out, which leaves the image unusable
    */
   public boolean copy(Runnable between) {
     if (blocks != null) {
@@ -144,7 +147,7 @@ public final class BeforeImage {
     return imageEntry;
   }
 
-  /** The value; null for a string. */
+  /** Returns the captured collection or object, or null if the value is a string. */
   public @Nullable Value value() {
     return value;
   }

@@ -35,27 +35,34 @@ import org.jspecify.annotations.Nullable;
  *
  * <ul>
  *   <li><i>dirty</i>: only in memory;
- *   <li><i>clean</i>: in memory, and the same on disk, so that it can leave without a write;
+ *   <li><i>clean</i>: in memory, and the same on disk, so that it can be evicted from memory
+ *       without a write;
  *   <li>a {@linkplain ColdRecord <i>stub</i>} in memory, with its value on disk;
- *   <li><i>absent</i> from memory but for its trace in a cuckoo filter.
+ *   <li><i>absent</i> from memory except for its fingerprint in a cuckoo filter.
  * </ul>
  *
  * <p>What is on disk is always current, since a change deletes it. So a snapshot is the dirty
- * records and a snapshot of the disk. There a key is its stub followed by its body, or by nothing
- * if the body is so long that it has entries of its own. Reads change only a key's access bits,
- * which get a small entry of their own when it becomes absent again.
+ * records and a snapshot of the disk. On disk, a key's entry is its stub followed by its body (the
+ * serialized value); a long body is split into separate entries instead. Reads change only a key's
+ * access bits, which get a small entry of their own when it becomes absent again.
  */
 public final class ColdKeys {
-  /** The longest body within its key's entry, and the length of a longer one's pieces. */
+  /**
+   * The longest serialized value that is stored inline in its key's disk entry. Longer values are
+   * split into pieces of this size.
+   */
   private static final int PIECE = 256 * 1024;
 
   private static final int KEY_LENGTH_MAX = 64 * 1024;
   private static final long VALUE_BYTES_MAX = 1L << 30;
 
-  /** A stub would save next to nothing for a shorter value. */
+  /**
+   * The minimum length of a value that is moved to disk and replaced by a stub. Shorter values
+   * would save almost no memory.
+   */
   private static final int STUBBED_MIN = 32;
 
-  /** What an entry takes on disk besides its key and body. */
+  /** The overhead of a disk entry beyond its key and value, in bytes. */
   private static final int ENTRY_BYTES = 64;
 
   private static final int CLEAN_BYTES = 32;
@@ -65,7 +72,10 @@ public final class ColdKeys {
   private static final int COPIES_PER_STEP = 64;
   private static final int DUE_BYTES_MAX = 1 << 20;
 
-  /** A large collection stays this long after its use: it may be changed step by step. */
+  /**
+   * How long a large collection stays in memory after its last use, since it may be receiving a
+   * series of changes.
+   */
   private static final long LARGE_STAYS_MILLIS = 1000;
 
   private final Partition partition;
@@ -75,10 +85,16 @@ public final class ColdKeys {
   private final long id;
   private final int slotMask;
 
-  /** By index element: the slot above the length of the body. */
+  /**
+   * The records that have an identical copy on disk. Maps each index element to the slot (high 32
+   * bits) and the value's length on disk (low 32 bits).
+   */
   private final Long2LongOpenHashMap clean = new Long2LongOpenHashMap(0);
 
-  /** The records that could become stubs, among which these are few. Null until it is needed. */
+  /**
+   * A separate index of the records whose values could move to disk, since they may be few among
+   * many stubs. Null until needed.
+   */
   private @Nullable KeyIndex stubbable;
 
   private int stubbableCount;
@@ -93,7 +109,7 @@ public final class ColdKeys {
   private boolean hasDeadlines;
   private volatile boolean hasAccessEntries;
 
-  /** No absent key is due before this. */
+  /** A lower bound on the expiry times of the keys that are only on disk. */
   private long soonest = Partition.NEVER;
 
   private int onDisk;
@@ -101,10 +117,13 @@ public final class ColdKeys {
   private long copyBytes;
   private long loads;
 
-  /** By hash: counts the writes to disk, so that a read without the lock can be validated. */
+  /** Disk write counters, striped by key hash, for validating a disk read made without the lock. */
   private final int[] versions = new int[STRIPES];
 
-  /** Whether a record is passing to another state, which is no change of its key. */
+  /**
+   * Whether a record is moving between memory and disk, which does not count as a change to its
+   * key.
+   */
   private boolean isMoving;
 
   private boolean isKept;
@@ -124,27 +143,27 @@ public final class ColdKeys {
 
   // ---- statistics
 
-  /** What its entries on disk begin with. */
+  /** The id that prefixes all of this partition's entries on disk. */
   public long id() {
     return id;
   }
 
-  /** How many keys are on disk: all but the dirty ones. */
+  /** The number of keys on disk, including those that also have an unchanged copy in memory. */
   public int onDisk() {
     return onDisk;
   }
 
-  /** Their size, without the engine's garbage. */
+  /** The size in bytes of the keys and values on disk, excluding the storage engine's garbage. */
   public long diskBytes() {
     return diskBytes;
   }
 
-  /** The part of them that is in memory, too. */
+  /** The bytes on disk that belong to values which are also in memory. */
   long copyBytes() {
     return copyBytes;
   }
 
-  /** How many values have come back into memory. */
+  /** The number of values loaded back from disk into memory. */
   long loads() {
     return loads;
   }
@@ -169,22 +188,22 @@ public final class ColdKeys {
     return absentNewer;
   }
 
-  /** Of the absent keys. */
+  /** The cuckoo filter of the keys that are only on disk. */
   public CuckooFilter filter() {
     return filter;
   }
 
-  /** The heap for keeping track of clean keys. */
+  /** The heap bytes used to track the keys that are both in memory and on disk. */
   long cleanBytes() {
     return (long) CLEAN_BYTES * clean.size();
   }
 
-  /** All its heap outside the arena. */
+  /** The total heap bytes of this partition's disk tier bookkeeping, excluding the arena. */
   long overhead() {
     return cleanBytes() + filter.bytes() + 4L * (STRIPES + absentBySlot.length);
   }
 
-  /** The length of a record's body on disk; -1 if it is dirty. */
+  /** The length of a record's serialized value on disk, or -1 if the record is only in memory. */
   int bodyLength(Entry entry) {
     return entry.isCold() ? ColdRecord.bodyLength(entry) : (int) clean.get(entry.element());
   }
@@ -206,7 +225,7 @@ public final class ColdKeys {
     return Math.min(entry.expireAt(), entry.fieldsExpireAt());
   }
 
-  /** Makes a clean record dirty. */
+  /** Deletes a record's copy on disk, if any, before the record changes in memory. */
   void beforeChange(Entry entry) {
     if (!isMoving && !clean.isEmpty()) {
       int length = unmarkClean(entry.element(), entry.keyLength);
@@ -216,7 +235,7 @@ public final class ColdKeys {
     }
   }
 
-  /** Deletes the copies on disk of some clean records. */
+  /** Deletes the disk copies of a few records that are also in memory. */
   void dropCopies() {
     LongArrayList elements = new LongArrayList();
     for (LongIterator all = clean.keySet().iterator();
@@ -234,7 +253,7 @@ public final class ColdKeys {
     return entry;
   }
 
-  /** Runs what gives a key a new record. */
+  /** Runs an action that stores a new record for a key, and updates the disk tier's bookkeeping. */
   void store(Entry entry, Runnable storing) {
     long old = entry.exists() ? entry.element() : 0;
     int length = entry.exists() && entry.isCold() ? ColdRecord.bodyLength(entry) : -1;
@@ -275,7 +294,7 @@ public final class ColdKeys {
     disk.drop(id);
   }
 
-  /** Keeps the entries for the next run, and returns how many keys they have. */
+  /** Preserves the entries on disk for the next server start, and returns the number of keys. */
   public int keep() {
     isKept = true;
     return onDisk;
@@ -296,7 +315,7 @@ public final class ColdKeys {
         stubbable.insert(entry.slot & slotMask, entry.element());
         stubbableCount++;
       } catch (NoMemoryException full) {
-        // It stays in memory until it is written again.
+        // The value cannot be listed for demotion, so it stays in memory until it is written again.
       }
     }
   }
@@ -339,7 +358,10 @@ public final class ColdKeys {
     return (long) ENTRY_BYTES + keyLength + bodyLength;
   }
 
-  /** Counts that a key, which a stub stands for, becomes absent (1) or stops being so (-1). */
+  /**
+   * Updates the filter and the counters when a key becomes disk-only (sign 1) or stops being
+   * disk-only (sign -1).
+   */
   private void countAbsent(Entry stub, int sign) {
     if (sign > 0) {
       filter.add(keyOf(stub).digest());
@@ -367,7 +389,7 @@ public final class ColdKeys {
       long nowMillis,
       boolean takesLarge) {}
 
-  /** Notes that a command uses a record. */
+  /** Records that a command used a large collection, so that it is not moved to disk right away. */
   public void used(Entry entry, long nowMillis) {
     if (entry.isLinked() && partition.isLarge(entry)) {
       largeHash = entry.hash;
@@ -375,7 +397,7 @@ public final class ColdKeys {
     }
   }
 
-  /** How many records could give up memory. */
+  /** The number of records that could free memory by moving to disk. */
   int demotable(Engine engine) {
     return engine == Engine.DISK || stubbable == null ? partition.inMemory(false) : stubbableCount;
   }
@@ -397,14 +419,16 @@ public final class ColdKeys {
   private record Candidate(int slot, long element, long score) {}
 
   /**
-   * Moves the coldest of a few records to disk.
+   * Samples a few records and moves the coldest to disk.
    *
-   * @return whether any has left
+   * @return whether any record was moved
    * @throws TierException if the disk cannot be written
    */
   boolean demoteSome(Demotion how) {
     Entry entry = new Entry();
-    if (disk.writeFailure() != null && !clean.isEmpty()) { // reads must not fill the memory
+    // The disk is not writable. Evict a value that is already on disk, so that reads cannot fill
+    // the memory.
+    if (disk.writeFailure() != null && !clean.isEmpty()) {
       return demote(findClean(entry, clean.keySet().iterator().nextLong()), how);
     }
     SampledKey key = new SampledKey(entry);
@@ -430,7 +454,7 @@ public final class ColdKeys {
     return done > 0;
   }
 
-  /** Visits some candidates, which the visitor may change. */
+  /** Visits a sample of the records that could move to disk. The visitor may change them. */
   private void forSample(Engine engine, int count, Entry entry, PartitionScanner.Visitor visitor) {
     IntArrayList slots = new IntArrayList();
     LongArrayList elements = new LongArrayList();
@@ -445,7 +469,7 @@ public final class ColdKeys {
     }
   }
 
-  /** Moves all values to disk that can go, however short; returns how many are left. */
+  /** Moves all eligible values to disk, however short, and returns the number left in memory. */
   public int demoteAll(Demotion how) {
     stubbedMin = 0;
     forSample(how.engine, Integer.MAX_VALUE, new Entry(), each -> demote(each, how));
@@ -478,9 +502,9 @@ public final class ColdKeys {
     }
   }
 
-  /** Makes a dirty record clean. */
+  /** Writes a memory-only record to disk and marks it clean. */
   private void write(Entry entry, Compression compression) {
-    partition.beforeChange(entry); // a snapshot of the disk that has begun lacks it
+    partition.beforeChange(entry); // a running snapshot's view of the disk lacks this record
     byte[] body = ColdRecord.body(partition, entry, compression, serializer);
     byte[] stub = ColdRecord.stub(partition, entry, body.length).chunk.array();
     TierKey key = keyOf(entry);
@@ -503,7 +527,10 @@ public final class ColdKeys {
     copyBytes += entryBytes(entry.keyLength, bodyLength);
   }
 
-  /** Returns the length of the record's body on disk; -1 if it was not clean. */
+  /**
+   * Stops tracking a record as clean (identical on disk). Returns the length of its value on disk,
+   * or -1 if it was not clean.
+   */
   private int unmarkClean(long element, int keyLength) {
     int bodyLength = (int) clean.remove(element);
     copyBytes -= bodyLength < 0 ? 0 : entryBytes(keyLength, bodyLength);
@@ -518,17 +545,18 @@ public final class ColdKeys {
     disk.put(keyOf(entry).access(), bits, Bytes.EMPTY, 0, 0);
   }
 
-  /** The access bits of an absent key, given its stub from disk. Needs no lock. */
+  /** Reads the LRU/LFU access bits of a disk-only key, given its stub from disk. Needs no lock. */
   int readAccess(Entry stub) {
     try {
       byte[] bits = hasAccessEntries ? disk.current().get(keyOf(stub).access()) : null;
       return bits == null ? stub.access() : Bytes.getInt(bits, 0);
-    } catch (TierException e) { // the tier reports it; the value is good without them
+    } catch (TierException e) {
+      // The disk tier reports the failure. The value is usable without its latest access bits.
       return stub.access();
     }
   }
 
-  /** Takes the value of a record that is not dirty out of memory. */
+  /** Evicts from memory a value that is already stored on disk. */
   private void leave(Entry entry, Engine engine) {
     long element = entry.element();
     Entry stub = ColdRecord.stub(partition, entry, bodyLength(entry));
@@ -556,17 +584,22 @@ public final class ColdKeys {
 
   // ---- from disk
 
-  /** Whether a key that is not in memory may be absent; it reads nothing. */
+  /**
+   * Whether a key that is not in memory may be on disk. Checks only the filter, without disk I/O.
+   */
   public boolean mayBeAbsent(Entry entry) {
     return absent(entry.slot) > 0 && filter.mayContain(keyOf(entry).digest());
   }
 
-  /** The stub of a key that is not in memory, which it stays; null if it is not absent. */
+  /**
+   * Reads the stub (metadata) of a disk-only key without adding it to memory. Returns null if the
+   * key is not on disk.
+   */
   @Nullable Entry readAbsent(Entry entry) {
     return mayBeAbsent(entry) ? read(disk.current(), entry) : null;
   }
 
-  /** The stub at the start of an entry on disk. */
+  /** Parses the stub, which holds the key and its metadata, at the start of a disk entry. */
   private Entry parse(TierKey key, byte[] stored) {
     Entry stub = new Entry();
     stub.load(ByteBuffer.wrap(stored), 0, KeyIndex.element(key.hash(), -1));
@@ -587,7 +620,10 @@ public final class ColdKeys {
     return stub;
   }
 
-  /** Lends the record that a stub from disk stands for to a consumer. Needs no lock. */
+  /**
+   * Rebuilds the full record for a stub read from disk, and passes it to a consumer that must not
+   * retain it. Needs no lock.
+   */
   private void open(DiskTier.View from, Entry stub, BiConsumer<Partition, Entry> to) {
     int length = ColdRecord.bodyLength(stub);
     if (length <= PIECE) {
@@ -606,7 +642,10 @@ public final class ColdKeys {
     ColdRecord.open(partition, stub, body, 0, serializer, to);
   }
 
-  /** Lends the record that any stub of this partition stands for to a consumer. */
+  /**
+   * Reads the full record for one of this partition's stubs from disk, and passes it to a consumer
+   * that must not retain it.
+   */
   public void open(Entry stub, BiConsumer<Partition, Entry> to) {
     Entry stored = read(disk.current(), stub);
     if (stored == null) {
@@ -615,7 +654,9 @@ public final class ColdKeys {
     open(disk.current(), stored, to);
   }
 
-  /** Gives a key that is not in memory a stub, if it is absent. */
+  /**
+   * Looks on disk for a key that is not in memory, and creates an in-memory stub for it if found.
+   */
   boolean find(Entry entry) {
     Entry stub = readAbsent(entry);
     if (stub != null) {
@@ -625,9 +666,10 @@ public final class ColdKeys {
   }
 
   /**
-   * Replaces a stub by its record. The entry's key must not lie in that stub.
+   * Loads a value from disk, replacing its in-memory stub. The entry's key bytes must not point
+   * into that stub.
    *
-   * @return the memory that this has taken, in bytes
+   * @return the additional memory used, in bytes
    */
   public long load(Entry entry) {
     long before = partition.memory();
@@ -635,7 +677,10 @@ public final class ColdKeys {
     return partition.memory() - before;
   }
 
-  /** Stores what has been read, for a key that is a stub, or absent with these access bits. */
+  /**
+   * Stores a record read from disk in memory. A key that had a stub keeps its access bits; a
+   * disk-only key gets the given ones.
+   */
   private void install(Entry entry, Entry stub, int bits, Partition from, Entry record) {
     boolean wasAbsent = !entry.exists();
     int access = wasAbsent ? bits : entry.access();
@@ -658,7 +703,8 @@ public final class ColdKeys {
       loads++;
       markClean(entry, length);
       if (entry.hasFieldExpiry()
-          && disk.writeFailure() == null) { // its fields expire without notice
+          // Drop the disk copy now, because hash fields expire without notifying the disk tier.
+          && disk.writeFailure() == null) {
         beforeChange(entry);
       }
     }
@@ -670,8 +716,8 @@ public final class ColdKeys {
   }
 
   /**
-   * Brings a key into memory, and holds the lock only before and after it reads. Does nothing if
-   * the key changes meanwhile. The caller holds no lock.
+   * Brings a key into memory, and holds the lock only before and after the disk read. Does nothing
+   * if the key changes meanwhile. The caller holds no lock.
    *
    * @return the memory that this has taken, in bytes
    */
@@ -716,13 +762,13 @@ public final class ColdKeys {
     return taken[0];
   }
 
-  // ---- scans. Stubs from disk belong to no partition.
+  // ---- scans (stubs read from disk are detached records, outside any partition)
 
   private void scan(DiskTier.View from, byte[] start, byte[] end, Predicate<Entry> visitor) {
     from.scan(start, end, (key, stored) -> visitor.test(parse(new TierKey(key), stored)));
   }
 
-  /** Visits the absent keys of a slot whose place in the order of SCAN is in a range. */
+  /** Visits the disk-only keys of a slot whose position in SCAN order is in the given range. */
   void scanAbsent(int slot, long from, long below, Predicate<Entry> visitor) {
     Entry probe = new Entry();
     scan(
@@ -735,7 +781,7 @@ public final class ColdKeys {
                 || visitor.test(stub));
   }
 
-  /** Points an entry at the stub of some absent key, of which there must be one. */
+  /** Points an entry at the stub of a random disk-only key. At least one such key must exist. */
   void random(Entry entry, RandomGenerator random) {
     int local = 0;
     for (int rank = random.nextInt(absent); rank >= absentBySlot[local]; local++) {
@@ -758,7 +804,8 @@ public final class ColdKeys {
   }
 
   /**
-   * The stubs of some keys on disk, from a random one on; fewer if they are long. Needs no lock.
+   * Returns the stubs of up to {@code count} keys on disk, starting at a random key. Returns fewer
+   * if the keys are long. Needs no lock.
    */
   public List<Entry> sample(int count, RandomGenerator random) {
     List<Entry> stubs = new ArrayList<>();
@@ -783,11 +830,11 @@ public final class ColdKeys {
   }
 
   /**
-   * Lends all records in a snapshot of the disk to a visitor, while that returns true. Needs no
-   * lock.
+   * Passes each record in a snapshot of the disk tier to a visitor, until the visitor returns
+   * false. A record is valid only during the call. Needs no lock.
    *
-   * @param slots null: all
-   * @param skipsDamage whether to leave out what cannot be read, and some keys next to it
+   * @param slots the slots to visit, or null for all
+   * @param skipsDamage whether to skip unreadable entries, along with some adjacent keys
    */
   public void forEach(
       DiskTier.View snapshot,
@@ -795,7 +842,7 @@ public final class ColdKeys {
       boolean skipsDamage,
       BiPredicate<Partition, Entry> visitor) {
     boolean[] goesOn = {true};
-    // Places count through all slots.
+    // Scan positions are numbered consecutively across all slots.
     long[] place = {shard.firstSlot() * TierKey.ORDERS};
     long end = place[0] + shard.slots() * TierKey.ORDERS;
     for (long leap = 1; place[0] < end && goesOn[0]; ) {
@@ -826,8 +873,9 @@ public final class ColdKeys {
   }
 
   /**
-   * The names of some keys on disk that have expired, or have fields that did. Each is given once:
-   * the caller has to look it up. Damaged ones are left out. The caller holds no lock.
+   * Returns the names of some keys on disk that have expired or have expired fields. Each is
+   * returned only once, so the caller must look it up to expire it. Damaged keys are skipped. The
+   * caller must hold no lock.
    */
   public List<byte[]> takeDue(long nowMillis, int most) {
     List<byte[]> names = new ArrayList<>();
@@ -835,7 +883,7 @@ public final class ColdKeys {
     if (from > nowMillis) {
       return names;
     }
-    long next = from; // any other failure is tried again
+    long next = from; // after an unexpected failure, retry from the same time
     long[] reached = {from};
     long[] bytes = {0};
     long[] stoppedAt = {Partition.NEVER};
@@ -854,7 +902,8 @@ public final class ColdKeys {
                 return true;
               });
       next = stoppedAt[0];
-    } catch (TierException e) { // the deadlines themselves are damaged; it goes on behind them
+    } catch (TierException e) {
+      // The expiry index on disk is damaged. Skip ahead to get past the damage.
       next = Math.min(nowMillis, reached[0] + (nowMillis - reached[0]) / 16) + 1;
     } finally {
       expectDueAt(next);
@@ -862,7 +911,10 @@ public final class ColdKeys {
     return names;
   }
 
-  /** Returns the length of the name. */
+  /**
+   * Reads a key's name from disk and adds it to the list. Returns the name's length, or 0 if it
+   * cannot be read.
+   */
   private int addName(TierKey key, List<byte[]> names) {
     try {
       byte[] stored = disk.current().get(key.bytes());
@@ -871,7 +923,7 @@ public final class ColdKeys {
         return names.getLast().length;
       }
     } catch (TierException e) {
-      // The tier reports it. One damaged key must not keep the others from expiring.
+      // The disk tier reports the failure. One damaged key must not keep the others from expiring.
     }
     return 0;
   }
@@ -887,7 +939,7 @@ public final class ColdKeys {
     }
   }
 
-  /** Makes {@link #takeDue} look at keys from this time on, again. */
+  /** Makes {@link #takeDue} rescan the keys that expire at or after this time. */
   public void expectDueAt(long millis) {
     shard.lock();
     try {
@@ -897,7 +949,7 @@ public final class ColdKeys {
     }
   }
 
-  /** Counts all keys that an earlier run has left on disk as absent. */
+  /** Registers the keys that a previous server run left on disk as disk-only keys. */
   void reopen() {
     hasDeadlines = true;
     hasAccessEntries = true;

@@ -9,11 +9,11 @@ import java.nio.ByteBuffer;
 import java.util.function.BiConsumer;
 
 /**
- * The forms of a value that commands cannot use as it is.
+ * The formats of compressed and on-disk values, which must be decoded before commands can use them.
  *
- * <p>A <i>body</i> is a value in one piece: its encoding (1 byte), its codec (1), its length (4),
- * the length of all its bytes (4), and these bytes, compressed. They are those of its record, or
- * what the {@link Serializer} makes of blocks and objects. A record with {@link
+ * <p>A <i>body</i> is a serialized value: its encoding (1 byte), its codec (1), its length (4), the
+ * length of all its bytes (4), and these bytes, compressed. The bytes come from the record or, for
+ * overflow blocks and objects, from the {@link Serializer}. A record with {@link
  * Encoding#COMPRESSED} has a body for its value.
  *
  * <p>A <i>stub</i> is a record with {@link Encoding#COLD}, whose body is on disk. Its value is the
@@ -27,18 +27,27 @@ public final class ColdRecord {
   private static final int PLAIN_LENGTH = 6;
   private static final int HEAD = 10;
 
-  /** Shorter values gain too little, and longer ones would hold a lock for too long. */
+  /**
+   * The range of value lengths that are compressed. Shorter values gain too little, and longer ones
+   * would hold a lock for too long.
+   */
   private static final int COMPRESSED_MIN = 128;
 
   private static final int COMPRESSED_MAX = 4 << 20;
 
   private static final Compression[] CODECS = Compression.values();
 
-  /** Turns values that lie outside their records into bytes, and back. Thread-safe. */
+  /**
+   * Serializes and deserializes large collections and objects, which are stored outside their
+   * records. Thread-safe.
+   */
   public interface Serializer {
     byte[] write(Partition partition, Entry entry);
 
-    /** Builds a value apart from all keys, and lends it to a consumer. */
+    /**
+     * Deserializes a value outside the keyspace, and passes it to a consumer that must not retain
+     * it.
+     */
     void read(byte[] bytes, BiConsumer<Partition, Entry> to);
   }
 
@@ -48,7 +57,7 @@ public final class ColdRecord {
     return Copies.make(length, () -> new byte[length]);
   }
 
-  /** The body of a record that is no stub. */
+  /** Serializes and compresses the value of an in-memory record, which must not be a stub. */
   static byte[] body(Partition partition, Entry entry, Compression codec, Serializer serializer) {
     if (entry.isCompressed()) {
       return entry.copyValue();
@@ -81,15 +90,15 @@ public final class ColdRecord {
     return body;
   }
 
-  /** Whether a body is that of a string which may stay compressed in memory. */
+  /** Whether a serialized value is a string that may stay compressed in memory. */
   private static boolean staysCompressed(byte[] body, int off) {
     Encoding encoding = Encoding.of(body[off]);
     return body[off + CODEC] != 0 && (encoding == Encoding.RAW || encoding == Encoding.TYPED);
   }
 
   /**
-   * Compresses a string where that pays. Not one that is appended to, which would take quadratic
-   * time. The entry has to be looked up again afterwards.
+   * Compresses a string if that saves enough memory. Skips strings that are appended to, which
+   * would take quadratic time. The entry must be looked up again afterwards.
    */
   public static void compress(Partition partition, Entry entry, Compression codec) {
     Encoding encoding = entry.encoding();
@@ -105,7 +114,9 @@ public final class ColdRecord {
     }
   }
 
-  /** A record outside all partitions, with the key and settings of another. */
+  /**
+   * Creates a detached record, outside any partition, with the key and metadata of another record.
+   */
   private static Entry detached(Entry like, Encoding encoding, int length) {
     Entry entry =
         new Entry().key(like.keyBytes(), like.keyOffset, like.keyLength, like.slot, like.hash);
@@ -126,7 +137,10 @@ public final class ColdRecord {
     return entry;
   }
 
-  /** The stub for a record that is none, outside all partitions. */
+  /**
+   * Creates a detached stub for an in-memory record. The stub stands in for the record once its
+   * value is on disk.
+   */
   static Entry stub(Partition partition, Entry entry, int bodyLength) {
     byte[] name = entry.isObject() ? Bytes.of(entry.typeName()) : Bytes.EMPTY;
     Entry stub = detached(entry, Encoding.COLD, STUB_BYTES + name.length);
@@ -136,7 +150,7 @@ public final class ColdRecord {
     return stub;
   }
 
-  /** A copy of a stub with other access bits. */
+  /** Returns a copy of an on-disk value's stub with different LRU/LFU access bits. */
   static Entry withAccess(Entry stub, int access) {
     Entry copy = copy(stub, Encoding.COLD, stub.chunk, stub.valueOffset, stub.valueLength);
     copy.setAccess(access);
@@ -154,12 +168,12 @@ public final class ColdRecord {
         : Buffers.getInt(entry.chunk, entry.valueOffset + VALUE_LENGTH);
   }
 
-  /** A compressed string as a record outside all partitions, which can only be read. */
+  /** Decompresses a string into a detached, read-only record. */
   public static Entry decompressed(Entry entry) {
     return flat(entry, entry.chunk, entry.valueOffset, entry.valueLength);
   }
 
-  /** Points an entry at what {@link #decompressed} gives. */
+  /** Points an entry at a read-only, {@link #decompressed} copy of its record. */
   public static void pointAtDecompressed(Entry entry) {
     entry.load(decompressed(entry).chunk, 0, entry.element());
   }
@@ -181,8 +195,9 @@ public final class ColdRecord {
   }
 
   /**
-   * Lends the record that a stub stands for to a consumer, with the partition that has its blocks.
-   * A string may still be compressed.
+   * Rebuilds a record from its stub and serialized value, and passes it to a consumer with the
+   * partition that holds its blocks. The record is valid only during the call, and a string may
+   * still be compressed.
    */
   static void open(
       Partition partition,

@@ -5,25 +5,26 @@ import io.hydrion.store.arena.DefragStep;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Moves data together, so that freed memory serves any purpose or goes back to the system. It works
- * in steps that hold one shard's lock briefly. Thread-safe; callers must not be in the middle of a
- * command.
+ * Compacts stored data, so that freed memory can be reused for any purpose or returned to the
+ * operating system. It works in steps that hold one shard's lock briefly. Thread-safe; callers must
+ * not be in the middle of a command.
  */
 public final class Defragmenter {
-  // A round goes through the partitions, and moves blocks out of the sparse chunks of each.
+  // A defragmentation round goes through the partitions, and moves blocks out of the sparse chunks
+  // of each.
 
-  /** The work of a step of about 0.2 ms. */
+  /** The number of work units in a defragmentation step of about 0.2 ms. */
   public static final int STEP_WORK = 4096;
 
   private static final long LOCK_TIMEOUT_NANOS = 200_000;
 
-  /** What a step has found. */
+  /** The outcome of a defragmentation step. */
   public enum Progress {
-    /** There is more to do. */
+    /** More defragmentation work remains. */
     WORKING,
-    /** A shard is held for long; the step is to be repeated later. */
+    /** The shard's lock could not be acquired in time. Retry the step later. */
     BLOCKED,
-    /** A whole round has moved nothing. */
+    /** A full defragmentation round moved nothing. */
     IDLE
   }
 
@@ -47,7 +48,7 @@ public final class Defragmenter {
   private Effort nextEffort = Effort.NORMAL;
   private long hitsBeforeRound;
 
-  // The position in the round.
+  // The position within the current defragmentation round.
   private int shardIndex;
   private int database;
   private @Nullable PartitionDefrag pass;
@@ -56,25 +57,27 @@ public final class Defragmenter {
     this.keyspace = keyspace;
   }
 
-  /** The counts since the start. */
+  /** The defragmentation hits and misses since the server started. */
   public Counts counts() {
     return counts;
   }
 
   /**
-   * Sets whether normal rounds leave out large values that are growing or shrinking fast. Those
-   * soon fill their holes, or free what would be moved.
+   * Sets whether normal defragmentation rounds skip large values that are growing or shrinking
+   * fast. Such values soon fill their own holes, or free the blocks that would be moved.
    */
   public void setPatient(boolean value) {
     isPatient = value;
   }
 
-  /** Makes the next round try harder. */
+  /** Sets the effort level of the next defragmentation round. */
   public synchronized void request(Effort wanted) {
     nextEffort = wanted;
   }
 
-  /** Does about this much work in one shard; see {@link #STEP_WORK}. */
+  /**
+   * Performs about the given amount of defragmentation work in one shard; see {@link #STEP_WORK}.
+   */
   public synchronized Progress step(int work) {
     Shard shard = keyspace.shard(shardIndex);
     if (!shard.tryLock(LOCK_TIMEOUT_NANOS)) {

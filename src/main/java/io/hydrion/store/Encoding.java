@@ -2,7 +2,7 @@ package io.hydrion.store;
 
 /** The memory layout of a value. */
 public enum Encoding {
-  /** Bytes. */
+  /** A string stored as plain bytes. */
   RAW(0),
   /** A signed 64-bit integer, stored in decimal. */
   INT(1),
@@ -14,11 +14,17 @@ public enum Encoding {
   PACKED(3),
   /** The sorted elements of a set of integers, each in the same number of bytes. */
   INTEGERS(4),
-  /** A root that refers to blocks outside the record ({@link OverflowBlocks}). */
+  /**
+   * A large collection: the record holds only a root, which points to {@link OverflowBlocks}
+   * outside the record.
+   */
   LINKED(5),
-  /** An object's handle of 4 bytes, then the name of its type. */
+  /** A heap object: the record holds its 4-byte handle, followed by the name of its type. */
   HANDLE(6),
-  /** Bytes, followed beyond the value's length by a media type: its length (2 bytes) and text. */
+  /**
+   * A string followed by a media type (a 2-byte length and the text), which is not included in the
+   * value's length.
+   */
   TYPED(7),
   /** The stub of a value that is on disk; see {@link ColdRecord}. */
   COLD(8),

@@ -31,8 +31,8 @@ public final class Entry {
   static final int FIELD_TTL = 4;
 
   /**
-   * One bit for each snapshot that may run at the same time: whether it equals the shard's bit
-   * tells whether that snapshot has taken the record.
+   * The mask of the epoch flags, one bit per concurrent snapshot. Comparing a record's bit with the
+   * shard's bit tells whether that snapshot has already captured the record.
    */
   static final int EPOCHS = 0x78;
 
@@ -49,7 +49,9 @@ public final class Entry {
   private static final int NARROW_VALUE_MAX = 0xffff;
   static final int ACCESS_MASK = 0xffffff;
 
-  /** Null after {@link #load}, until somebody needs the key as an array. */
+  /**
+   * The array that contains the key. Null after {@link #load}, until the key is needed as an array.
+   */
   private byte @Nullable [] keyBytes = Bytes.EMPTY;
 
   int keyOffset;
@@ -65,7 +67,7 @@ public final class Entry {
   public int valueOffset;
   public int valueLength;
 
-  /** Points at a key; there is no data about its record before a lookup. */
+  /** Points this entry at a key. The record's fields are not valid until the key is looked up. */
   public Entry key(byte[] bytes, int offset, int length, long seed) {
     keyBytes = bytes;
     keyOffset = offset;
@@ -89,7 +91,10 @@ public final class Entry {
     return this;
   }
 
-  /** The array that contains the key. That of a scanned record is copied, while it is valid. */
+  /**
+   * Returns the array that contains the key. For a record found by a scan, the key is copied on
+   * first use, so the record must still be valid.
+   */
   public byte[] keyBytes() {
     byte[] known = keyBytes;
     if (known == null) {
@@ -99,7 +104,7 @@ public final class Entry {
     return known;
   }
 
-  /** Where the record has its key, in {@link #bytes}. */
+  /** The offset of the record's key within {@link #bytes}. */
   public int storedKeyOffset() {
     return valueOffset - keyLength;
   }
@@ -118,7 +123,9 @@ public final class Entry {
         : Bytes.copy(keyBytes, keyOffset, keyLength);
   }
 
-  /** As above, for callers that keep many names; null when there is no memory. */
+  /**
+   * Copies the key, or returns null if there is no memory. For callers that collect many key names.
+   */
   public byte @Nullable [] tryCopyKey() {
     byte[] copy = Heap.tryBytes(keyLength);
     if (copy != null) {
@@ -141,7 +148,7 @@ public final class Entry {
     position = -1;
   }
 
-  /** Points at nothing, so that no unused array is kept alive. */
+  /** Resets this entry, so that it keeps no unused buffer alive. */
   public void clear() {
     absent();
     if (chunk != Buffers.EMPTY) {
@@ -189,7 +196,7 @@ public final class Entry {
     return Blocks.getInt(chunk, valueOffset);
   }
 
-  /** The type as clients see it. */
+  /** The name of the value's type, as the TYPE command reports it. */
   public String typeName() {
     int name = isCold() ? ColdRecord.STUB_BYTES : Integer.BYTES;
     return type() == ValueType.OBJECT
@@ -205,12 +212,12 @@ public final class Entry {
     return (header >>> 4 & 0xf) == Encoding.INT.id();
   }
 
-  /** Whether the value has blocks outside the record. */
+  /** Whether the value is a large collection stored in overflow blocks outside the record. */
   public boolean isLinked() {
     return (header >>> 4 & 0xf) == Encoding.LINKED.id();
   }
 
-  /** The array that contains the value. */
+  /** The buffer that contains the value. */
   public ByteBuffer bytes() {
     return chunk;
   }
@@ -349,8 +356,8 @@ public final class Entry {
   }
 
   /**
-   * The position of the value of the record at a position in a chunk if it has blocks outside the
-   * record, else -1; for readers without the lock.
+   * Returns the value offset of the record at the given chunk position if the record has the LINKED
+   * encoding, or else -1. For readers that do not hold the lock.
    */
   static int linkedValue(ByteBuffer inChunk, int at) {
     long h = Blocks.getLong(inChunk, at);
@@ -360,7 +367,7 @@ public final class Entry {
     return at + headBytes(h) + keyLength(inChunk, at, h);
   }
 
-  /** The bytes in front of the key of a record with this header. */
+  /** The number of bytes that precede the key in a record with this header. */
   private static int headBytes(long header) {
     return recordBytes((int) (header >>> FLAGS_SHIFT), 0, 0);
   }
@@ -375,14 +382,14 @@ public final class Entry {
     return isWide(header) ? Blocks.getInt(chunk, at + 12) : (int) (header >>> VALUE_LENGTH_SHIFT);
   }
 
-  /** Storing a reference costs a write barrier. */
+  /** Sets the chunk only if it differs, because storing a reference costs a GC write barrier. */
   private void pointInto(ByteBuffer newChunk) {
     if (chunk != newChunk) {
       chunk = newChunk;
     }
   }
 
-  /** Points at the record of an index element, and its key. */
+  /** Points this entry at the record that an index element refers to, including its key. */
   void load(ByteBuffer inChunk, int at, long element) {
     long h = Blocks.getLong(inChunk, at);
     pointInto(inChunk);
@@ -397,7 +404,10 @@ public final class Entry {
     valueLength = valueLength(inChunk, at, h);
   }
 
-  /** Writes the header and key of a new record at a position in a chunk, and points there. */
+  /**
+   * Writes the header and key of a new record at a position in a chunk, and points this entry at
+   * it.
+   */
   void create(
       ByteBuffer inChunk,
       int at,
@@ -440,12 +450,15 @@ public final class Entry {
     valueLength = n;
   }
 
-  /** The bits of {@link #EPOCHS} in which the record differs from its shard. */
+  /**
+   * Returns the {@link #EPOCHS} bits of the snapshots that have not captured this record yet, which
+   * are those that differ from the shard's bits.
+   */
   int epochsBehind(int epochs) {
     return (flags() ^ epochs) & EPOCHS;
   }
 
-  /** Flips one of the bits of {@link #EPOCHS}, or {@link #NEWER}. */
+  /** Flips a flag in the record's header: one of the {@link #EPOCHS} bits, or {@link #NEWER}. */
   void flipFlag(int flag) {
     header ^= (long) flag << FLAGS_SHIFT;
     Blocks.putLong(chunk, base, header);

@@ -17,10 +17,13 @@ import org.jspecify.annotations.Nullable;
 final class ExpiryIndex {
   private final int slotMask;
 
-  /** Null until the first key is added. */
+  /** The index of the expiring keys. Null until the first key is added. */
   private @Nullable KeyIndex index;
 
-  /** By slot: no deadline is earlier than this. Only used if {@link #index} is not null. */
+  /**
+   * For each slot, a lower bound on the expiry times of its keys. Used only if {@link #index} is
+   * not null.
+   */
   private long[] soonest = {};
 
   private int size;
@@ -34,23 +37,23 @@ final class ExpiryIndex {
     slotMask = slots - 1;
   }
 
-  /** How many keys there are. */
+  /** The number of keys in the expiry index. */
   int size() {
     return size;
   }
 
-  /** Bytes of the tables in the arena. */
+  /** The bytes that the index's hash tables occupy in the arena. */
   long tableBytes() {
     KeyIndex there = index;
     return there == null ? 0 : there.tableBytes();
   }
 
-  /** The memory for a key of a slot, in bytes. */
+  /** The index memory per key in the given slot, in bytes. */
   long shareBytes(int ofSlot) {
     return index == null ? 0 : index.shareBytes(ofSlot);
   }
 
-  /** The index, for drawing random keys; there must be a key. */
+  /** Returns the underlying index, for sampling random keys. It must contain at least one key. */
   KeyIndex index() {
     KeyIndex there = index;
     if (there == null) {
@@ -90,7 +93,7 @@ final class ExpiryIndex {
     size--;
   }
 
-  /** Replaces the element of a record that has moved. */
+  /** Updates the index element of a record that has moved to another address. */
   void replace(int ofSlot, long old, long element) {
     index().replace(ofSlot, index().positionOf(ofSlot, old), element);
   }
@@ -104,7 +107,7 @@ final class ExpiryIndex {
   /** Receives elements whose deadline has passed; may change the partition. */
   @FunctionalInterface
   interface Due {
-    /** Returns the amount of work done, at least 1. */
+    /** Handles an expired element. Returns the amount of work done, at least 1. */
     int fallsDue(int slot, long element);
   }
 
@@ -118,7 +121,7 @@ final class ExpiryIndex {
   int walk(long now, int most, LongUnaryOperator time, Due due) {
     int done = 0;
     LongArrayList elements = new LongArrayList();
-    // Keeps elements that are due, and the earliest deadline of the others.
+    // Collects the expired elements, and tracks the earliest deadline among the others.
     LongConsumer sieve =
         element -> {
           long at = time.applyAsLong(element);

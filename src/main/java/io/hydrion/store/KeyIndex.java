@@ -19,14 +19,14 @@ import java.util.random.RandomGenerator;
  */
 final class KeyIndex {
   /*
-   * The tables lie in the partition's arena, beside the records: the collector knows nothing of
-   * them, so that growing thousands of them leaves it nothing to copy. What is kept of a table here
-   * is one long: the address, the number of elements and the logarithm of the number of places.
+   * The hash tables are stored in the partition's arena with the records, so growing thousands of
+   * them gives the garbage collector nothing to copy. Each table is described by one long: its
+   * address, its element count and the logarithm of its capacity.
    *
-   * The hash is in the element, so growing needs no look at a record, and a probe looks at a record
-   * only when all 32 bits agree. An element is never 0, since no record has address 0. Removal
-   * moves later elements of the same run back (Knuth, volume 3, section 6.4, algorithm R), so there
-   * are no tombstones.
+   * Each element contains the hash, so resizing reads no records, and a probe reads a record only
+   * when all 32 bits match. An element is never 0, since no record has address 0. Removal shifts
+   * later elements of the same run back (Knuth, volume 3, section 6.4, algorithm R), so there are
+   * no tombstones.
    */
   private static final int LOG_MIN = 2;
   private static final int LOG_MAX = 26;
@@ -35,17 +35,21 @@ final class KeyIndex {
   private static final int SIZE_MASK = (1 << 26) - 1;
 
   /**
-   * How far a lookup without the lock probes, since a table that is being changed may have no end.
+   * The probe limit for lock-free lookups, which may never find an empty bucket in a table that is
+   * being changed.
    */
   private static final int PROBES_MAX = 16;
 
-  /** The largest table all of whose places are within reach of its chunk's address. */
+  /**
+   * The log2 capacity of the largest table whose buckets can all be addressed relative to its arena
+   * chunk.
+   */
   private static final int PEEK_LOG_MAX = 16;
 
-  /** How many random places to try before taking the next one in use. */
+  /** How many random buckets to try before falling back to the next occupied one. */
   private static final int RANDOM_TRIES = 32;
 
-  /** A sample takes the elements of this many adjacent places at a time: one cache line. */
+  /** The number of adjacent buckets that sampling reads at a time: one cache line. */
   private static final int SAMPLED_PLACES = 8;
 
   private final Arena arena;
@@ -94,7 +98,7 @@ final class KeyIndex {
     return (int) (tables[slot] >>> SIZE_SHIFT) & SIZE_MASK;
   }
 
-  /** Bytes that the tables take in the arena. */
+  /** The bytes that the hash tables occupy in the arena. */
   long tableBytes() {
     return tableBytes;
   }
@@ -123,7 +127,7 @@ final class KeyIndex {
     return false;
   }
 
-  /** See {@link Partition#findOptimistically}. */
+  /** Looks up a key without holding the lock. See {@link Partition#findOptimistically}. */
   boolean findOptimistically(int slot, Entry entry) {
     entry.absent();
     long table = tables[slot];
@@ -149,12 +153,12 @@ final class KeyIndex {
   }
 
   /**
-   * The address of the first place that a lookup of a hash reads, determined without the lock; 0
-   * when there is none or the table is too large.
+   * Returns the address of the first bucket that a lookup of this hash reads, or 0 if the table is
+   * missing or too large. Needs no lock.
    */
   int homeAddress(int slot, int hash) {
     long table = tables[slot];
-    // A place is as large as an arena's unit, so places have addresses like blocks.
+    // A bucket is exactly one arena allocation unit, so buckets can be addressed like blocks.
     return table == 0 || (table & LOG_MASK) > PEEK_LOG_MAX
         ? 0
         : (int) (table >>> 32) + home(hash, mask(table));
@@ -182,13 +186,13 @@ final class KeyIndex {
     return element;
   }
 
-  /** The element at a place. */
+  /** Returns the element at a position in a slot's hash table. */
   long at(int slot, int position) {
     int address = (int) (tables[slot] >>> 32);
     return get(arena.chunk(address), arena.offset(address), position);
   }
 
-  /** Adds an element known to be absent, and returns its place. */
+  /** Adds an element that is known to be absent, and returns its position in the hash table. */
   int insert(int slot, long element) {
     long table = tables[slot];
     int size = size(slot);
@@ -212,7 +216,7 @@ final class KeyIndex {
     return at;
   }
 
-  /** Moves a slot's elements to a table of {@code 1 << log} places. */
+  /** Moves a slot's elements to a table of {@code 1 << log} buckets. */
   private void resize(int slot, int log) {
     if (log > LOG_MAX) {
       throw new NoMemoryException("a slot holds at most " + (1 << LOG_MAX) / 4 * 3 + " keys");
@@ -256,13 +260,13 @@ final class KeyIndex {
     }
   }
 
-  /** Replaces the element at a place by another with the same hash. */
+  /** Replaces the element at a table position with another that has the same hash. */
   void replace(int slot, int position, long element) {
     int address = (int) (tables[slot] >>> 32);
     put(arena.chunk(address), arena.offset(address), position, element);
   }
 
-  /** Removes the element at a place, which may move other elements of the slot. */
+  /** Removes the element at a table position, which may move other elements of the slot. */
   void remove(int slot, int position) {
     long table = tables[slot] - (1L << SIZE_SHIFT);
     tables[slot] = table;
@@ -292,11 +296,12 @@ final class KeyIndex {
   private void shrink(int slot, int log) {
     try {
       resize(slot, log);
-    } catch (NoMemoryException e) { // the large table stays in use
+    } catch (NoMemoryException e) {
+      // There is no memory for a smaller table, so keep the large one.
     }
   }
 
-  /** The place of an element, or -1. */
+  /** Returns an element's position in its slot's hash table, or -1 if it is absent. */
   int positionOf(int slot, long element) {
     long table = tables[slot];
     if (table == 0) {
@@ -340,18 +345,21 @@ final class KeyIndex {
     return next(cursor, mask);
   }
 
-  /** Whether a scan passes the keys with a hash before it gets to a cursor. */
+  /** Whether a scan visits the keys with this hash before it reaches the given cursor. */
   static boolean isBefore(int hash, long cursor) {
     return Integer.compareUnsigned(Integer.reverse(home(hash, -1)), Integer.reverse((int) cursor))
         < 0;
   }
 
-  /** The cursor after the bucket at another, in a table with this mask. */
+  /** Advances a scan cursor to the next bucket of a table with this mask. */
   static long next(long cursor, int mask) {
     return Long.reverse(Long.reverse(cursor | ~(long) mask) + 1);
   }
 
-  /** As {@link #scan(int, long, LongConsumer)}, for the bucket of a table with another mask. */
+  /**
+   * Like {@link #scan(int, long, LongConsumer)}, but visits the elements that the cursor's bucket
+   * would hold if the table had the given mask.
+   */
   void scan(int slot, long cursor, int mask, LongConsumer visitor) {
     int bucket = (int) cursor & mask;
     long at = bucket;
@@ -419,7 +427,8 @@ final class KeyIndex {
           long element = get(chunk, base, at);
           elements.elements()[found] = element;
           slots.elements()[found] = slot;
-          found += Long.signum(element) & 1; // a branch would be unpredictable
+          // Count non-empty buckets without an unpredictable branch.
+          found += Long.signum(element) & 1;
         }
       }
       cursor = next(cursor, mask / SAMPLED_PLACES);

@@ -7,14 +7,16 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads, without any lock, what lookups of keys are about to read: first all buckets, then the
- * start of all records, so that the waits for memory overlap instead of adding up. For one thread.
+ * Prefetches into the CPU cache the memory that upcoming key lookups will read: first all buckets,
+ * then the start of all records, so that the cache misses overlap. Takes no locks. Confined to one
+ * thread.
  */
 public final class KeyPrefetcher {
   /*
-   * Each step first finds all places, and then reads them in a loop that does nothing else: so the
-   * processor runs ahead over many keys. A key without a place gets a dummy, not a branch. The
-   * compiler would learn from an empty server that the reads are rare, and not inline them.
+   * Each prefetch step first computes all addresses, and then reads them in a tight loop, so that
+   * the CPU can run ahead over many keys. A key without an address gets a dummy read instead of a
+   * branch. Otherwise the JIT compiler would learn from an empty server that the reads are rare,
+   * and not inline them.
    */
 
   private static final int CACHE_LINE = 64;
@@ -24,10 +26,10 @@ public final class KeyPrefetcher {
   private final ByteBuffer[] buffers;
   private final int[] offsets;
 
-  @SuppressWarnings("unused") // so that the compiler keeps the reads
+  @SuppressWarnings("unused") // keeps the JIT compiler from eliminating the prefetch reads
   private int sum;
 
-  /** For at most this many keys at a time. */
+  /** Creates a prefetcher for at most {@code keysMax} keys at a time. */
   public KeyPrefetcher(Keyspace keyspace, int keysMax) {
     this.keyspace = keyspace;
     buffers = new ByteBuffer[keysMax];
@@ -58,7 +60,9 @@ public final class KeyPrefetcher {
     readRecords(count);
   }
 
-  /** The address may be outdated, so its place is checked. */
+  /**
+   * Resolves an address to a buffer and offset. The address may be stale, so it is bounds-checked.
+   */
   private void locate(int i, @Nullable Partition partition, int address) {
     ByteBuffer buffer = NOWHERE;
     int at = 0;
@@ -93,7 +97,8 @@ public final class KeyPrefetcher {
                   buffer, Math.min(offsets[i], buffer.capacity() - 1 - CACHE_LINE) + CACHE_LINE);
     }
     sum = read;
-    if (!keyspace.slabs().isNative()) { // a buffer on the heap must not outlive its span
+    // Clear the references, so that they do not keep the heap buffers of freed spans alive.
+    if (!keyspace.slabs().isNative()) {
       Arrays.fill(buffers, 0, count, NOWHERE);
     }
   }

@@ -29,10 +29,10 @@ public final class Keyspace {
   private final AtomicInteger snapshots = new AtomicInteger();
   private final AtomicBoolean imaging = new AtomicBoolean();
 
-  /** Never changed, only replaced. */
+  /** The migrating slots that are hidden from commands that list or count keys. Copy-on-write. */
   private volatile BitSet hidden = new BitSet();
 
-  /** The hidden slots that have lost keys by eviction or a flush. Guarded by this. */
+  /** The hidden (migrating) slots that have lost keys to eviction or a flush. Guarded by this. */
   private final BitSet incomplete = new BitSet();
 
   private final AtomicInteger distantLinks = new AtomicInteger();
@@ -54,7 +54,7 @@ public final class Keyspace {
     this(shardCount, databases, seed, types, new SlabAllocator(null));
   }
 
-  /** As above, with the memory of the caller's allocator. */
+  /** Creates a keyspace that takes its memory from the given allocator. */
   public Keyspace(
       int shardCount, int databases, long seed, TypeRegistry types, SlabAllocator slabs) {
     if (Integer.bitCount(shardCount) != 1 || shardCount > SHARDS_MAX) {
@@ -79,7 +79,10 @@ public final class Keyspace {
     return shards.length;
   }
 
-  /** All databases have numbers below this. It grows with the stores, and never shrinks. */
+  /**
+   * An exclusive upper bound on database numbers. It grows as named stores are created, and never
+   * shrinks.
+   */
   public int databases() {
     return stores.databases();
   }
@@ -93,8 +96,8 @@ public final class Keyspace {
   }
 
   /**
-   * Sets a task for the moment when a partition gets its first object of a type, by whichever way.
-   * It runs before the listeners hear of that key, so it can add one.
+   * Registers a task to run whenever a partition gets its first object of a type. The task runs
+   * before key listeners are notified of that key, so it can register a listener in time.
    */
   public void onFirstObject(ObjectType type, Runnable task) {
     objectTasks.put(type.name(), task);
@@ -105,7 +108,10 @@ public final class Keyspace {
     return distantLinks.get() > 0;
   }
 
-  /** Counts more or fewer such values, under the locks of their keys. */
+  /**
+   * Adjusts the count of values that link to a key in another slot. The caller holds the locks of
+   * those values' keys.
+   */
   public void countDistantLinks(int delta) {
     distantLinks.addAndGet(delta);
   }
@@ -122,7 +128,7 @@ public final class Keyspace {
     return slot >>> slotShift;
   }
 
-  /** The seed for {@link Entry#key}. */
+  /** The seed of the key hash, to be passed to {@link Entry#key}. */
   public long seed() {
     return seed;
   }
@@ -142,7 +148,7 @@ public final class Keyspace {
     return locks;
   }
 
-  /** The memory that keys and values lie in. */
+  /** The allocator that provides the memory for keys and values. */
   public SlabAllocator slabs() {
     return slabs;
   }
@@ -163,7 +169,10 @@ public final class Keyspace {
     snapshots.getAndUpdate(bits -> bits & ~(1 << snapshot));
   }
 
-  /** Whether a snapshot has the right to take images of large records; only one at a time may. */
+  /**
+   * The flag that a snapshot sets to get exclusive permission to take copy-on-write images of large
+   * records.
+   */
   public AtomicBoolean imaging() {
     return imaging;
   }
@@ -179,7 +188,7 @@ public final class Keyspace {
     }
   }
 
-  /** Runs a brief task that changes nothing, under the lock of a slot's shard. */
+  /** Runs a short read-only task under the lock of a slot's shard. */
   public void underLock(int slot, Runnable task) {
     Shard shard = shardOfSlot(slot);
     shard.lock();
@@ -191,10 +200,10 @@ public final class Keyspace {
   }
 
   /**
-   * Runs a brief task that changes nothing under the locks of a set of shards. The caller holds all
-   * of them, or no lock.
+   * Runs a short read-only task under the locks of a set of shards. The caller must hold all of
+   * these locks, or no lock at all.
    *
-   * @return false if it has not run, because one of the locks was held for so long
+   * @return false if the task did not run because waiting for a lock timed out
    */
   public boolean tryUnderLocks(long set, long waitNanos, Runnable task) {
     long held = 0;
@@ -213,7 +222,10 @@ public final class Keyspace {
     }
   }
 
-  /** As above, however long the wait for the locks takes. */
+  /**
+   * Runs a short read-only task under the locks of a set of shards, waiting for them without a
+   * timeout.
+   */
   public void underLocks(long set, Runnable task) {
     locks.lock(set);
     try {
@@ -236,8 +248,8 @@ public final class Keyspace {
   }
 
   /**
-   * Deletes all keys that are being loaded to replace the others; takes the locks of the shards,
-   * one after the other.
+   * Deletes the staged keys, which were being loaded to replace the current data set. Locks the
+   * shards one at a time.
    */
   public void dropLoaded() {
     stores.dropLoaded();
@@ -278,18 +290,19 @@ public final class Keyspace {
   }
 
   /**
-   * Records that a hidden slot loses a key. Later commands for that key would leave a part of it.
+   * Records that a hidden (migrating) slot has lost a key. Applying later commands for that key
+   * would recreate only part of its value.
    */
   public synchronized void markIncomplete(int slot) {
     incomplete.set(slot, isHidden(slot));
   }
 
-  /** As above, for all hidden slots. */
+  /** Records that all hidden (migrating) slots have lost keys. */
   public synchronized void markIncomplete() {
     incomplete.or(hidden);
   }
 
-  /** Whether any of these slots has been marked since it was hidden. */
+  /** Whether any of these slots has lost keys since it was hidden for migration. */
   public synchronized boolean isIncomplete(BitSet slots) {
     return incomplete.intersects(slots);
   }
@@ -298,7 +311,7 @@ public final class Keyspace {
     return hidden.get(slot);
   }
 
-  /** The number of a database's keys in slots that are not hidden. */
+  /** The number of a database's keys, excluding the slots that are hidden for migration. */
   public long countVisibleKeys(int database) {
     long count = countKeys(database);
     BitSet without = hidden;
@@ -319,7 +332,7 @@ public final class Keyspace {
     return count;
   }
 
-  /** Bytes used by all keys; for any thread. */
+  /** Bytes used by all keys. Any thread may call it. */
   public long memory() {
     long sum = 0;
     for (Shard shard : shards) {
@@ -328,12 +341,18 @@ public final class Keyspace {
     return sum;
   }
 
-  /** The length of the spans that all keys have; only exact while nothing changes. */
+  /**
+   * The bytes that all partitions have reserved from the allocator, used or not. Exact only while
+   * there are no writes.
+   */
   public long reservedBytes() {
     return sum(Partition::reservedBytes);
   }
 
-  /** Bytes of the arrays that every partition has, beyond those of 16 databases; for any thread. */
+  /**
+   * The bytes of the per-slot arrays of all partitions, in excess of what 16 databases would need.
+   * Any thread may call it.
+   */
   public long databaseOverhead() {
     long slots = -16L * Slots.COUNT;
     for (Shard shard : shards) {
@@ -342,7 +361,7 @@ public final class Keyspace {
     return Math.max(0, slots) * Partition.BYTES_PER_SLOT;
   }
 
-  /** Bytes of the index tables; for any thread. */
+  /** The bytes used by the hash tables that index the keys. Any thread may call it. */
   public long indexBytes() {
     return sum(Partition::indexBytes);
   }
@@ -361,7 +380,7 @@ public final class Keyspace {
     return keys;
   }
 
-  /** As above, in one database. */
+  /** The number of a slot's keys in one database. Exact under the lock of the slot's shard. */
   public long slotSize(int database, int slot) {
     Partition partition = shardOfSlot(slot).partition(database);
     return partition == null ? 0 : partition.slotSize(slot);
@@ -372,24 +391,25 @@ public final class Keyspace {
     return sum(database, Partition::size);
   }
 
-  /** How many keys of a database have an expiry; for any thread. */
+  /** How many keys of a database have an expiry. Any thread may call it. */
   public long expiring(int database) {
     return sum(database, Partition::expiring);
   }
 
-  /** How many hashes of a database have fields with an expiry; for any thread. */
+  /** How many hashes of a database have fields with an expiry. Any thread may call it. */
   public long fieldExpiring(int database) {
     return sum(database, Partition::fieldExpiring);
   }
 
-  /** Bytes of a database's index tables; for any thread. */
+  /** The bytes used by the hash tables that index a database's keys. Any thread may call it. */
   public long indexBytes(int database) {
     return sum(database, Partition::indexBytes);
   }
 
   /**
-   * How many values of a type a database has, by size: bytes of strings, elements of others. The
-   * first number counts empty strings, the next ones sizes from 1, 2, 4, … on. For any thread.
+   * Returns a histogram of the sizes of a database's values of one type: bytes for strings,
+   * elements for collections. The first bin counts empty strings, and the next bins start at sizes
+   * 1, 2, 4 and so on. Any thread may call it.
    */
   public long[] sizes(int database, ValueType type) {
     long[] sums = new long[SizeHistogram.BINS - 1];
@@ -402,7 +422,7 @@ public final class Keyspace {
     return sums;
   }
 
-  /** Adds up a figure of all partitions, without their locks. */
+  /** Sums a statistic over all partitions, without locking them. */
   public long sum(ToLongFunction<Partition> of) {
     long sum = 0;
     for (int db = 0; db < databases(); db++) {
@@ -411,7 +431,7 @@ public final class Keyspace {
     return sum;
   }
 
-  /** Adds up a figure of a database's partitions, without their locks. */
+  /** Sums a statistic over a database's partitions, without locking them. */
   public long sum(int database, ToLongFunction<Partition> of) {
     long sum = 0;
     for (Shard shard : shards) {
@@ -422,12 +442,12 @@ public final class Keyspace {
   }
 
   /**
-   * Continues {@link KeyPrefetcher}: prefetches what lookups of elements in the keys' values will
-   * read.
+   * Prefetches the memory that lookups of collection members will read, after {@link KeyPrefetcher}
+   * has prefetched their keys.
    *
-   * @param elements as set by that
-   * @param keys the index of each element's key
-   * @param elementHashes the hash of each element's name
+   * @param elements the index elements found by the key prefetcher
+   * @param keys the index of each member's key
+   * @param elementHashes the hash of each member's name
    * @param places scratch space of the same length
    */
   public void prefetchElements(
@@ -444,7 +464,8 @@ public final class Keyspace {
       for (int from = 0, to; from < count; from = to) {
         long element = elements[keys[from]];
         to = from + 1;
-        while (to < count && elements[keys[to]] == element) { // mostly all of one key
+        // Usually all members belong to the same key.
+        while (to < count && elements[keys[to]] == element) {
           to++;
         }
         Partition partition = shardOfSlot(slots[keys[from]]).partition(database);
@@ -452,14 +473,18 @@ public final class Keyspace {
           sum += partition.prefetchElements(prefetcher, element, elementHashes, from, to, places);
         }
       }
-    } catch (IndexOutOfBoundsException changing) { // lookups then wait, as without prefetching
+    } catch (IndexOutOfBoundsException changing) {
+      // A concurrent change interfered. The lookups simply run without prefetching.
     }
-    if (sum == Integer.MIN_VALUE) { // only so that the compiler keeps the reads
+    if (sum == Integer.MIN_VALUE) { // Keeps the JIT compiler from eliminating the prefetch reads.
       touched[0] = sum;
     }
   }
 
-  /** Reads, without a lock, what lookups of elements will read in the index of a linked value. */
+  /**
+   * Prefetches, without a lock, the parts of a large collection's hash table that member lookups
+   * will read.
+   */
   public interface ElementPrefetcher {
     int prefetch(Arena arena, int root, long[] hashes, int from, int to, long[] places);
   }

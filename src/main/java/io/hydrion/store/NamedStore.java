@@ -29,7 +29,7 @@ public final class NamedStore implements EvictionPolicy.Store {
     REJECTED_WRITES
   }
 
-  /** How far memory has been reclaimed for the latest writes. */
+  /** The progress of reclaiming the memory that the store's latest writes added. */
   private enum Writes {
     NEW,
     SETTLING,
@@ -40,16 +40,22 @@ public final class NamedStore implements EvictionPolicy.Store {
 
   private static final int FUTILE_DRAWS_MAX = 32;
 
-  /** What cannot leave may exceed the limit by as much again, or by this. */
+  /**
+   * When values cannot be moved to disk, writes are refused once the store exceeds its memory limit
+   * by the larger of this amount and the limit itself.
+   */
   private static final long STUCK_BYTES_MIN = 4 << 20;
 
   private final Keyspace keyspace;
   private final LongAdder[] counts = new LongAdder[Count.values().length];
 
-  /** Whether no value could leave its memory at the last attempt. */
+  /** Whether the last attempt to move values from memory to disk freed nothing. */
   private volatile boolean isStuck;
 
-  /** False after a restart in place, until the values that the stop has moved to disk are back. */
+  /**
+   * False after a restart that reuses the disk tier, until the values moved to disk at shutdown
+   * have filled the memory again.
+   */
   private volatile boolean hasFilledMemory;
 
   private final AtomicReference<Writes> writes = new AtomicReference<>(Writes.SETTLED);
@@ -66,7 +72,9 @@ public final class NamedStore implements EvictionPolicy.Store {
   }
 
   /**
-   * @throws IllegalArgumentException if there is no such policy; nothing has changed then
+   * Applies a new definition to this store.
+   *
+   * @throws IllegalArgumentException if the eviction policy is unknown; the store is then unchanged
    */
   void define(StoreDefinition next) {
     Compressor.require(next.options().compression());
@@ -103,25 +111,34 @@ public final class NamedStore implements EvictionPolicy.Store {
     return Math.min(sum(Partition::memory), isLimited() ? options().maxmemory() : Long.MAX_VALUE);
   }
 
-  /** Null if it has no limit. */
+  /** The store's miss ratio curve, or null if it has no memory limit. */
   public @Nullable MissRatioCurve curve() {
     return curve;
   }
 
-  /** See {@link MissRatioCurve#hitRatios}. Database 0 without a limit stands for the server. */
+  /**
+   * Returns the estimated hit ratios; see {@link MissRatioCurve#hitRatios}. If database 0 has no
+   * limit of its own, it reports the server-wide estimate.
+   */
   public Map<String, Double> hitRatios() {
     MissRatioCurve shown = database == 0 ? keyspace.stores().curve(0) : curve;
     return shown == null ? Map.of() : shown.hitRatios();
   }
 
-  /** The policy that goes with some options; {@link StoreOptions#AUTOMATIC}: the server's. */
+  /**
+   * The name of the eviction policy for these options. {@link StoreOptions#AUTOMATIC} means the
+   * server's policy.
+   */
   public static String policyName(StoreOptions options) {
     return options.policy().equals(StoreOptions.AUTOMATIC) && options.maxmemory() > 0
         ? EvictionPolicies.DEFAULT
         : options.policy();
   }
 
-  /** Where its keys are: at its number, except while it is loaded to replace another. */
+  /**
+   * The database that holds this store's keys. It equals the store's number, except while the store
+   * is being loaded to replace another.
+   */
   public int database() {
     return database;
   }
@@ -138,19 +155,22 @@ public final class NamedStore implements EvictionPolicy.Store {
     return definition.options();
   }
 
-  /** Null: it shares the server's policy, and its memory, with the plain databases. */
+  /**
+   * The store's own eviction policy, or null if it shares the server's policy and memory with the
+   * plain databases.
+   */
   public @Nullable EvictionPolicy ownPolicy() {
     return policy;
   }
 
-  /** The lifetime of keys that are written without one, in ms; 0: they do not expire. */
+  /** The default TTL for keys that are written without one, in ms, or 0 if they do not expire. */
   public long ttlMillis() {
     EvictionPolicy own = policy;
     long seconds = options().ttlSeconds();
     return 1000 * (seconds > 0 || own == null ? seconds : own.lifetimeSeconds());
   }
 
-  /** The bytes that count towards its MAXMEMORY. */
+  /** The bytes that count towards this store's MAXMEMORY. */
   public long memory() {
     return sum(
             each -> {
@@ -165,7 +185,7 @@ public final class NamedStore implements EvictionPolicy.Store {
     return own == null ? 0 : own.memory();
   }
 
-  /** Adds up a figure of its partitions, without their locks. */
+  /** Sums a statistic over this store's partitions, without locking them. */
   public long sum(ToLongFunction<Partition> of) {
     return keyspace.sum(database, of);
   }
@@ -179,14 +199,20 @@ public final class NamedStore implements EvictionPolicy.Store {
     return limit == 0 || memory() <= limit;
   }
 
-  /** Whether keys have to be evicted: values cannot leave its memory, or its disk is full. */
+  /**
+   * Whether keys must be evicted, because the store is over its memory limit and cannot move values
+   * to disk, or is over its disk limit.
+   */
   public boolean isFull() {
     return isTiered()
         ? isOverDisk() || (!isWithinLimit() && !hasValuesToDemote())
         : !isWithinLimit();
   }
 
-  /** The error for writes if it has no memory and cannot make any; else null. */
+  /**
+   * Returns the error for writes if the store is out of memory and cannot reclaim any, or else
+   * null.
+   */
   public @Nullable String refusal() {
     if (isTiered() && !isWithinLimit()) {
       TierException failure = tierFailure();
@@ -208,7 +234,10 @@ public final class NamedStore implements EvictionPolicy.Store {
         + (isOverDisk() ? "disk > 'maxdisk'." : "memory > 'maxmemory'.");
   }
 
-  /** Whether a value of this size can stay. A larger one would only empty the store. */
+  /**
+   * Whether a value of this size fits within the store's limit. A larger value would only cause all
+   * keys to be evicted.
+   */
   public boolean canHold(long bytes) {
     StoreOptions options = options();
     if (isTiered()) {
@@ -217,20 +246,23 @@ public final class NamedStore implements EvictionPolicy.Store {
     return !isLimited() || bytes <= options.maxmemory();
   }
 
-  /** The error for a value that it cannot hold. */
+  /** The error message for a value that is larger than the store's limit. */
   public String tooLarge() {
     return "OOM the value is larger than the %s of the store '%s'"
         .formatted(isTiered() ? "MAXDISK" : "MAXMEMORY", definition.name());
   }
 
-  /** Whether it has twice a limit, which ends even the writes of a transaction or script. */
+  /**
+   * Whether the store uses more than twice its memory or disk limit. Even writes inside a
+   * transaction or script are then refused.
+   */
   public boolean isOverrun() {
     return isLimited()
         && ((memory() / 2 > options().maxmemory() && !hasValuesToDemote())
             || (isTiered() && !canHold(neededDisk() / 2)));
   }
 
-  /** Whether it has twice its memory, and cannot reclaim any. */
+  /** Whether the store uses more than twice its memory limit and cannot reclaim any memory. */
   public boolean isStalled() {
     return isLimited() && memory() / 2 > options().maxmemory() && refusal() != null;
   }
@@ -241,18 +273,21 @@ public final class NamedStore implements EvictionPolicy.Store {
     return options().engine() != StoreOptions.Engine.MEMORY;
   }
 
-  /** See {@link Stores#tierFailure}. */
+  /**
+   * Why the disk tier last failed to open or write, or null if it works. See {@link
+   * Stores#tierFailure}.
+   */
   public @Nullable TierException tierFailure() {
     return keyspace.stores().tierFailure();
   }
 
-  /** Null until a store has needed it. */
+  /** The disk tier, or null if no store has needed it yet. */
   public @Nullable DiskTier tier() {
     Stores.Tier tier = keyspace.stores().tier();
     return tier != null ? tier.disk() : null;
   }
 
-  /** Adds up a figure of its partitions' parts on disk, without their locks. */
+  /** Sums a statistic over the on-disk parts of this store's partitions, without locking them. */
   public long sumCold(ToLongFunction<ColdKeys> of) {
     return sum(
         each -> {
@@ -261,13 +296,16 @@ public final class NamedStore implements EvictionPolicy.Store {
         });
   }
 
-  /** Whether it is so far above its memory that clients have to wait for the disk. */
+  /**
+   * Whether the store is so far over its memory limit that clients must wait for values to be moved
+   * to disk.
+   */
   public boolean hasOutrunDisk() {
     long limit = options().maxmemory();
     return memory() > limit + limit / 64;
   }
 
-  /** Whether MAXDISK is too little for the values that memory does not hold. */
+  /** Whether the values that do not fit in memory exceed the store's MAXDISK. */
   public boolean isOverDisk() {
     long limit = options().maxdisk();
     return limit > 0 && neededDisk() > limit;
@@ -278,13 +316,19 @@ public final class NamedStore implements EvictionPolicy.Store {
     return sumCold(cold -> cold.diskBytes() - cold.copyBytes()) - freeMemory;
   }
 
-  /** Down to what background work moves values to disk, so that event loops have space to spare. */
+  /**
+   * The memory usage at which background work stops moving values to disk. It is below the limit,
+   * to leave headroom for the event loops.
+   */
   public long memoryTarget() {
     long limit = options().maxmemory();
     return limit - limit / 64;
   }
 
-  /** Notes a write, or new options. What these add may cost other keys; what reads move may not. */
+  /**
+   * Records a write or an option change. Growth from these may evict other keys, whereas values
+   * that reads load from disk must not.
+   */
   public void noteWrite() {
     if (writes.get() != Writes.NEW) {
       writes.set(Writes.NEW);
@@ -296,12 +340,18 @@ public final class NamedStore implements EvictionPolicy.Store {
     noteWrite();
   }
 
-  /** Whether it may be full because of writes, and not only because values have changed places. */
+  /**
+   * Whether background eviction is allowed, because writes may have filled the store rather than
+   * only values moving between memory and disk.
+   */
   public boolean mayEvictInBackground() {
     return !isTiered() || writes.get() != Writes.SETTLED;
   }
 
-  /** Runs what reclaims memory, and then forgets the writes that had happened before, if it has. */
+  /**
+   * Runs a task that reclaims memory. If the store is then no longer full, the earlier writes stop
+   * justifying background eviction.
+   */
   public void settleWrites(Runnable reclaim) {
     writes.compareAndSet(Writes.NEW, Writes.SETTLING);
     reclaim.run();
@@ -310,7 +360,10 @@ public final class NamedStore implements EvictionPolicy.Store {
     }
   }
 
-  /** Deletes copies on disk of values in memory, while it is over MAXDISK. No lock is held. */
+  /**
+   * Deletes the disk copies of in-memory values while the store is over MAXDISK. The caller must
+   * hold no lock.
+   */
   public void dropCopies() {
     long limit = options().maxdisk();
     while (limit > 0 && sumCold(ColdKeys::diskBytes) > limit && tierFailure() == null) {
@@ -335,23 +388,26 @@ public final class NamedStore implements EvictionPolicy.Store {
     }
   }
 
-  /** Whether some of its keys are only on disk. */
+  /** Whether some of this store's keys are only on disk. */
   public boolean hasAbsentKeys() {
     return sumCold(ColdKeys::absent) > 0;
   }
 
-  /** Whether it can give up memory without losing a key. */
+  /** Whether the store can free memory by moving values to disk instead of evicting keys. */
   public boolean hasValuesToDemote() {
     return isTiered() && sum(this::demotable) > 0;
   }
 
-  /** How many records of a partition could give up memory. */
+  /** The number of a partition's records that could free memory by moving to disk. */
   private long demotable(Partition of) {
     ColdKeys cold = of.cold();
     return cold != null ? cold.demotable(options().engine()) : of.size();
   }
 
-  /** One of its partitions, in proportion to a weight; null if all have none. */
+  /**
+   * Picks one of the store's partitions at random, in proportion to its weight. Returns null if all
+   * weights are 0.
+   */
   public @Nullable Partition drawPartition(ToLongFunction<Partition> weight) {
     Partition drawn = null;
     long rank = ThreadLocalRandom.current().nextLong(Math.max(1, sum(weight)));
@@ -365,11 +421,11 @@ public final class NamedStore implements EvictionPolicy.Store {
   }
 
   /**
-   * Moves values to disk until its memory is down to a target, or the disk is behind. The caller is
-   * between commands, and may hold locks: this waits for none.
+   * Moves values to disk until the store's memory reaches the target or the disk falls behind.
+   * Called between commands. It never waits for a lock, so the caller may hold locks.
    *
-   * @param takesLarge whether to move collections too that take milliseconds
-   * @return how many bytes it has freed; a failure of the disk shows in {@link #refusal}
+   * @param takesLarge whether to also move large collections, which takes milliseconds each
+   * @return the bytes freed; a disk failure is reported by {@link #refusal}
    */
   public long demote(long targetBytes, long nowMillis, boolean takesLarge) {
     long freed = 0;
@@ -422,7 +478,10 @@ public final class NamedStore implements EvictionPolicy.Store {
         options.engine(), options.compression(), by, nowMillis, takesLarge);
   }
 
-  /** Moves all its values to disk; true if none is left. All locks are held. */
+  /**
+   * Moves all of the store's values to disk, and returns true if none is left in memory. The caller
+   * holds all shard locks.
+   */
   public boolean demoteAll() {
     boolean isDone = true;
     for (int i = 0; i < keyspace.shardCount(); i++) {
@@ -444,7 +503,7 @@ public final class NamedStore implements EvictionPolicy.Store {
     return counts[what.ordinal()].sum();
   }
 
-  /** For CONFIG RESETSTAT. */
+  /** Resets the store's counters, for CONFIG RESETSTAT. */
   public void resetCounts() {
     for (LongAdder count : counts) {
       count.reset();

@@ -10,7 +10,7 @@ final class ObjectTable {
   /** The handle of a record whose object has moved to another key. */
   static final int NONE = 0;
 
-  /** A slot and its share of the map. */
+  /** The memory overhead per object: its {@code Slot} record and its share of the map. */
   private static final int SLOT_BYTES = 48;
 
   /** An object with the size that has been charged for it. */
@@ -41,7 +41,7 @@ final class ObjectTable {
     return slots.get(handle).value;
   }
 
-  /** Charges for the size that an object has now. */
+  /** Updates the memory accounting to an object's current size. */
   void recount(int handle) {
     Slot slot = slots.get(handle);
     long now = SLOT_BYTES + slot.value.bytes();
@@ -66,7 +66,7 @@ final class ObjectTable {
     return bytes;
   }
 
-  /** Takes all objects out of the shard's account. */
+  /** Removes all objects from the shard's memory accounting, without freeing them. */
   void drop() {
     account.accept(-bytes);
     account = delta -> {};

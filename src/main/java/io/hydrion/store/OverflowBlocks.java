@@ -8,13 +8,13 @@ import io.hydrion.util.Buffers;
 import java.nio.ByteBuffer;
 
 /**
- * The blocks of a value that does not fit into its record, and the root, whose fields refer to
- * them. A flyweight: {@link #open} points it at the value of a record, {@link #build} starts a
- * value that has no record yet. Not thread-safe.
+ * The blocks of a value that does not fit into its record, and the root, which stays in the record
+ * and points to them. A flyweight: {@link #open} points it at the value of a record, {@link #build}
+ * starts a value that has no record yet. Not thread-safe.
  */
 public final class OverflowBlocks {
   /*
-   * A root is the whole value of its record. It starts with
+   * The record of a large collection holds only a root, which starts with
    *   4 bytes   0 when the blocks are in the partition's arena, otherwise the number of the value's
    *             own arena
    *   4 bytes   the total size of the blocks, if they are in the partition's arena
@@ -27,7 +27,7 @@ public final class OverflowBlocks {
   /** Values with at least this many bytes of blocks get an arena of their own. */
   static final int OWN_FROM = 256 * 1024;
 
-  /** Values with fewer bytes than this lose it again. */
+  /** A value that shrinks below this many bytes moves from its own arena back to the shared one. */
   static final int OWN_UNTIL = 64 * 1024;
 
   private static final int OWN = 0;
@@ -37,7 +37,7 @@ public final class OverflowBlocks {
   private Entry ownerEntry;
   private Arena arena;
 
-  /** The root of a value without a record. */
+  /** The root fields of a value that is under construction and has no record yet. */
   private ByteBuffer root = Buffers.EMPTY;
 
   private boolean hasRecord;
@@ -48,9 +48,10 @@ public final class OverflowBlocks {
     arena = partition.arena();
   }
 
-  /** Points at the value of an entry's record. */
+  /** Points this flyweight at the value of an entry's record. */
   void open(Partition ofPartition, Entry ofEntry) {
-    // Storing a reference into an old object costs a write barrier, and most stay the same.
+    // Assign only references that changed, which is rare: storing into an old-generation object
+    // costs a GC write barrier.
     if (partition != ofPartition) {
       partition = ofPartition;
     }
@@ -75,7 +76,7 @@ public final class OverflowBlocks {
     arena = inArena;
   }
 
-  /** Whether the blocks are in an arena of the value's own. */
+  /** Whether the value's blocks are in a dedicated arena rather than the partition's shared one. */
   public boolean isOwn() {
     return arena != partition.arena();
   }
@@ -94,24 +95,27 @@ public final class OverflowBlocks {
     return isOwn() ? arena.usedBytes() : getInt(BYTES);
   }
 
-  /** The array that contains a block. */
+  /** The buffer that contains the block at an address. */
   public ByteBuffer chunk(int address) {
     return arena.chunk(address);
   }
 
-  /** The position of a block in its array. */
+  /** The offset of a block within its buffer. */
   public int offset(int address) {
     return arena.offset(address);
   }
 
-  /** See {@link Arena#relocate}. */
+  /**
+   * Moves a block if defragmentation is evacuating its chunk, and returns its address. See {@link
+   * Arena#relocate}.
+   */
   public int relocate(int address, int bytes, DefragCursor cursor) {
     return arena.relocate(address, bytes, cursor.step);
   }
 
   /**
-   * Relocates the block whose address is stored at a position, and nowhere else; returns the
-   * address.
+   * Relocates a block whose only reference is stored at the given buffer position. Updates that
+   * reference, and returns the block's address.
    */
   public int relocateAt(ByteBuffer array, int at, int bytes, DefragCursor cursor) {
     int address = relocate(Blocks.getInt(array, at), bytes, cursor);
@@ -140,7 +144,10 @@ public final class OverflowBlocks {
     }
   }
 
-  /** See {@link Arena#wipe}. */
+  /**
+   * Zeroes an unused range of a block, if zeroing of freed memory is enabled. See {@link
+   * Arena#wipe}.
+   */
   public void wipe(int address, int from, int to) {
     arena.wipe(address, from, to);
   }
@@ -157,7 +164,7 @@ public final class OverflowBlocks {
     partition.markConsumers();
   }
 
-  /** A field of the root, by its offset. */
+  /** Reads the int field at the given offset in the value's root. */
   public int getInt(int field) {
     return hasRecord
         ? Blocks.getInt(ownerEntry.chunk, ownerEntry.valueOffset + field)
@@ -186,12 +193,12 @@ public final class OverflowBlocks {
     }
   }
 
-  /** The number of the value's own arena in a root; 0: none. */
+  /** Reads the number of the value's dedicated arena from its root. Returns 0 if it has none. */
   static int ownArena(ByteBuffer chunk, int rootOffset) {
     return Blocks.getInt(chunk, rootOffset + OWN);
   }
 
-  /** Sets the number of the value's own arena in a root; 0: none. */
+  /** Stores the number of the value's dedicated arena in its root, or 0 if it has none. */
   static void setOwnArena(ByteBuffer chunk, int rootOffset, int number) {
     Buffers.putInt(chunk, rootOffset + OWN, number);
   }

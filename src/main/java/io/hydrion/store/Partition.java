@@ -28,7 +28,7 @@ public final class Partition {
   /** The expiry of a key that does not expire. */
   public static final long NEVER = Long.MAX_VALUE;
 
-  /** What a partition takes for each slot, however few its keys, once some of them expire. */
+  /** A partition's fixed memory overhead per slot, in bytes, once any of its keys has an expiry. */
   static final int BYTES_PER_SLOT = 24;
 
   /** The minimum size of a large value, which takes some milliseconds to encode. */
@@ -36,10 +36,12 @@ public final class Partition {
 
   private final Shard shard;
 
-  /** Bits of {@link Entry#EPOCHS}: the values that records have which all snapshots have taken. */
+  /**
+   * The {@link Entry#EPOCHS} bits that a record has once every running snapshot has captured it.
+   */
   private int epochs;
 
-  /** The bits of the snapshots that have begun since this partition exists. */
+  /** One bit for each snapshot that has started since this partition was created. */
   private int readers;
 
   private final int slotMask;
@@ -51,7 +53,7 @@ public final class Partition {
 
   private final ObjectTable objects;
 
-  /** The names of the types of all objects that it has ever had. */
+  /** The type names of all objects that this partition has ever held. */
   private final Set<String> objectTypes = new HashSet<>();
 
   private final KeyIndex keys;
@@ -68,7 +70,7 @@ public final class Partition {
   private int size;
   private long memory;
 
-  /** Null until a value goes to disk. */
+  /** The on-disk part of this partition. Null until a value is first moved to disk. */
   private volatile @Nullable ColdKeys cold;
 
   private final SizeHistogram sizes = new SizeHistogram();
@@ -77,11 +79,11 @@ public final class Partition {
   private boolean isDropped;
   private @Nullable Offer offered;
 
-  /** The slots that have had a linked value since they were last empty. */
+  /** The slots that have held a value with overflow blocks since they were last empty. */
   private final BitSet linkedSlots = new BitSet();
 
   /**
-   * @param seed the secret seed of hashes within values
+   * @param seed the secret seed for hashing the members of collections
    */
   Partition(Shard shard, int slots, long seed) {
     this.shard = shard;
@@ -95,17 +97,17 @@ public final class Partition {
     scanner = new PartitionScanner(this, slots);
   }
 
-  /** Scans, samples and expires its keys. */
+  /** Returns the helper that scans, samples and expires this partition's keys. */
   public PartitionScanner scanner() {
     return scanner;
   }
 
-  /** Gives its keys the values of others. */
+  /** Returns the helper that copies or moves values into this partition's keys. */
   public PartitionCopier copier() {
     return copier;
   }
 
-  /** The keys that expire, or the hashes with fields that do. */
+  /** Returns the index of expiring keys or, if {@code ofFields}, of hashes with expiring fields. */
   ExpiryIndex expiries(boolean ofFields) {
     return ofFields ? fieldExpiries : expiries;
   }
@@ -116,17 +118,20 @@ public final class Partition {
     return size + (disk != null ? disk.absent() : 0);
   }
 
-  /** The same without those that are only on disk, of all keys or of those with an expiry. */
+  /**
+   * The number of keys in memory, excluding disk-only keys. With {@code volatileOnly}, counts only
+   * keys with an expiry.
+   */
   public int inMemory(boolean volatileOnly) {
     return volatileOnly ? expiries.size() : size;
   }
 
-  /** Its part on disk; null if there is none. */
+  /** The on-disk part of this partition, or null if it has none. */
   public @Nullable ColdKeys cold() {
     return cold;
   }
 
-  /** As above, created if missing. */
+  /** Returns the on-disk part of this partition, creating it if necessary. */
   ColdKeys cold(Stores.Tier tier) {
     ColdKeys there = cold;
     return there != null ? there : attach(tier, tier.disk().newId());
@@ -138,7 +143,7 @@ public final class Partition {
     return made;
   }
 
-  /** Whether the caller holds its lock. */
+  /** Whether the calling thread holds the lock of this partition's shard. */
   public boolean isHeld() {
     return shard.isHeld();
   }
@@ -147,13 +152,16 @@ public final class Partition {
     return shard;
   }
 
-  /** Whether the disk has a record as it is. */
+  /** Whether the disk tier has an up-to-date copy of the record. */
   boolean isOnDisk(Entry entry) {
     ColdKeys disk = cold;
     return disk != null && disk.bodyLength(entry) >= 0;
   }
 
-  /** Lends a record to a consumer with its value, wherever that is; it stays as it is. */
+  /**
+   * Passes a record with its value to a consumer, reading it from disk or decompressing it if
+   * necessary. The stored record is unchanged, and the consumer must not retain the one it gets.
+   */
   public void withValue(Entry entry, BiConsumer<Partition, Entry> to) {
     if (entry.isCold()) {
       requireNonNull(cold).open(entry, (from, record) -> from.withValue(record, to));
@@ -185,7 +193,7 @@ public final class Partition {
     return newer + (disk != null ? disk.absentNewer() : 0);
   }
 
-  /** False if none of its streams has ever had a consumer. */
+  /** Returns false if no stream in this partition has ever had a consumer. */
   public boolean mayHaveConsumers() {
     return mayHaveConsumers;
   }
@@ -236,7 +244,9 @@ public final class Partition {
     return new Arena(shard.slabs(), this::addMemory);
   }
 
-  /** Stores a value's own arena, and returns its number, at least 1. */
+  /**
+   * Registers a large value's dedicated arena, and returns the arena's number, which is at least 1.
+   */
   int addOwnArena(Arena own) {
     return ownArenas.add(own);
   }
@@ -261,7 +271,7 @@ public final class Partition {
     }
   }
 
-  /** The value of a record; null for a string. */
+  /** Returns a record's collection or object, or null if it holds a string. */
   public @Nullable Value valueOf(Entry entry) {
     if (entry.isObject()) {
       return object(entry);
@@ -274,7 +284,10 @@ public final class Partition {
     return objects.get(entry.handle());
   }
 
-  /** As {@link #store}, for an object; storing a key's own object again counts its new size. */
+  /**
+   * Like {@link #store}, but for an object. Storing a key's current object again updates its memory
+   * accounting.
+   */
   public void storeObject(Entry entry, ObjectValue value, long expireAt, int access) {
     if (entry.exists() && entry.isObject() && object(entry) == value) {
       setExpiry(entry, expireAt);
@@ -295,7 +308,7 @@ public final class Partition {
     markObjectType(value.type().name());
   }
 
-  /** What the values of modules take, in bytes. */
+  /** The memory used by module values, in bytes. */
   public long objectBytes() {
     return objects.bytes();
   }
@@ -307,12 +320,12 @@ public final class Partition {
     }
   }
 
-  /** False if it has never had an object of a type. */
+  /** Returns false if this partition has never held an object of the given type. */
   public boolean mayHave(ObjectType type) {
     return objectTypes.contains(type.name());
   }
 
-  /** Counts the new size of an object that has changed in place. */
+  /** Updates the memory accounting of an object that was changed in place. */
   public void recountObject(Entry entry) {
     objects.recount(entry.handle());
   }
@@ -322,7 +335,7 @@ public final class Partition {
     Buffers.putInt(entry.chunk, entry.valueOffset, ObjectTable.NONE);
   }
 
-  /** Bytes of the index tables. */
+  /** The bytes used by the hash tables of the key index and the expiry indexes. */
   public long indexBytes() {
     return keys.tableBytes() + expiries.tableBytes() + fieldExpiries.tableBytes();
   }
@@ -390,8 +403,9 @@ public final class Partition {
   }
 
   /**
-   * Looks up the entry's key and points the entry at its record, or at none. The record may not
-   * {@linkplain Entry#isPlain have its value}. A key that is only on disk is read, and gets a stub.
+   * Looks up the entry's key, and points the entry at its record if there is one. The value may be
+   * on disk or compressed; see {@link Entry#isPlain}. A disk-only key is read and gets an in-memory
+   * stub.
    */
   public boolean find(Entry entry) {
     ColdKeys disk = cold;
@@ -409,7 +423,10 @@ public final class Partition {
     return cold == null && keys.findOptimistically(entry.slot & slotMask, entry);
   }
 
-  /** The record or stub of an entry's key, only to look at; null if there is none. */
+  /**
+   * Returns a key's record or stub for reading only, without bringing it into memory. Returns null
+   * if the key does not exist.
+   */
   public @Nullable Entry peek(Entry entry) {
     if (findInMemory(entry)) {
       return entry;
@@ -449,10 +466,10 @@ public final class Partition {
   private record Offer(Span span, int offset, int length) {}
 
   /**
-   * Runs a step that {@linkplain #store stores} a string of this length. Its record is built around
-   * a range of a span if it can be, which then is its value.
+   * Runs a task that {@linkplain #store stores} a string of this length. If possible, the new
+   * record adopts the given range of a memory span as its value, which avoids a copy.
    *
-   * @param offset where the range begins in the span's buffer
+   * @param offset the start of the range in the span's buffer
    */
   public void offering(Span span, int offset, int length, Runnable step) {
     offered = cold == null ? new Offer(span, offset, length) : null;
@@ -464,18 +481,22 @@ public final class Partition {
   }
 
   /**
-   * The span of a large string that is never changed in place, so that a reply or a snapshot can
-   * refer to it; else null. Whatever edits a string stores it as {@link Encoding#EDITED} first,
-   * which copies a shared one.
+   * Returns the memory span of a large string that is never changed in place, so that a reply or
+   * snapshot can reference it without a copy, or else null. Editing a string first stores it as
+   * {@link Encoding#EDITED}, which copies it if it is shared.
    */
   public @Nullable Span shareableSpan(Entry entry) {
-    boolean isInArena = entry.chunk == arena.chunkOrNull(entry.address); // not a decompressed copy
+    // False if the entry points at a decompressed copy.
+    boolean isInArena = entry.chunk == arena.chunkOrNull(entry.address);
     return isInArena && entry.valueLength >= Arena.SHARED_MIN && entry.encoding() == Encoding.RAW
         ? arena.spanOf(entry.address)
         : null;
   }
 
-  /** As {@link #store}, for a string with a media type of less than 32 KiB; empty: none. */
+  /**
+   * Like {@link #store}, but for a string with a media type. The type must be shorter than 32 KiB,
+   * and is empty if there is none.
+   */
   public void storeTyped(
       Entry entry, int n, byte[] contentType, long expireAt, int access, boolean keep) {
     store(entry, ValueType.STRING, Encoding.RAW, n, expireAt, NEVER, access, keep, contentType);
@@ -612,8 +633,8 @@ public final class Partition {
   }
 
   /**
-   * Shortens a value in place, so that elements can be removed however short memory is; false when
-   * that is not what was requested.
+   * Shrinks a value in place, so that elements can be removed even when memory is exhausted.
+   * Returns false if the requested change is more than a shrink.
    */
   private boolean shrinkInPlace(Entry entry, int typeAndEncoding, int n, int flags) {
     if (n >= entry.valueLength || (entry.flags() | Entry.WIDE) != (flags | Entry.WIDE)) {
@@ -725,7 +746,10 @@ public final class Partition {
     storeLike(entry, entry, expireAt, entry.fieldsExpireAt(), entry.access(), true);
   }
 
-  /** Stores a record with the layout of another one, or of itself. */
+  /**
+   * Stores a record with the type, encoding and length of {@code from}, which may be the same entry
+   * as {@code to}.
+   */
   void storeLike(Entry to, Entry from, long expireAt, long fieldsAt, int access, boolean keep) {
     byte[] contentType = from.contentType();
     store(
@@ -753,7 +777,7 @@ public final class Partition {
     return readers;
   }
 
-  /** Begins a snapshot, which has taken none of the records yet. */
+  /** Starts a snapshot by flipping its epoch bit, which marks all records as not yet captured. */
   void beginEpoch(int epoch) {
     epochs ^= epoch;
     readers |= epoch;
@@ -774,7 +798,10 @@ public final class Partition {
     }
   }
 
-  /** Passes the record of an entry's key to a snapshot, if it exists and has not been taken. */
+  /**
+   * Passes a key's record to a snapshot, if the key exists and the snapshot has not captured it
+   * yet.
+   */
   public void captureKey(int snapshot, Entry entry) {
     if (findInMemory(entry)) {
       shard.captureForSnapshot(snapshot, this, entry);
@@ -821,7 +848,7 @@ public final class Partition {
     }
   }
 
-  /** Forgets what an empty partition knew about its former keys. */
+  /** Resets the expiry indexes of a partition that has become empty. */
   private void reset() {
     assert arena.reservedBytes() == 0;
     expiries = new ExpiryIndex(slotMask + 1);
@@ -829,7 +856,8 @@ public final class Partition {
   }
 
   /**
-   * Takes the keys out of the shard's account. Snapshots may still read them until {@link #free}.
+   * Removes this partition from the shard's memory accounting. Snapshots may still read its keys
+   * until {@link #free}.
    */
   void drop() {
     isDropped = true;
@@ -868,7 +896,7 @@ public final class Partition {
     return linkedSlots.get(local);
   }
 
-  /** Moves the tables of a slot out of chunks that are being evacuated. */
+  /** Moves a slot's index tables out of the chunks that defragmentation is evacuating. */
   void relocateTables(int local, DefragStep step) {
     keys.relocate(local, step);
     expiries.relocate(local, step);
@@ -879,7 +907,10 @@ public final class Partition {
     }
   }
 
-  /** Moves a record out of a chunk that is being evacuated. For snapshots that is no change. */
+  /**
+   * Moves a record out of a chunk that defragmentation is evacuating. Snapshots do not treat this
+   * as a change.
+   */
   void relocateRecord(Entry entry, DefragStep step) {
     int bytes = entry.recordBytes();
     long old = entry.element();
@@ -902,7 +933,7 @@ public final class Partition {
     load(entry, entry.slot, moved);
   }
 
-  /** Points the entry at the record of an index element of a slot. */
+  /** Points the entry at the record that an element of a slot's index refers to. */
   Entry load(Entry entry, int slot, long element) {
     int address = KeyIndex.address(element);
     entry.load(arena.chunk(address), arena.offset(address), element);

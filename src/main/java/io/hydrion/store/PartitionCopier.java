@@ -7,7 +7,10 @@ import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
-/** Gives keys of a {@link Partition} the values of other records. Guarded by the shard's lock. */
+/**
+ * Copies or moves values from other records to the keys of a {@link Partition}. Guarded by the
+ * shard's lock.
+ */
 public final class PartitionCopier {
   private final Partition partition;
 
@@ -96,7 +99,8 @@ public final class PartitionCopier {
     fromPartition
         .sizes()
         .change(from.type(), SizeHistogram.sizeOf(fromPartition, from), SizeHistogram.NONE);
-    Buffers.putShort(from.chunk, from.valueOffset, 0); // an empty packed value
+    // Leave the source as an empty packed collection.
+    Buffers.putShort(from.chunk, from.valueOffset, 0);
     from.reshape(from.type().id() | Encoding.PACKED.id() << 4, from.valueLength);
     Arena handedOver = own == 0 ? null : fromPartition.ownArenas().remove(own);
     if (handedOver != null) {

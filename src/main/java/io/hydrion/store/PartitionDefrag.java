@@ -20,7 +20,7 @@ final class PartitionDefrag {
   private final Effort effort;
   private final boolean evacuatesShared;
 
-  /** Whether a value's own arena is left for a later round. */
+  /** Tests whether defragmenting a large value's dedicated arena is postponed to a later round. */
   private final Predicate<Arena> isPostponed;
 
   private final Entry entry = new Entry();
@@ -29,7 +29,7 @@ final class PartitionDefrag {
   /** The keys in the last bucket whose values have fragmented arenas of their own. */
   private final Queue<byte[]> largeKeys = new ArrayDeque<>();
 
-  /** The arena of the first of them, once its evacuation has begun. */
+  /** The arena of the first key in {@link #largeKeys}, once its evacuation has begun. */
   private @Nullable Arena large;
 
   private @Nullable DefragCursor largeCursor;
@@ -49,7 +49,7 @@ final class PartitionDefrag {
     evacuatesShared = shared;
   }
 
-  /** Begins a pass; null when the partition needs none. */
+  /** Begins a defragmentation pass, or returns null if the partition needs none. */
   static @Nullable PartitionDefrag begin(
       Shard shard, Partition partition, Effort effort, boolean isPatient) {
     partition.ownArenas().forEach(Arena::sampleSize);
@@ -65,7 +65,7 @@ final class PartitionDefrag {
         : null;
   }
 
-  /** Continues the pass; true when it has ended. */
+  /** Continues the defragmentation pass, and returns true when it has finished. */
   boolean advance(DefragStep step) {
     assert shard.isHeld();
     if (partition.isDropped()) {
@@ -103,7 +103,7 @@ final class PartitionDefrag {
     for (int i = 0; i < bucket.size(); i++) {
       long element = bucket.getLong(i);
       long hits = step.hits;
-      // Most records need not even be read.
+      // Read a record only if it or its blocks may have to move, which is rare.
       if (hasLinked || partition.arena().isEvacuating(KeyIndex.address(element))) {
         partition.loadWithPosition(entry, shard.firstSlot() + slot, element);
         visitKey(step);
@@ -135,7 +135,10 @@ final class PartitionDefrag {
     }
   }
 
-  /** Continues with a large value, which may have been changed, replaced or renamed meanwhile. */
+  /**
+   * Continues defragmenting a large value, which may have been changed, replaced or renamed since
+   * the last step.
+   */
   private void advanceLarge(DefragStep step) {
     byte[] key = largeKeys.element();
     boolean isLinked =
@@ -147,7 +150,9 @@ final class PartitionDefrag {
       large = blocks;
       largeCursor = new DefragCursor(step, true);
     }
-    if (blocks == large && largeCursor != null) { // otherwise whoever took it has ended the pass
+    // If the key no longer has this arena, the operation that took it has already ended the
+    // evacuation.
+    if (blocks == large && largeCursor != null) {
       if (isMovable
           && !(blocks.closeChosen(step)
               && AggregateValue.of(partition, entry).relocateParts(largeCursor))) {

@@ -13,12 +13,15 @@ import java.util.random.RandomGenerator;
 
 /** Scans, samples and expires the keys of a {@link Partition}. Guarded by the shard's lock. */
 public final class PartitionScanner {
-  /** A random key is drawn from at least this many, if there are that many. */
+  /**
+   * The minimum number of keys from which a random key is drawn, unless the partition has fewer.
+   */
   private static final int RANDOM_SAMPLE = 16;
 
   private static final int KEYS_PER_DISK_BUCKET = 8;
 
-  // Scratch space for samples. A partition's own would move between the cores with each sample.
+  // Thread-local scratch space for sampling keys. Per-partition space would bounce between the
+  // cores' caches with each sample.
   private static final ThreadLocal<IntArrayList> SAMPLED_SLOTS =
       ThreadLocal.withInitial(IntArrayList::new);
   private static final ThreadLocal<LongArrayList> SAMPLED =
@@ -39,8 +42,8 @@ public final class PartitionScanner {
   }
 
   /**
-   * Receives each key of a scan; must not change the partition. A record may not {@linkplain
-   * Partition#withValue have its value}, nor be in the partition.
+   * Receives each key of a scan, and must not change the partition. The record may be a detached
+   * stub read from disk; use {@link Partition#withValue} to access its value.
    */
   @FunctionalInterface
   public interface Visitor {
@@ -63,7 +66,8 @@ public final class PartitionScanner {
     if (disk == null || disk.absent(slot) == 0) {
       return keys.scan(local, cursor, visiting);
     }
-    // A bucket is a range of hashes, the same in memory and on disk, so no key slips between them.
+    // A scan bucket covers the same hash range in memory and on disk, so a key that moves between
+    // them is not missed.
     int buckets = Math.max(1, Math.max(disk.absent(slot), keys.size(local)) / KEYS_PER_DISK_BUCKET);
     int mask = Integer.highestOneBit(buckets) - 1;
     long from = Integer.toUnsignedLong(Integer.reverse((int) cursor & mask));
@@ -73,8 +77,8 @@ public final class PartitionScanner {
   }
 
   /**
-   * As {@link #scan}, but no key comes again when the slot's table has shrunk meanwhile, and it
-   * goes on with further buckets as long as more are wanted.
+   * Like {@link #scan}, but does not repeat keys when the slot's table has shrunk, and continues
+   * with further buckets while {@code wantsMore} is true.
    */
   public long scanOnce(
       int slot, long cursor, Entry entry, Visitor visitor, BooleanSupplier wantsMore) {
@@ -92,7 +96,10 @@ public final class PartitionScanner {
     return next;
   }
 
-  /** The access bits of a key that a scan has passed, which may be only on disk. */
+  /**
+   * Returns the LRU/LFU access bits of a scanned key, reading them from disk if the key is not in
+   * memory.
+   */
   public int accessOf(Entry entry) {
     return entry.isCold()
             && !partition.findInMemory(
@@ -109,8 +116,8 @@ public final class PartitionScanner {
   }
 
   /**
-   * Passes records of a slot that a snapshot has not taken yet to it: those of the bucket at the
-   * cursor, and of further ones as long as more are wanted. Returns the next cursor; 0 at the end.
+   * Passes a slot's uncaptured records to a snapshot, starting at the cursor's bucket and
+   * continuing while {@code wantsMore} is true. Returns the next cursor, or 0 at the end.
    */
   public long captureSome(
       int snapshot, int slot, long cursor, Entry entry, BooleanSupplier wantsMore) {
@@ -139,9 +146,10 @@ public final class PartitionScanner {
   }
 
   /**
-   * Points the entry at a random key, with roughly equal probability, as a {@link Visitor} sees it.
+   * Points the entry at a random key, with roughly equal probability. As with a {@link Visitor},
+   * the record may be a stub from disk.
    *
-   * @return false when there is none
+   * @return false if there are no keys
    */
   public boolean random(Entry entry, RandomGenerator random) {
     ColdKeys disk = partition.cold();
@@ -166,8 +174,8 @@ public final class PartitionScanner {
       return false;
     }
     KeyIndex index = volatileOnly ? partition.expiries(false).index() : keys;
-    // A run of slots from a random one on, long enough that the size of single slots matters
-    // little.
+    // Draw from consecutive slots, starting at a random one. Include enough keys that uneven slot
+    // sizes cause little bias.
     int local = random.nextInt(slotMask + 1);
     int seen = 0;
     for (int i = 0; i <= slotMask && seen < RANDOM_SAMPLE; i++) {
@@ -203,7 +211,7 @@ public final class PartitionScanner {
       int address = KeyIndex.address(sampled.getLong(i));
       sum += Blocks.get(arena.chunk(address), arena.offset(address));
     }
-    entry.position = sum; // those reads only make the waits for memory overlap
+    entry.position = sum; // the reads above only prefetch, so that cache misses overlap
 
     for (int i = 0; i < sampled.size(); i++) {
       partition.load(entry, shard.firstSlot() + sampledSlots.getInt(i), sampled.getLong(i));
@@ -255,7 +263,10 @@ public final class PartitionScanner {
   /** Receives hashes with expired fields, and removes some of these. */
   @FunctionalInterface
   public interface FieldExpiryVisitor {
-    /** Returns about how many fields it has scanned. The key's bytes are not in the arena. */
+    /**
+     * Removes expired fields from a hash, and returns about how many fields were scanned. The
+     * entry's key is a copy outside the arena.
+     */
     int fieldsExpired(Entry entry);
   }
 
@@ -284,7 +295,8 @@ public final class PartitionScanner {
               assert found;
               int looked = visitor.fieldsExpired(entry);
               if (partition.find(entry)
-                  && entry.hasFieldExpiry()) { // it may not have reached the end
+                  // The visitor may not have removed all expired fields.
+                  && entry.hasFieldExpiry()) {
                 partition.expiries(true).lowerDeadline(local, entry.fieldsExpireAt());
               }
               return looked;

@@ -3,7 +3,7 @@ package io.hydrion.store;
 import io.hydrion.store.policy.EvictionPolicy;
 import org.jspecify.annotations.Nullable;
 
-/** Shows an entry to an eviction policy. A flyweight. */
+/** A flyweight that presents an entry to an eviction policy. */
 public final class SampledKey implements EvictionPolicy.Key {
   private final Entry entry;
   private @Nullable Partition partition;
@@ -12,7 +12,7 @@ public final class SampledKey implements EvictionPolicy.Key {
     this.entry = entry;
   }
 
-  /** The score of the key that the entry points at. */
+  /** Returns the eviction score of the key that the entry points at. */
   public long score(EvictionPolicy policy, Partition in, long nowMillis) {
     if (partition != in) {
       partition = in;
@@ -20,7 +20,7 @@ public final class SampledKey implements EvictionPolicy.Key {
     return policy.score(this, nowMillis);
   }
 
-  /** Points at nothing, so that no unused memory is kept alive. */
+  /** Clears this flyweight's references, so that it keeps no unused memory alive. */
   public void clear() {
     entry.clear();
     partition = null;

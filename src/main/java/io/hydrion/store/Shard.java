@@ -13,26 +13,29 @@ import org.jspecify.annotations.Nullable;
 /** A range of hash slots of all databases, under a lock that its neighbors may share. */
 public final class Shard {
   /**
-   * Receives each record of a shard as it was when the snapshot began, until the snapshot has taken
-   * it.
+   * Receives each record of a shard in the state it had when the snapshot began. A record is
+   * offered until the snapshot has captured it.
    */
   @FunctionalInterface
   public interface SnapshotListener {
     /**
-     * Takes a record; the shard's lock is held. It must not change the partition.
+     * Captures a record under the shard's lock. Must not change the partition.
      *
-     * @return false when it must receive the record again before that changes
+     * @return false if the record must be offered again before it changes
      */
     boolean take(Partition partition, Entry entry);
   }
 
-  /** The stamp of a shard that is locked. It is never valid. */
+  /** The optimistic read stamp returned while the shard is locked. It never validates. */
   public static final long NO_STAMP = -1;
 
-  /** Replaced only by a thread that holds both it and its successor. */
+  /** The shard's lock. It is replaced only by a thread that holds both the old and the new lock. */
   volatile ShardLock lock;
 
-  /** See {@link Keyspace#onFirstObject}; by the name of the type. */
+  /**
+   * The tasks to run when a partition gets its first object of a type, by type name. See {@link
+   * Keyspace#onFirstObject}.
+   */
   Map<String, Runnable> objectTasks = Map.of();
 
   private final int index;
@@ -42,12 +45,12 @@ public final class Shard {
 
   private final CreditAccount memory;
 
-  /** The part of the memory that is Java objects, including those of dropped partitions. */
+  /** The memory used by values that are Java objects, including those in dropped partitions. */
   final CreditAccount objectMemory;
 
   private final AtomicInteger partitionCount = new AtomicInteger();
 
-  /** The bits of the current snapshots. */
+  /** One bit for each running snapshot. */
   private int listening;
 
   private final @Nullable SnapshotListener[] listeners =
@@ -95,7 +98,7 @@ public final class Shard {
     } while (!keep(taken));
   }
 
-  /** Whether threads wait for its lock. */
+  /** Whether threads are waiting for this shard's lock. */
   public boolean isContended() {
     return lock.hasQueuedThreads();
   }
@@ -112,7 +115,10 @@ public final class Shard {
     return taken.tryLock(nanos) && keep(taken);
   }
 
-  /** Releases a lock that was replaced while the caller was acquiring it. */
+  /**
+   * Returns true if the lock just acquired is still this shard's lock. If it was replaced
+   * meanwhile, releases it and returns false.
+   */
   private boolean keep(ShardLock taken) {
     if (taken == lock) {
       return true;
@@ -121,7 +127,7 @@ public final class Shard {
     return false;
   }
 
-  /** Must be called as often as the shard was locked. */
+  /** Unlocks the shard. Must be called once for each time it was locked. */
   public void unlock() {
     lock.unlock();
   }
@@ -181,8 +187,9 @@ public final class Shard {
   }
 
   /**
-   * A database's keys in this shard; null if it has never had any. The numbers from {@link
-   * Stores#capacity} on are those of the databases that are being loaded to replace the others.
+   * Returns a database's keys in this shard, or null if it has never had any. Numbers from {@link
+   * Stores#capacity} up denote staged databases, which are being loaded to replace the current
+   * ones.
    */
   public @Nullable Partition partition(int database) {
     return partitions[database];
@@ -260,7 +267,7 @@ public final class Shard {
     listeners[snapshot] = listener;
   }
 
-  /** Ends a snapshot, which has taken all records, except for dropped partitions. */
+  /** Ends a snapshot. It must have captured all records, except those of dropped partitions. */
   public void endSnapshot(int snapshot) {
     assert isHeld();
     listening &= ~(Entry.FIRST_EPOCH << snapshot);
@@ -275,7 +282,7 @@ public final class Shard {
     return listening != 0;
   }
 
-  /** Passes a record that is about to change to the snapshots that have not taken it. */
+  /** Passes a record that is about to change to the snapshots that have not captured it yet. */
   void captureForSnapshot(Partition partition, Entry entry) {
     int missing = entry.epochsBehind(partition.epochs()) & listening;
     for (int rest = missing; rest != 0; rest &= rest - 1) {
@@ -283,7 +290,10 @@ public final class Shard {
     }
   }
 
-  /** Passes a record to a snapshot, unless that has taken it, or will read it from disk. */
+  /**
+   * Passes a record to a snapshot, unless the snapshot has already captured it or will read it from
+   * disk.
+   */
   void captureForSnapshot(int snapshot, Partition partition, Entry entry) {
     int epoch = Entry.FIRST_EPOCH << snapshot;
     SnapshotListener listener = listeners[snapshot];
@@ -294,7 +304,7 @@ public final class Shard {
     }
   }
 
-  /** Bytes used by the keys of all databases; for any thread. */
+  /** Bytes used by the keys of all databases. Any thread may call it. */
   public long memory() {
     return memory.used();
   }

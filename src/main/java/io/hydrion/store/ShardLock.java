@@ -6,8 +6,8 @@ import java.lang.invoke.VarHandle;
 import java.util.concurrent.locks.AbstractQueuedSynchronizer;
 
 /**
- * The reentrant lock of a stripe of adjacent shards. It is also a sequence lock: its {@link
- * #version} tells a reader that has not locked it whether another thread has.
+ * The reentrant lock shared by a stripe of adjacent shards. It is also a sequence lock: its {@link
+ * #version} tells a lock-free reader whether another thread has acquired it meanwhile.
  */
 public final class ShardLock extends AbstractQueuedSynchronizer {
   /*
@@ -18,14 +18,17 @@ public final class ShardLock extends AbstractQueuedSynchronizer {
 
   private static final VarHandle WORDS = MethodHandles.arrayElementVarHandle(long[].class);
 
-  /** The owner's thread ID, above the number of its holds; 0: the lock is free. */
+  /**
+   * The index of the lock word, which has the owner's thread ID in the high bits and the hold count
+   * in the low bits. The word is 0 when the lock is free.
+   */
   private static final int OWNER = 8;
 
   private static final int VERSION = 9;
   private static final int HOLD_BITS = 20;
   private static final long HOLDS = (1 << HOLD_BITS) - 1;
 
-  /** The shards of the stripe, one bit each. */
+  /** A bit mask of the shards that share this lock. */
   final long shards;
 
   private final long[] words = new long[VERSION + 8];
@@ -47,7 +50,10 @@ public final class ShardLock extends AbstractQueuedSynchronizer {
     return (long) WORDS.getVolatile(words, OWNER);
   }
 
-  /** How often the holder has locked each shard, if it has locked all equally often. */
+  /**
+   * The owner's hold count per shard, assuming that it has locked all shards of this stripe equally
+   * often.
+   */
   int holdsPerShard() {
     return (int) (owner() & HOLDS) / Long.bitCount(shards);
   }
@@ -95,7 +101,7 @@ public final class ShardLock extends AbstractQueuedSynchronizer {
     release(1);
   }
 
-  /** See {@link ShardLocks#takeOver}. */
+  /** Makes the calling thread the owner of this held lock. See {@link ShardLocks#takeOver}. */
   void takeOver() {
     assert owner() != 0;
     WORDS.setOpaque(words, OWNER, caller() | owner() & HOLDS);
@@ -113,7 +119,7 @@ public final class ShardLock extends AbstractQueuedSynchronizer {
     return (long) WORDS.getAcquire(words, VERSION);
   }
 
-  /** The version, after spinning for a holder to leave. */
+  /** Returns the lock's version, after spinning briefly for the current owner to release it. */
   long versionWhenFree() {
     long version = version();
     return version % 2 != 0 && spin.until(this, lock -> lock.version() % 2 == 0)
@@ -142,7 +148,8 @@ public final class ShardLock extends AbstractQueuedSynchronizer {
 
   @Override
   protected boolean tryAcquire(int count) {
-    // Reading the word first would fetch its cache line twice: to read it, and then to write it.
+    // Compare-and-set without reading first. A read would fetch the lock's cache line twice: once
+    // shared, and then exclusive.
     long owner = (long) WORDS.compareAndExchange(words, OWNER, 0L, caller() + count);
     if (owner == 0) {
       WORDS.setOpaque(words, VERSION, words[VERSION] + 1);

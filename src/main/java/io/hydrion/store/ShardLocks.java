@@ -9,34 +9,38 @@ import java.util.concurrent.locks.LockSupport;
 /** Locks sets of shards (one bit each) without deadlocks. Thread-safe. */
 public final class ShardLocks {
   /*
-   * Locking is two-phase: no lock is released before everything that runs under them has ended, so
-   * all of it is atomic. Nearly all threads know in advance which shards they need, and lock them
-   * in the order of their indexes.
+   * Locking is two-phase: no lock is released until the whole operation has ended, so the operation
+   * is atomic. Nearly all threads know in advance which shards they need, and lock them in index
+   * order.
    *
-   * A thread that may need more shards later (a script that accesses an undeclared key) first takes
-   * the right to reach, which only one thread has at a time, before its first lock. It may then
-   * wait for any shard while it holds others. That cannot cause a deadlock:
-   *   - a thread that runs under locks without this right never waits for a shard, so it ends;
-   *   - a thread that holds some locks and waits for the next has not run anything yet: if it holds
-   *     what the reaching thread wants, it releases all locks and starts over;
-   *   - a thread that waits for the right holds no lock.
+   * A thread that may need more shards later (a script that accesses an undeclared key) takes the
+   * permit for undeclared keys before its first lock. Only one thread has the permit at a time, and
+   * it may wait for any shard while holding others. That cannot deadlock:
+   * - a thread that runs under locks without the permit never waits for a shard, so it finishes;
+   * - a thread that holds some locks and waits for the next has not run anything yet: if it holds a
+   *   lock that the permit holder wants, it releases all locks and starts over;
+   * - a thread that waits for the permit holds no lock.
    * Nothing that has changed data is ever undone or run twice.
    *
-   * Adjacent shards form a stripe and share its lock, so the order of shards is also that of locks.
-   * The stripes change only while one thread holds all locks: whoever holds a shard sees no change.
-   * A thread that has waited for a replaced lock notices that once it has it, and tries the new one.
+   * Adjacent shards form a stripe and share its lock, so shard order is also lock order. Stripes
+   * change only while one thread holds all locks, so a thread that holds a shard sees no change. A
+   * thread that waited for a replaced lock notices after acquiring it, and retries with the new
+   * one.
    */
 
-  /** How often a thread that holds locks while waiting checks whether to give way. */
+  /**
+   * How often a thread that waits for one lock while holding others checks whether it must release
+   * them to avoid a deadlock.
+   */
   private static final long LOOK_NANOS = 50_000;
 
-  /** How long to wait for a shard that is known to be held for long. */
+  /** The shortened lock timeout for a shard on which an earlier wait has timed out. */
   private static final long BRIEF_NANOS = 1_000_000;
 
   private final Shard[] shards;
   private final AdaptiveLock reach = new AdaptiveLock();
 
-  /** The stripe that the thread with the right to reach waits for. */
+  /** The shards whose lock the holder of the permit for undeclared keys is waiting for. */
   private volatile long wanted;
 
   /** Shards for which a wait has timed out. */
@@ -51,17 +55,20 @@ public final class ShardLocks {
 
   // ---- stripes
 
-  /** How many locks there are. */
+  /** The number of locks that the shards share. */
   public int stripes() {
     return stripes;
   }
 
-  /** The number of a shard's stripe when there are so many stripes. */
+  /** The index of a shard's lock stripe, given {@code count} stripes in total. */
   public int stripeOf(int shard, int count) {
     return shard * count / shards.length;
   }
 
-  /** Divides the shards among so many new locks. The caller holds no shard, or all of them. */
+  /**
+   * Divides the shards among {@code count} new locks. The caller must hold either no shard lock or
+   * all of them.
+   */
   public void restripe(int count) {
     if (count < 1 || count > shards.length) {
       throw new IllegalArgumentException("stripes: " + count);
@@ -92,7 +99,7 @@ public final class ShardLocks {
     unlock(all);
   }
 
-  /** These shards, and those that share their locks. */
+  /** Returns the given shards plus all shards that share a lock with them. */
   private long withNeighbors(long set) {
     long all = 0;
     for (long rest = set; rest != 0; rest &= ~all) {
@@ -127,11 +134,11 @@ public final class ShardLocks {
   }
 
   /**
-   * Locks a set of shards unless that takes too long.
+   * Locks a set of shards, with a timeout.
    *
-   * @param timeoutNanos how long to wait; much less for a shard for which others' waits have timed
-   *     out
-   * @return false when it took too long; none is locked then
+   * @param timeoutNanos how long to wait; greatly shortened for a shard on which other waits have
+   *     timed out
+   * @return false on timeout, in which case no shard is locked
    */
   public boolean lock(long set, long timeoutNanos) {
     long waitNanos = (stuck.get() & set) != 0 ? Math.min(timeoutNanos, BRIEF_NANOS) : timeoutNanos;
@@ -169,7 +176,10 @@ public final class ShardLocks {
     return timeoutNanos != Long.MAX_VALUE && System.nanoTime() - sinceNanos >= timeoutNanos;
   }
 
-  /** Locks the first shard of a set; false when the time is up, or the caller has to give way. */
+  /**
+   * Locks the first shard of a set. Returns false on timeout, or if the caller must release its
+   * locks to avoid a deadlock.
+   */
   private boolean lockNext(long held, long set, long timeoutNanos, long sinceNanos) {
     Shard shard = shards[Long.numberOfTrailingZeros(set)];
     if (shard.tryLock()) {
@@ -187,11 +197,11 @@ public final class ShardLocks {
     return false;
   }
 
-  // ---- further locks
+  // ---- locks for undeclared keys
 
   /**
-   * Acquires the right to {@link #reach} for more shards, waiting while another thread has it. The
-   * caller holds no lock.
+   * Acquires the exclusive permit for undeclared keys, which allows {@linkplain #reach locking more
+   * shards} later. Waits while another thread has it. The caller must hold no lock.
    */
   public boolean beginUndeclaredAccess(long timeoutNanos) {
     assert noneIsHeld();
@@ -219,17 +229,20 @@ public final class ShardLocks {
     }
   }
 
-  /** Whether the caller has the right to reach for more shards. */
+  /** Whether the caller holds the permit to lock more shards for undeclared keys. */
   public boolean hasUndeclaredAccess() {
     return reach.isHeldByCurrentThread();
   }
 
-  /** Releases the right, after the locks. */
+  /** Releases the permit for undeclared keys. The shard locks must be released first. */
   public void endUndeclaredAccess() {
     reach.unlock();
   }
 
-  /** Locks more shards while the caller, which has the right to reach, holds others. */
+  /**
+   * Locks more shards while the caller holds others. The caller must have the permit for undeclared
+   * keys.
+   */
   public void reach(long more) {
     assert hasUndeclaredAccess();
     for (long rest = more; rest != 0; rest &= rest - 1) {

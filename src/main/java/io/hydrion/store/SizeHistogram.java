@@ -4,15 +4,17 @@ import io.hydrion.util.Buffers;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How many values there are of each type, except streams, and size: bytes of strings, elements of
- * others. Sizes up to the next power of two are counted together. Written under the lock of the
- * partition's shard; any thread may read it, possibly a moment late.
+ * A power-of-two histogram of value sizes for each type except streams: bytes for strings, elements
+ * for collections. Written under the lock of the partition's shard. Any thread may read it, but may
+ * see slightly stale counts.
  */
 final class SizeHistogram {
-  /** The size of a value that does not exist, whose bin stays empty. */
+  /** The size that stands for a nonexistent value. It is not counted in the histogram. */
   static final long NONE = -1;
 
-  /** Bins: size 0, one for each power of two, {@link #NONE}. */
+  /**
+   * The number of histogram bins: one for size 0, one per power of two, and one for {@link #NONE}.
+   */
   static final int BINS = 65;
 
   private final int[] @Nullable [] byType = new int[ValueType.values().length][];
@@ -33,7 +35,7 @@ final class SizeHistogram {
     };
   }
 
-  /** Counts that the size of a value has changed. */
+  /** Updates the histogram after a value's size has changed. */
   void change(ValueType type, long from, long to) {
     int old = bin(from);
     int now = bin(to);
@@ -52,7 +54,7 @@ final class SizeHistogram {
     }
   }
 
-  /** Counts that a value has been replaced by one that may have another type. */
+  /** Updates the histogram after a value was replaced by one that may have another type. */
   void replace(ValueType old, long from, ValueType type, long to) {
     if (old == type) {
       change(type, from, to);
@@ -62,10 +64,11 @@ final class SizeHistogram {
     }
   }
 
-  /** Adds the counts of a type to sums by bin. */
+  /** Adds one type's histogram to {@code sums}, bin by bin. */
   void addTo(long[] sums, ValueType type) {
     int[] bins = byType[type.ordinal()];
-    // Only strings can be empty: other values pass size 0 when they begin and end.
+    // Only strings can be empty. Collections have size 0 only briefly, while being created or
+    // deleted.
     for (int i = type == ValueType.STRING ? 0 : 1; bins != null && i < BINS - 1; i++) {
       sums[i] += bins[i];
     }

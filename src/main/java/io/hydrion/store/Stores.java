@@ -25,17 +25,21 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which databases there are, and the names and settings of those that are stores. Thread-safe. What
- * clients can see changes only under the locks of all shards, so it holds while a command runs.
+ * The registry of databases, with the names and settings of those that are named stores.
+ * Thread-safe. Client-visible state changes only under the locks of all shards, so it is stable
+ * while a command runs.
  */
 public final class Stores {
-  /** How many stores there can be beside the plain databases. */
+  /** The maximum number of named stores, in addition to the plain databases. */
   public static final int MAX = 1000;
 
-  /** Stores get numbers from here on even with fewer plain databases, as in a cluster. */
+  /**
+   * The lowest database number assigned to a named store, even if there are fewer plain databases,
+   * as in a cluster.
+   */
   private static final int FIRST_NUMBER = 16;
 
-  /** The disk below all stores with ENGINE hybrid or disk. */
+  /** The disk tier shared by all stores with ENGINE hybrid or disk. */
   public record Tier(DiskTier disk, ColdRecord.Serializer serializer) {}
 
   /** Receives the part of a partition that is on disk. */
@@ -43,14 +47,20 @@ public final class Stores {
     void visit(int database, ColdKeys cold);
   }
 
-  /** Below this maxmemory, an estimate of the hit rate would take too much of it. */
+  /**
+   * The minimum maxmemory for estimating the hit rate. Below it, the estimator would use too large
+   * a share of the memory.
+   */
   private static final long ESTIMATED_MIN = 8 << 20;
 
   private final Keyspace keyspace;
   private final int plain;
   private final int capacity;
 
-  /** From {@link #capacity} on: those that are being loaded to replace the others. */
+  /**
+   * The stores by database number. Indexes from {@link #capacity} up hold staged stores, which are
+   * being loaded to replace the current ones.
+   */
   private final @Nullable NamedStore[] byDatabase;
 
   private volatile List<NamedStore> all = List.of();
@@ -69,7 +79,10 @@ public final class Stores {
       };
   private volatile StoreOptions.Engine forcedEngine = StoreOptions.Engine.MEMORY;
 
-  /** The databases whose keys have come back from disk, and are skipped in the files. */
+  /**
+   * The databases whose keys were restored from the disk tier, and are therefore skipped when the
+   * persistence files are loaded.
+   */
   private final Set<Integer> reopened = ConcurrentHashMap.newKeySet();
 
   /** The databases between which keys have been copied or moved since the start. */
@@ -83,17 +96,22 @@ public final class Stores {
     byDatabase = new NamedStore[2 * capacity];
   }
 
-  /** Whether there has ever been a store. If not, commands need none of their rules. */
+  /**
+   * Whether a named store has ever existed. If not, commands can skip all store-specific checks.
+   */
   public boolean isUsed() {
     return isUsed;
   }
 
-  /** No database has ever had this number, or a higher one. */
+  /** An exclusive upper bound on all database numbers used so far. */
   int databases() {
     return databases;
   }
 
-  /** No database can have this number. A database that is being loaded has its own plus this. */
+  /**
+   * The exclusive limit for database numbers. A database that is being loaded is staged at its own
+   * number plus this value.
+   */
   public int capacity() {
     return capacity;
   }
@@ -103,7 +121,11 @@ public final class Stores {
     return exists(database, false);
   }
 
-  /** As above; {@code isLoaded}: among those that will replace the others. */
+  /**
+   * Whether a plain database or a store has this number.
+   *
+   * @param isLoaded whether to check the stores that are being loaded to replace the current ones
+   */
   public boolean exists(long database, boolean isLoaded) {
     return database >= 0
         && (database < plain
@@ -117,22 +139,25 @@ public final class Stores {
     return plain == 1 && (defined.isEmpty() || defined.getLast().database() == 0);
   }
 
-  /** How many databases there are without any store. */
+  /** The number of plain databases, which exist without any named store being created. */
   public int plain() {
     return plain;
   }
 
-  /** Null for a plain database, which database 0 is until it is altered. */
+  /**
+   * Returns a database's named store, or null for a plain database. Database 0 is plain until its
+   * options are altered.
+   */
   public @Nullable NamedStore of(int database) {
     return isUsed ? byDatabase[database] : null;
   }
 
-  /** What {@link #of} gives, in the order of the numbers. */
+  /** All named stores, ordered by database number. */
   public List<NamedStore> all() {
     return all;
   }
 
-  /** As {@link #all}, with the default store in any case. */
+  /** Like {@link #all}, but always includes the default store. */
   public List<NamedStore> withDefault() {
     List<NamedStore> defined = all;
     return !defined.isEmpty() && defined.getFirst().database() == 0
@@ -189,7 +214,7 @@ public final class Stores {
     return sum[0];
   }
 
-  /** The policy of maxmemory-policy. */
+  /** The server-wide eviction policy, as set by maxmemory-policy. */
   public EvictionPolicy serverPolicy() {
     return serverPolicy;
   }
@@ -216,7 +241,10 @@ public final class Stores {
     serverPolicy = value;
   }
 
-  /** Adds up a figure of the databases that have the server's policy, without their locks. */
+  /**
+   * Sums a statistic over the databases that use the server's eviction policy, without locking
+   * them.
+   */
   private long sumShared(ToLongFunction<Partition> of) {
     long sum = 0;
     for (int database = 0; database < databases; database++) {
@@ -230,7 +258,8 @@ public final class Stores {
    * Begins to estimate the hit rate of all databases that have no limit of their own.
    *
    * @param limit maxmemory, in bytes; 0 if the server evicts nothing
-   * @param hits counts those of all databases, and {@code misses} likewise
+   * @param hits supplies the keyspace hits of all databases
+   * @param misses supplies the keyspace misses of all databases
    */
   public void estimateFor(long limit, LongSupplier hits, LongSupplier misses) {
     LongSupplier ownMisses = () -> misses.getAsLong() - ofLimited(NamedStore.Count.MISSES);
@@ -243,14 +272,14 @@ public final class Stores {
     return all.stream().mapToLong(store -> store.curve() == null ? 0 : store.counted(count)).sum();
   }
 
-  /** The estimate that a database's keys are part of; null: none. */
+  /** The miss ratio curve that covers a database's keys, or null if there is none. */
   public @Nullable MissRatioCurve curve(int database) {
     NamedStore store = of(database);
     MissRatioCurve own = store == null ? null : store.curve();
     return own == null ? serverCurve : own;
   }
 
-  /** The policy for a database's keys. */
+  /** The eviction policy for a database's keys. */
   public EvictionPolicy policy(int database) {
     NamedStore store = of(database);
     EvictionPolicy own = store == null ? null : store.ownPolicy();
@@ -258,10 +287,10 @@ public final class Stores {
   }
 
   /**
-   * A number for a new store; -1 if there is none. That of a dropped store comes last, since
-   * clients may still have it in their settings.
+   * Returns a free database number for a new store, or -1 if there is none. Numbers of dropped
+   * stores are reused last, since clients may still be configured with them.
    *
-   * @param unused no store has ever had this number, or a higher one
+   * @param unused an exclusive upper bound on the numbers that stores have used so far
    */
   public int freeNumber(int unused, IntPredicate isTaken) {
     int next = Math.max(unused, FIRST_NUMBER);
@@ -296,7 +325,7 @@ public final class Stores {
   /**
    * Changes a store's options.
    *
-   * @param isNew false if this has been done before, elsewhere or before a restart
+   * @param isNew false when replaying a change that was made on another node or before a restart
    * @throws IllegalArgumentException with a message for the client; nothing has changed then
    */
   public NamedStore alter(NamedStore store, StoreOptions options, boolean isNew) {
@@ -318,7 +347,10 @@ public final class Stores {
     return store;
   }
 
-  /** Reads would otherwise evict keys, one by one, or take the store beyond its limit. */
+  /**
+   * Rejects a switch to ENGINE memory if the data on disk would not fit in MAXMEMORY. Reads would
+   * otherwise evict keys one by one, or push the store over its limit.
+   */
   private void requireFitWithoutDisk(StoreDefinition next) {
     NamedStore store = exists(next.number()) ? of(next.number()) : null;
     if (store != null
@@ -332,7 +364,10 @@ public final class Stores {
     }
   }
 
-  /** The files would have only a part of the history of its keys. */
+  /**
+   * Rejects a change of PERSIST on a non-empty store, because the persistence files would contain
+   * only part of its keys' history.
+   */
   private void requireEmptyIfPersistenceChanges(int database, StoreOptions next) {
     if (exists(database)
         && options(database).persists() != next.persists()
@@ -342,9 +377,10 @@ public final class Stores {
   }
 
   /**
-   * Creates a store, or changes its options, as a snapshot says.
+   * Creates a store, or changes its options, as recorded in a snapshot.
    *
-   * @param isLoaded whether it is one of those that will {@linkplain #adoptLoaded replace} all
+   * @param isLoaded whether the store is being loaded to {@linkplain #adoptLoaded replace} the
+   *     current stores
    * @throws IllegalArgumentException with a message for the client; nothing has changed then
    */
   public synchronized NamedStore define(StoreDefinition definition, boolean isLoaded) {
@@ -369,7 +405,7 @@ public final class Stores {
     return store;
   }
 
-  /** Forgets a store, which has no keys. */
+  /** Removes a store's definition. The store must have no keys. */
   public synchronized void drop(int database) {
     NamedStore store = byDatabase[database];
     if (store != null) {
@@ -384,7 +420,7 @@ public final class Stores {
     onDrop = listener;
   }
 
-  /** Forgets all stores, which have no keys. */
+  /** Removes all store definitions. The stores must have no keys. */
   synchronized void clear() {
     Arrays.fill(byDatabase, 0, capacity, null);
     index();
@@ -405,15 +441,15 @@ public final class Stores {
 
   // ---- the disk tier
 
-  /** Null until a store has needed it. */
+  /** The disk tier, or null if no store has needed it yet. */
   public @Nullable Tier tier() {
     return tier;
   }
 
   /**
-   * The tier, opened if necessary, which takes about a second.
+   * Returns the disk tier, opening it if necessary, which takes about a second.
    *
-   * @throws TierException if that fails
+   * @throws TierException if it cannot be opened
    */
   public Tier openTier() {
     Tier open = tier;
@@ -429,18 +465,21 @@ public final class Stores {
     return open;
   }
 
-  /** Why the tier could not be opened or written at the last attempt; null if it could. */
+  /** Why the last attempt to open or write the disk tier failed, or null if it succeeded. */
   public @Nullable TierException tierFailure() {
     Tier open = tier;
     return open != null ? open.disk.writeFailure() : openFailure;
   }
 
-  /** Sets what gives the tier: the same at each call. */
+  /** Sets the supplier that opens the disk tier. It must return the same instance on each call. */
   public void setOpener(Supplier<Tier> value) {
     opener = value;
   }
 
-  /** Visits all that is on disk, also of the databases that are being loaded, without locks. */
+  /**
+   * Visits the on-disk part of every partition, including those of databases being loaded. Takes no
+   * locks.
+   */
   public void forEachCold(ColdVisitor visitor) {
     for (int first : List.of(0, capacity)) {
       for (int database = first; database < first + databases; database++) {
@@ -455,7 +494,7 @@ public final class Stores {
     }
   }
 
-  /** The engine to which all values go after each command, for tests. */
+  /** The storage engine to which tests force all values to move after each command. */
   public StoreOptions.Engine forcedEngine() {
     return forcedEngine;
   }
@@ -465,24 +504,30 @@ public final class Stores {
     isUsed = isUsed || engine != StoreOptions.Engine.MEMORY;
   }
 
-  /** Moves all values of a partition to disk; true if none is left. Its lock is held. */
+  /**
+   * Moves all values of a partition to disk, and returns true if none is left in memory. The caller
+   * holds the shard's lock.
+   */
   public boolean demoteAll(Partition partition, ColdKeys.Demotion how) {
     return partition.cold(openTier()).demoteAll(how) == 0;
   }
 
-  /** Records that keys pass between two databases. */
+  /** Records that keys are copied or moved between two databases. */
   public void share(int one, int other) {
     if (one != other) {
       sharing.addAll(List.of(one, other));
     }
   }
 
-  /** Whether the log may have commands that use both this database and another. */
+  /** Whether the append log may have commands that use both this database and another. */
   public boolean hasSharedKeys(int database) {
     return sharing.contains(database);
   }
 
-  /** Takes a partition's keys from an earlier run's tier, and returns how many there are. */
+  /**
+   * Restores a partition's keys from the disk tier of a previous server run, and returns their
+   * number.
+   */
   public synchronized int reopen(Tier from, int database, int shardIndex, long id) {
     if (database >= capacity) {
       throw new IllegalArgumentException("there is no database " + database);
@@ -501,12 +546,18 @@ public final class Stores {
     }
   }
 
-  /** Whether the keys of a database in the files are to be skipped. */
+  /**
+   * Whether a database was restored from the disk tier, so that its keys in the persistence files
+   * must be skipped.
+   */
   public boolean isReopened(int database) {
     return !reopened.isEmpty() && reopened.contains(database);
   }
 
-  /** Puts the keys from {@link #reopen} in their places, once the files have been loaded. */
+  /**
+   * Moves the keys restored by {@link #reopen} into the live databases, once the persistence files
+   * have been loaded.
+   */
   public void adoptReopened(Runnable ifAny) {
     boolean hasAny = !reopened.isEmpty();
     for (int database : reopened) {
@@ -517,7 +568,7 @@ public final class Stores {
           keyspace.shard(i).drop(capacity + database);
           Partition partition = keyspace.shard(i).partition(database);
           if (partition != null) {
-            partition.markConsumers(); // its values have not been read
+            partition.markConsumers(); // the values are unread, so assume stream consumers exist
           }
         }
       } finally {

@@ -14,10 +14,16 @@ public interface TypeRegistry {
 
   List<ObjectType> objectTypes();
 
-  /** The definitions in a module's data beside the keys; none if no module knows it. */
+  /**
+   * Reads catalog definitions from a module's auxiliary RDB data. Returns an empty list if no
+   * module recognizes the data.
+   */
   List<CatalogEntry> readAux(ModuleInput aux) throws IOException;
 
-  /** The type that reads a module value; null if there is none. */
+  /**
+   * Returns the object type that can load a module value with this type name and version, or null
+   * if there is none.
+   */
   default @Nullable ObjectType objectType(String moduleName, int version) {
     for (ObjectType type : objectTypes()) {
       if (type.moduleName().equals(moduleName)

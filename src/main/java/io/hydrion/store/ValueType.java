@@ -9,7 +9,7 @@ public enum ValueType {
   HASH(5, "hash"),
   STREAM(6, "stream"),
   ARRAY(7, "array"),
-  /** An {@link ObjectValue}, whose own type has the name. */
+  /** An {@link ObjectValue}. The name that TYPE reports comes from the object's own type. */
   OBJECT(8, "module");
 
   private static final ValueType[] BY_ID = new ValueType[16];

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** How a tool reaches a server, or any node of a cluster. */
+/** The command-line options for connecting to a server or to any node of a cluster. */
 public final class ConnectionOptions {
   @Option(
       names = {"-h", "--host"},
@@ -37,7 +37,7 @@ public final class ConnectionOptions {
     return own != null ? own : environment.get("REDISCLI_AUTH");
   }
 
-  /** What is wrong with the options; null: nothing. */
+  /** Returns an error message if the options are invalid, or null. */
   public @Nullable String validate() {
     if (port < 1 || port > 0xffff) {
       return "no port " + port;

@@ -28,7 +28,7 @@ import java.util.List;
 final class ReplyAggregator extends MessageToMessageDecoder<RedisMessage> {
   static final int DEPTH_MAX = 128;
 
-  /** What an element takes on the heap beside its bytes. */
+  /** The estimated heap overhead per reply element, excluding its content. */
   private static final int ELEMENT_BYTES = 32;
 
   enum Nil {

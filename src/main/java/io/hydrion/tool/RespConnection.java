@@ -27,16 +27,19 @@ import org.jspecify.annotations.Nullable;
  * belongs to one thread, but any may close it.
  */
 public final class RespConnection implements AutoCloseable {
-  /** For a connection that waits for replies as long as it takes. */
+  /** The timeout value that makes a connection wait for replies indefinitely. */
   public static final int NO_TIMEOUT = 0;
 
-  /** How long such a one may take to connect, or to write. */
+  /** The connect and write timeout for connections opened with {@link #NO_TIMEOUT}. */
   private static final int CONNECT_MILLIS = 60_000;
 
   private static final int PIPELINE_MAX = 1000;
   private static final int LINE_BYTES_MAX = 16 << 20;
 
-  /** A server that has replied more recently is taken to be there. */
+  /**
+   * If the server has replied within this time, {@link #isOpen} assumes that the connection is
+   * alive without probing it.
+   */
   private static final long IDLE_NANOS = 10_000_000;
 
   private final Network.Link link;
@@ -49,7 +52,8 @@ public final class RespConnection implements AutoCloseable {
   private int unanswered;
 
   /**
-   * @param isReplaced is asked while the server is silent; true ends the wait with an error
+   * @param isReplaced polled while the server is silent; returns true if a failover has replaced
+   *     the server, which aborts the wait with an error
    */
   public RespConnection(Network.Link opened, int timeoutMillis, BooleanSupplier isReplaced)
       throws IOException {
@@ -109,9 +113,9 @@ public final class RespConnection implements AutoCloseable {
   }
 
   /**
-   * Buffers a command whose reply is not wanted.
+   * Buffers a command whose reply will be discarded.
    *
-   * @throws IOException if an earlier one has failed
+   * @throws IOException if an earlier buffered command has failed
    */
   public void post(Object... arguments) throws IOException {
     if (unanswered == PIPELINE_MAX) {
@@ -124,7 +128,10 @@ public final class RespConnection implements AutoCloseable {
     unanswered++;
   }
 
-  /** Waits for all commands that have been posted, and fails if one has. */
+  /**
+   * Waits for the replies to all commands buffered by {@link #post}, and throws if any of them
+   * failed.
+   */
   public void sync() throws IOException {
     while (unanswered > 0) {
       nextReply();
@@ -143,7 +150,10 @@ public final class RespConnection implements AutoCloseable {
     };
   }
 
-  /** Buffers a command of byte arrays, payloads, and texts with a character for each byte. */
+  /**
+   * Buffers a command. Arguments may be byte arrays, RDB payloads, or strings with one character
+   * per byte.
+   */
   public void send(Object... words) throws IOException {
     wire.command(words.length);
     for (Object word : words) {
@@ -167,7 +177,7 @@ public final class RespConnection implements AutoCloseable {
   /**
    * Waits for the next reply or message. A failure closes the connection.
    *
-   * @throws ProtocolException if it is no RESP, or too large
+   * @throws ProtocolException if the reply is not valid RESP or is too large
    */
   public Object receive() throws IOException {
     try {
@@ -175,7 +185,7 @@ public final class RespConnection implements AutoCloseable {
         read();
       }
     } catch (IOException e) {
-      close(); // a late reply would be taken for the next one
+      close(); // a late reply would be mistaken for the next command's
       throw e instanceof SocketTimeoutException
           ? new IOException("no reply within " + timeoutMillis + " ms", e)
           : e;
@@ -196,12 +206,15 @@ public final class RespConnection implements AutoCloseable {
     }
   }
 
-  /** The bytes that follow, for the reply to PSYNC and what comes after it, which are no RESP. */
+  /**
+   * Gives raw access to the connection, for reading the PSYNC reply and the RDB transfer, which the
+   * RESP decoder cannot handle.
+   */
   public RespClient wire() {
     return wire;
   }
 
-  /** Whether the server has not closed the connection. It takes a millisecond to find out. */
+  /** Whether the server has kept the connection open. The check may block for a millisecond. */
   boolean isOpen() {
     try {
       if (System.nanoTime() - repliedNanos > IDLE_NANOS) {
@@ -209,7 +222,7 @@ public final class RespConnection implements AutoCloseable {
         try {
           read();
         } catch (SocketTimeoutException e) {
-          // It is silent, as it should be.
+          // A read timeout means that the connection is idle and still open.
         }
         link.setReadTimeout(timeoutMillis);
       }

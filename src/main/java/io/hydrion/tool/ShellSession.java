@@ -12,8 +12,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A user's login and database, kept across redirects and lost connections. A command is repeated
- * only after a redirect, so none runs twice. Words have a character for each byte.
+ * A CLI session that keeps the user's login and selected database across redirects and reconnects.
+ * A command is resent only after a redirect, so none runs twice. Arguments are strings with one
+ * character per byte.
  */
 public final class ShellSession implements AutoCloseable {
   private static final int REDIRECTS_MAX = 16;
@@ -29,9 +30,9 @@ public final class ShellSession implements AutoCloseable {
   private boolean isWatching;
 
   /**
-   * Connects with the first command.
+   * Creates a session, which connects when the first command runs.
    *
-   * @param credentials the arguments of AUTH, or none
+   * @param credentials the arguments of AUTH; empty for no login
    */
   public ShellSession(
       String host, int port, Network network, List<String> credentials, String database) {
@@ -42,10 +43,11 @@ public final class ShellSession implements AutoCloseable {
     this.database = database;
   }
 
-  /** Runs a command where its keys are, and returns the reply, which may be an error. */
+  /** Runs a command, following cluster redirects, and returns the reply, which may be an error. */
   public Object execute(List<String> words) throws IOException {
     Object reply = exchange(words);
-    // On another node, the command would run outside of its transaction.
+    // Do not follow redirects after MULTI or WATCH: on another node, the command would run outside
+    // its transaction.
     for (int i = 0; i < REDIRECTS_MAX && !isInMulti && !isWatching; i++) {
       Matcher redirect = REDIRECT.matcher(reply instanceof ReplyError e ? e.message() : "");
       if (!redirect.matches() || Integer.parseInt(redirect.group(3)) > 0xffff) {
@@ -98,12 +100,12 @@ public final class ShellSession implements AutoCloseable {
     }
   }
 
-  /** A text as a word: a character for each byte of its UTF-8. */
+  /** Converts text to a command argument: a string with one character per UTF-8 byte. */
   public static String bytes(String text) {
     return Bytes.string(Bytes.utf8(text));
   }
 
-  /** A word in upper case; "" beyond the last. */
+  /** Returns the argument at the index in upper case, or "" if there is none. */
   public static String word(List<String> words, int index) {
     return index < words.size() ? Bytes.upper(words.get(index)) : "";
   }

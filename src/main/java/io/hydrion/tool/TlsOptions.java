@@ -33,7 +33,10 @@ public final class TlsOptions {
 
   public TlsOptions() {}
 
-  /** For a second server, whose options have other names. */
+  /**
+   * Creates TLS options from explicit values, for a tool that connects to a second server with
+   * differently named options.
+   */
   public TlsOptions(
       boolean isOn, @Nullable Path authority, @Nullable Path certificate, @Nullable Path key) {
     this.isOn = isOn;
@@ -46,7 +49,7 @@ public final class TlsOptions {
     return isOn;
   }
 
-  /** What is wrong with the options; null: nothing. */
+  /** Returns an error message if the TLS options are invalid, or null. */
   public @Nullable String validate() {
     if (!isOn && (authority != null || certificate != null || key != null)) {
       return "--cacert, --cert and --key need --tls";
@@ -54,7 +57,10 @@ public final class TlsOptions {
     return (certificate == null) == (key == null) ? null : "--cert and --key need each other";
   }
 
-  /** For RESP. Any certificate of an authority that is named is accepted. */
+  /**
+   * Returns the network for RESP connections, with TLS if enabled. With {@code --cacert}, any
+   * certificate signed by that authority is accepted.
+   */
   public Network network() throws IOException {
     if (!isOn) {
       return new SocketNetwork();
@@ -77,7 +83,7 @@ public final class TlsOptions {
         });
   }
 
-  /** The certificate to present; null: none. */
+  /** Returns the key managers for the client certificate, or null if none was specified. */
   public @Nullable KeyManagerFactory keys() throws IOException {
     if (certificate == null || key == null) {
       return null;
@@ -86,7 +92,10 @@ public final class TlsOptions {
         .keyManagers();
   }
 
-  /** The authorities to trust; null: those of the JDK. */
+  /**
+   * Returns the trust managers for {@code --cacert}, or null to use the JDK's certificate
+   * authorities.
+   */
   public @Nullable TrustManagerFactory trust() throws IOException {
     return authority == null ? null : PeerVerifier.trusting(Authority.read(authority));
   }

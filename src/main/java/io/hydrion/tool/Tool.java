@@ -9,7 +9,10 @@ import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
-/** A subcommand; its options are annotated fields. */
+/**
+ * The base class of the {@code hydrion} subcommands. Options are declared as fields with picocli
+ * annotations.
+ */
 public abstract class Tool implements Callable<Integer> {
   protected final PrintStream out;
 
@@ -38,11 +41,11 @@ public abstract class Tool implements Callable<Integer> {
     return requireNonNull(spec);
   }
 
-  /** What is wrong with the options; null: nothing. */
+  /** Returns an error message if the options are invalid, or null. */
   protected @Nullable String validate() {
     return null;
   }
 
-  /** Does what the options say, and returns the exit status. */
+  /** Runs the tool and returns its exit status. */
   protected abstract int run();
 }

@@ -8,7 +8,8 @@ import java.net.SocketTimeoutException;
 import java.util.function.BooleanSupplier;
 
 /**
- * A connection that stops waiting for a silent server when it is interrupted, or there is no point.
+ * A connection that stops waiting for a silent server when the thread is interrupted or a failover
+ * has replaced the server.
  */
 final class WatchedLink implements Network.Link {
   private static final int POLL_MILLIS = 100;

@@ -1,7 +1,7 @@
 /**
- * What all tools stand on, also those of modules: {@code Tool}, their options, and {@code
- * RespConnection}, their one client. {@code ShellSession} adds redirects. Each belongs to one
- * thread.
+ * Shared code for all command-line tools, including those of modules: the base class {@code Tool},
+ * common options, and the client {@code RespConnection}. {@code ShellSession} adds cluster
+ * redirects. Each instance is confined to one thread.
  */
 @NullMarked
 package io.hydrion.tool;

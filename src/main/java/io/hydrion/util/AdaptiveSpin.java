@@ -10,11 +10,11 @@ import java.util.function.Predicate;
 public final class AdaptiveSpin {
   private static final boolean HAS_SEVERAL_CORES = Runtime.getRuntime().availableProcessors() > 1;
 
-  // A round takes 10 to 50 ns, depending on the processor.
+  // One spin iteration takes 10 to 50 ns, depending on the processor.
   private static final int ROUNDS_MIN = 128;
   private static final int ROUNDS_MAX = 2048;
 
-  /** A race loses an adjustment, which does no harm. */
+  /** The current spin limit. It is not synchronized, since a lost update is harmless. */
   private int rounds = ROUNDS_MAX;
 
   /** Repeats an attempt on a lock until it succeeds; false when the caller should park instead. */

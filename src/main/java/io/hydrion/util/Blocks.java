@@ -5,12 +5,12 @@ import java.nio.ByteBuffer;
 import java.util.Objects;
 
 /**
- * The accessors of {@link Buffers} again, only for the blocks of the store.
+ * A copy of the accessors of {@link Buffers}, used only for the store's memory blocks.
  *
- * <p>The compiler profiles each branch once for all its callers. {@link Buffers} sees both native
- * memory and the heap, so it has to tell them apart at each access. A server's blocks are all of
- * one kind, so here the compiler drops the other branch, and checks a buffer once for many
- * accesses.
+ * <p>The JIT compiler keeps one branch profile for all callers of a method. {@link Buffers} sees
+ * both native and heap memory, so it must distinguish them on each access. A server's blocks are
+ * all of one kind, so here the JIT compiler drops the other branch, and checks a buffer once for
+ * many accesses.
  */
 public final class Blocks {
   private static final Class<?> DIRECT = ByteBuffer.allocateDirect(0).getClass();

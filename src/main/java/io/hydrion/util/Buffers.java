@@ -17,7 +17,9 @@ public final class Buffers {
   /*
    * A direct buffer's own methods check its session, order and mode at each access, which makes
    * commands a sixth to a third slower (decision 3). Where the JVM allows it, only the bounds are
-   * checked here. So the caller must keep a direct buffer alive, and writable; slabs are for good. The accessors have at most 35 bytes of code, so that the compiler inlines them anywhere.
+   * checked here. So the caller must keep a direct buffer alive, and writable; slabs are never
+   * freed. The accessors have at most 35 bytes of bytecode, so that the JIT compiler inlines them
+   * anywhere.
    */
   static final boolean HAS_RAW_ACCESS =
       PlatformDependent.hasUnsafe()
@@ -109,7 +111,7 @@ public final class Buffers {
     }
   }
 
-  /** Two bytes as an unsigned number. */
+  /** Reads two bytes as an unsigned number. */
   public static int getShort(ByteBuffer a, int at) {
     return isRaw(a)
         ? PlatformDependent.getShort(address(a, at, Short.BYTES)) & 0xffff
@@ -153,7 +155,7 @@ public final class Buffers {
     }
   }
 
-  /** A range as a new array. */
+  /** Copies a range of a buffer into a new array. */
   public static byte[] copy(ByteBuffer a, int off, int len) {
     byte[] out = new byte[len];
     a.get(off, out);
@@ -175,7 +177,8 @@ public final class Buffers {
     for (; at < end; at++) {
       put(a, at, value);
     }
-    for (int n; at < to; at += n) { // the rest is copied from the start, which stays in the cache
+    // Fill the rest by copying from the already filled start, which stays in the CPU cache.
+    for (int n; at < to; at += n) {
       n = Math.min(Math.min(at - from, 32 * FILLED_MIN), to - at);
       copy(a, from, a, at, n);
     }
@@ -190,7 +193,7 @@ public final class Buffers {
         : mismatch(a, ao, b, bo, n) < 0;
   }
 
-  /** As above, for the key of a look-up. */
+  /** Whether {@code n} bytes of a buffer equal those of an array. Optimized for key lookups. */
   public static boolean equal(ByteBuffer a, int ao, byte[] b, int bo, int n) {
     if (n < 8 && ao <= a.limit() - 8 && bo <= b.length - 8) {
       return Long.numberOfTrailingZeros(getLong(a, ao) ^ Bytes.getLong(b, bo)) >>> 3 >= n;
@@ -215,7 +218,7 @@ public final class Buffers {
     return i < 0 ? an - bn : Byte.compareUnsigned(get(a, ao + i), get(b, bo + i));
   }
 
-  /** After how many bytes two ranges differ; -1 if they do not. */
+  /** Returns the index of the first byte at which two ranges differ, or -1 if they are equal. */
   private static int mismatch(ByteBuffer a, int ao, ByteBuffer b, int bo, int n) {
     if (n > SHORT_MAX) {
       return a.slice(ao, n).mismatch(b.slice(bo, n));
@@ -244,7 +247,10 @@ public final class Buffers {
     return Bytes.string(copy(a, off, len));
   }
 
-  /** See {@link Bytes#isLong}. */
+  /**
+   * Whether the range is a signed 64-bit integer in canonical decimal form. See {@link
+   * Bytes#isLong}.
+   */
   public static boolean isLong(ByteBuffer a, int off, int len) {
     if (len == 0 || len > Bytes.LONG_TEXT_MAX) {
       return false;
@@ -276,7 +282,10 @@ public final class Buffers {
     return negative ? -value : value;
   }
 
-  /** See {@link Bytes#putDecimal}. */
+  /**
+   * Writes a number in decimal, and returns the offset after its last digit. See {@link
+   * Bytes#putDecimal}.
+   */
   public static int putDecimal(ByteBuffer a, int at, long value) {
     int end = at + Bytes.decimalLength(value);
     if (value < 0) {

@@ -2,12 +2,15 @@ package io.hydrion.util;
 
 import java.nio.ByteBuffer;
 
-/** Several ranges of bytes, by number. */
+/** An indexed sequence of byte ranges, such as a command's arguments. */
 public interface ByteRanges {
-  /** The array that contains a range. For a large one that may be a copy. */
+  /** The array that contains the i-th range. For a large range, it may be a copy. */
   byte[] bytes(int i);
 
-  /** The buffer that contains a range, at the same offset; never a copy. */
+  /**
+   * The buffer that contains the i-th range, at the same offset as in {@link #bytes}. It is never a
+   * copy.
+   */
   default ByteBuffer buffer(int i) {
     return ByteBuffer.wrap(bytes(i));
   }

@@ -45,7 +45,7 @@ public final class Bytes {
     INT.set(a, at, value);
   }
 
-  /** Two bytes as an unsigned number. */
+  /** Reads two bytes as an unsigned number. */
   public static int getShort(byte[] a, int at) {
     return (short) SHORT.get(a, at) & 0xffff;
   }
@@ -84,7 +84,7 @@ public final class Bytes {
     for (; i + 8 <= to; i += 8) {
       long x = getLong(a, i) ^ pattern;
       long zeros = x - 0x0101010101010101L & ~x & 0x8080808080808080L;
-      if (zeros != 0) { // the lowest mark belongs to the first zero byte
+      if (zeros != 0) { // The lowest set bit marks the first matching byte.
         return i + (Long.numberOfTrailingZeros(zeros) >>> 3);
       }
     }
@@ -131,7 +131,7 @@ public final class Bytes {
     return string(a, 0, a.length);
   }
 
-  /** Two arrays one behind the other. */
+  /** Concatenates two arrays. */
   public static byte[] concat(byte[] a, byte[] b) {
     byte[] both = Arrays.copyOf(a, a.length + b.length);
     System.arraycopy(b, 0, both, a.length, b.length);
@@ -194,7 +194,8 @@ public final class Bytes {
     if (value < 0) {
       return value == Long.MIN_VALUE ? 20 : 1 + decimalLength(-value);
     }
-    int least = (Long.SIZE - Long.numberOfLeadingZeros(value)) * 1233 >>> 12; // times log10(2)
+    // 1233 / 4096 approximates log10(2).
+    int least = (Long.SIZE - Long.numberOfLeadingZeros(value)) * 1233 >>> 12;
     return (value | 1) < POWERS_OF_TEN[least] ? least : least + 1;
   }
 
@@ -251,7 +252,7 @@ public final class Bytes {
         && (Long.compareUnsigned(value, TENTH) > 0 || (value == TENTH && digit > 5));
   }
 
-  /** The start of the digits of an unsigned number. */
+  /** Skips leading white space and a sign, and returns the offset of the first digit. */
   private static int digits(byte[] a, int from, int end) {
     int i = from;
     while (i < end && (a[i] == ' ' || (a[i] >= '\t' && a[i] <= '\r'))) {
@@ -260,7 +261,7 @@ public final class Bytes {
     return i < end && (a[i] == '-' || a[i] == '+') ? i + 1 : i;
   }
 
-  /** The number in a range that {@link #isUnsigned}. */
+  /** Parses an unsigned number from a range for which {@link #isUnsigned} is true. */
   public static long parseUnsigned(byte[] a, int off, int len) {
     int end = off + len;
     int first = digits(a, off, end);
@@ -315,7 +316,7 @@ public final class Bytes {
     return changeCase(text, 'A', 'Z');
   }
 
-  /** As {@link #lower(String)}, to upper case. */
+  /** Converts the ASCII letters of a text to upper case; see {@link #lower(String)}. */
   public static String upper(String text) {
     return changeCase(text, 'a', 'z');
   }

@@ -6,7 +6,7 @@ package io.hydrion.util;
  * layout and the hashes.
  */
 public abstract class CuckooTable {
-  /** The first bucket for a hash. */
+  /** The first of the two candidate buckets for a hash. */
   protected abstract long bucket(long hash);
 
   /** The other bucket of a fingerprint, given one of its two. */
@@ -15,7 +15,7 @@ public abstract class CuckooTable {
   /** The first slot of a bucket that holds a fingerprint; -1: none. */
   protected abstract int find(long bucket, int fingerprint);
 
-  /** Returns the fingerprint that was there. */
+  /** Stores a fingerprint in a bucket's slot, and returns the previous fingerprint. */
   protected abstract int swap(long bucket, int slot, int fingerprint);
 
   /** The slot to empty in a step of {@link #displace}; always the same for the same arguments. */

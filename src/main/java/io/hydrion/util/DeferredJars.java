@@ -15,7 +15,10 @@ public final class DeferredJars {
 
   private DeferredJars() {}
 
-  /** Adds them to the class path, once; without the launcher, it does nothing. */
+  /**
+   * Adds the deferred libraries to the class path, once. Does nothing if the server was not started
+   * by the launcher.
+   */
   public static synchronized void load() {
     String folder = System.getProperty(FOLDER);
     if (folder == null) {

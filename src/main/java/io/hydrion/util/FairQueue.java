@@ -11,7 +11,10 @@ import org.jspecify.annotations.Nullable;
  * and an address: users are served round-robin, and so are the addresses of each. Not thread-safe.
  */
 public final class FairQueue<T> {
-  /** The one whose turn it is comes first. An element is a flow of its own, and its key. */
+  /**
+   * The child flows in round-robin order, with the next one to be served first. Each element is a
+   * leaf flow, keyed by the element itself.
+   */
   private final SequencedMap<Object, FairQueue<T>> flows = new LinkedHashMap<>();
 
   private final @Nullable T element;
@@ -32,12 +35,15 @@ public final class FairQueue<T> {
     queue.flows.put(added, new FairQueue<>(added));
   }
 
-  /** The element whose turn it is; null when there is none. */
+  /** Returns the next element in round-robin order, or null if the queue is empty. */
   public @Nullable T peek() {
     return flows.isEmpty() ? element : flows.firstEntry().getValue().peek();
   }
 
-  /** As {@link #peek}, but removes the element, which ends the turn of its flow. */
+  /**
+   * Like {@link #peek}, but removes the element and moves its flow to the back of the round-robin
+   * order.
+   */
   public @Nullable T poll() {
     Map.Entry<Object, FairQueue<T>> first = flows.pollFirstEntry();
     if (first == null) {
@@ -50,7 +56,9 @@ public final class FairQueue<T> {
     return polled;
   }
 
-  /** Removes an element, if it is there. Its flow keeps its place. */
+  /**
+   * Removes an element if present, without changing its flow's position in the round-robin order.
+   */
   public void remove(List<?> flow, T removed) {
     if (flow.isEmpty()) {
       flows.remove(removed);

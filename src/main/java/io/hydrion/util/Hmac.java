@@ -8,7 +8,7 @@ import javax.crypto.spec.SecretKeySpec;
 public final class Hmac {
   private Hmac() {}
 
-  /** The key must not be empty. */
+  /** Creates an HMAC-SHA256 instance. The key must not be empty. */
   public static Mac sha256(byte[] key) {
     try {
       Mac mac = Mac.getInstance("HmacSHA256");

@@ -12,19 +12,19 @@ import java.util.List;
 public final class NameBatch implements Iterable<byte[]> {
   private static final int BYTES_MAX = 1 << 20;
 
-  /** An array's header, and the reference to it. */
+  /** The memory overhead per name: an array header and the reference to it. */
   private static final int NAME_BYTES = 24;
 
   private final List<byte[]> names = new ArrayList<>();
   private long bytes;
   private boolean overflowed;
 
-  /** About what a list takes for the copy of a name of this length, in bytes. */
+  /** The estimated heap bytes for keeping a copy of a name of this length in a list. */
   public static long bytesOf(int length) {
     return (long) length + NAME_BYTES;
   }
 
-  /** Copies a name, unless there is no memory for it. */
+  /** Adds a copy of a name, unless the batch has reached its byte limit. */
   public void add(ByteBuffer a, int off, int len) {
     if (!names.isEmpty() && bytes + len > BYTES_MAX) {
       overflowed = true;
@@ -34,7 +34,7 @@ public final class NameBatch implements Iterable<byte[]> {
     }
   }
 
-  /** Whether a name has been left out. */
+  /** Whether a name was dropped because the batch was full. */
   public boolean hasOverflowed() {
     return overflowed;
   }

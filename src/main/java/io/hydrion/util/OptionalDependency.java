@@ -1,6 +1,9 @@
 package io.hydrion.util;
 
-/** What an application adds to the library for a part that a plain cache does without. */
+/**
+ * The optional dependencies that an application embedding Hydrion must add for features beyond a
+ * plain cache.
+ */
 public enum OptionalDependency {
   HTTP,
   SQL,
@@ -13,7 +16,9 @@ public enum OptionalDependency {
   SNAPPY,
   BROTLI;
 
-  /** One line that says what to add, for Gradle and for Maven. */
+  /**
+   * Returns a one-line message that tells Gradle and Maven users which dependency a feature needs.
+   */
   public String neededBy(String feature) {
     String coordinates = Version.property(name());
     String[] parts = coordinates.split(":", -1);

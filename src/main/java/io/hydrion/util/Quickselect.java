@@ -9,10 +9,11 @@ public final class Quickselect {
   private Quickselect() {}
 
   /**
-   * Puts the key that belongs at a position there, and no smaller one behind it. The pivots are
-   * random, so no input is slow; the result does not depend on them.
+   * Moves the key that would be at index {@code wanted} in sorted order to that index, with no
+   * smaller key after it. Pivots are random, so no input is slow; the result does not depend on
+   * them.
    *
-   * @param check is called before each long pass, and may throw
+   * @param check called before each long pass, and may throw
    */
   public static void select(long[] keys, int from, int to, int wanted, Runnable check) {
     int start = from;
@@ -27,7 +28,7 @@ public final class Quickselect {
         end = below;
       } else if (below > start) {
         start = below;
-      } else { // the pivot is the smallest key, and there may be many like it
+      } else { // The pivot is the smallest key, so skip all its duplicates in one pass.
         start = pivot == Long.MAX_VALUE ? end : partition(keys, start, end, pivot + 1);
         if (wanted < start) {
           return;

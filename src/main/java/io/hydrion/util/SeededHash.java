@@ -6,7 +6,7 @@ import java.security.SecureRandom;
 /**
  * A keyed 64-bit hash of byte ranges for tables in memory: each word is folded in by a 64×64→128
  * bit multiplication, as wyhash does. The seed is secret, so that nobody can choose keys that
- * collide. Whoever stores a hash must notice when this function changes.
+ * collide. Code that persists these hashes must detect changes to this function.
  */
 public final class SeededHash {
   private static final long P0 = 0xa0761d6478bd642fL;
@@ -22,19 +22,20 @@ public final class SeededHash {
     return SEEDS.nextLong();
   }
 
-  /** The hash with a seed that all tables of this process may share. */
+  /** Hashes an array with the process-wide secret seed. */
   public static long of(byte[] a) {
     return of(a, 0, a.length, PROCESS_SEED);
   }
 
-  /** The hash of a number, with that seed. */
+  /** Hashes a number with the process-wide secret seed. */
   public static long of(long value) {
     return fold(fold(value ^ PROCESS_SEED, P0), P1);
   }
 
   public static long of(byte[] a, int off, int len, long seed) {
-    // Both factors get a secret, so no input makes one zero. The secrets have no known difference,
-    // so no input swaps the factors either.
+    // Both factors of each multiplication are XORed with a secret, so an attacker cannot make one
+    // zero. The difference between the secrets is unknown, so an attacker cannot swap the factors
+    // either.
     long h = seed ^ P0;
     long secret = fold(h, seed ^ P1);
     int i = off;
@@ -60,7 +61,7 @@ public final class SeededHash {
     return fold(P1 ^ len, fold(x ^ secret, y ^ h));
   }
 
-  /** As above, with the same result. */
+  /** Hashes a range of a buffer. The result is the same as for an array with the same bytes. */
   public static long of(ByteBuffer a, int off, int len, long seed) {
     if (a.hasArray()) {
       return of(a.array(), a.arrayOffset() + off, len, seed);

@@ -7,7 +7,7 @@ package io.hydrion.util;
 public final class Slots {
   public static final int COUNT = 16384;
 
-  /** Four tables, to process four bytes per step ("slicing by four"). */
+  /** Four CRC16 lookup tables, to process four bytes per step ("slicing by four"). */
   private static final char[][] TABLE = new char[4][256];
 
   static {

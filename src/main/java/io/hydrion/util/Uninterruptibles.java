@@ -4,13 +4,13 @@ package io.hydrion.util;
 public final class Uninterruptibles {
   private Uninterruptibles() {}
 
-  /** A wait. */
+  /** A blocking operation that may be interrupted. */
   @FunctionalInterface
   public interface Wait {
     void run() throws InterruptedException;
   }
 
-  /** A wait for a result. */
+  /** A blocking operation that returns a result and may be interrupted. */
   @FunctionalInterface
   public interface WaitFor<T> {
     T get() throws InterruptedException;

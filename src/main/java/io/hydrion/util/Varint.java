@@ -3,8 +3,8 @@ package io.hydrion.util;
 import java.nio.ByteBuffer;
 
 /**
- * Lengths in as few bytes as they need: seven bits a byte, the lowest first, the top bit set in all
- * but the last. None is negative or takes more than five bytes.
+ * Variable-length encoding of lengths: seven bits per byte, lowest first, with the top bit set in
+ * all but the last byte. Values are never negative and take at most five bytes.
  */
 public final class Varint {
   private Varint() {}

@@ -7,7 +7,7 @@ import java.util.Properties;
 
 /** The version of this build. */
 public final class Version {
-  /** The version of Redis that the server behaves like, and says it is where Redis says so. */
+  /** The Redis version that the server emulates, and reports wherever Redis reports its version. */
   public static final String REDIS = "8.0.6";
 
   private static final Properties BUILD = read();
@@ -15,7 +15,7 @@ public final class Version {
 
   private Version() {}
 
-  /** Formatted like {@code 0.1.0}. */
+  /** Returns Hydrion's version, such as {@code 0.1.0}. */
   public static String text() {
     return TEXT;
   }

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /** Memory outside the Java heap, from mmap(2) and madvise(2). */
 @SuppressWarnings("restricted")
 public final class NativeMemory {
-  /** These have the constants below. */
+  /** The CPU architectures for which this class's mmap and madvise constants are valid. */
   private static final Set<String> ARCHITECTURES = Set.of("amd64", "aarch64");
 
   private static final int PROT_READ_WRITE = 0x3;
@@ -27,7 +27,10 @@ public final class NativeMemory {
 
   private NativeMemory() {}
 
-  /** Returns null unless this is Linux, and the JVM allows native access. */
+  /**
+   * Returns the native memory provider, or null unless this is Linux on a supported CPU and the JVM
+   * allows native access.
+   */
   public static @Nullable VirtualMemory open() {
     boolean isPossible =
         System.getProperty("os.name").equals("Linux")
@@ -46,8 +49,8 @@ public final class NativeMemory {
         return null;
       }
       long start = mapped + HUGE_PAGE - 1 & -HUGE_PAGE;
-      // Records lie all over it: with small pages most look-ups miss the TLB as well. A server with
-      // little data does without, and so takes less memory.
+      // Use huge pages: records are scattered, so most lookups would miss the TLB with small pages.
+      // The first 2 MiB are excluded, so that a server with little data uses less memory.
       advise(start + HUGE_PAGE, start + bytes, MADV_HUGEPAGE);
       return MemorySegment.ofAddress(start).reinterpret(bytes).asByteBuffer();
     }
@@ -56,13 +59,17 @@ public final class NativeMemory {
     public void discard(ByteBuffer reserved, int offset, int length) {
       long from = MemorySegment.ofBuffer(reserved).address() + offset;
       long to = from + length;
-      // The kernel would fill the holes of a huge page again, in the background.
+      // Disable huge pages at the edges of the range, or the kernel would refill the discarded
+      // parts in the background.
       advise(from & -HUGE_PAGE, from + HUGE_PAGE - 1 & -HUGE_PAGE, MADV_NOHUGEPAGE);
       advise(to & -HUGE_PAGE, to + HUGE_PAGE - 1 & -HUGE_PAGE, MADV_NOHUGEPAGE);
       advise(from + Libc.PAGE_BYTES - 1 & -Libc.PAGE_BYTES, to & -Libc.PAGE_BYTES, MADV_DONTNEED);
     }
 
-    /** It is only advice: a kernel without huge pages refuses some, for example. */
+    /**
+     * Calls madvise and ignores failures. A kernel without huge pages rejects some advice, for
+     * example.
+     */
     private static void advise(long from, long to, int advice) {
       if (from < to) {
         long _ = Libc.call(Libc.MADVISE, from, to - from, advice, 0);
@@ -70,11 +77,11 @@ public final class NativeMemory {
     }
   }
 
-  /** Loaded at the first use. */
+  /** The libc function bindings, loaded on first use. */
   private static final class Libc {
     /**
-     * One signature serves all three functions, since each further one delays the start. Their
-     * arguments travel in registers, where those that a function lacks do no harm.
+     * One downcall handle serves mmap, madvise and getpagesize, because each additional signature
+     * slows startup. Arguments are passed in registers, so extra ones are harmless.
      */
     private static final MethodHandle FUNCTION =
         Linker.nativeLinker()

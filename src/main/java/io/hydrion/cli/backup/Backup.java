@@ -24,11 +24,11 @@ import org.jspecify.annotations.Nullable;
 /** Writes the keys, indexes, functions, users and events of a running deployment into a folder. */
 public final class Backup {
   /*
-   * Each primary sends a full sync, as to a replica. Its answer to PSYNC follows the moment of its
-   * snapshot. So if no node's view of the cluster has changed between asking the first and the
-   * answer of the last, each slot was whole in the snapshot of its owner, whatever happens while
-   * the files arrive. Events are read after the keys, so with events the slots must stay to the end.
-   * Moves are paused meanwhile; a failover or an operator can still change the slots.
+   * Each primary sends a full sync, as it would to a replica, and replies to PSYNC after taking its
+   * snapshot. So if no node's view of the cluster changes between the first request and the last
+   * reply, every slot is complete in its owner's snapshot, whatever happens during the download.
+   * Events are read after the keys, so a backup with events needs stable slots until the end. Slot
+   * migrations are paused meanwhile, but a failover or an operator can still reassign slots.
    */
   private static final String USERS = "users.acl";
   private static final long PAUSE_MILLIS = 2000;
@@ -45,8 +45,10 @@ public final class Backup {
   private volatile boolean hasEvents;
 
   /**
-   * @param contents {@code disk}, or the same with encryption
-   * @param allowsPlaintext whether a server that encrypts its files may have a backup that is not
+   * @param contents the disk for the data files: {@code disk} itself, or an encrypting wrapper
+   *     around it
+   * @param allowsPlaintext whether to allow an unencrypted backup of a server that encrypts its
+   *     files
    */
   public Backup(
       Deployment source,
@@ -66,13 +68,14 @@ public final class Backup {
   /**
    * Returns when the backup is on the disk and has been read back. A failure leaves no files.
    *
-   * @param attempts how often to begin, if connections break or the cluster changes
+   * @param attempts the maximum number of attempts, in case connections break or the cluster
+   *     changes
    */
   public void run(int attempts) throws IOException {
     if (!disk.list(folder).isEmpty()) {
       throw new TransferException(folder + " is not empty");
     }
-    source.map(); // a wrong address is not worth another attempt
+    source.map(); // fail at once on a wrong address, without retries
     disk.createDirectory(folder);
     for (int attempt = 1; ; attempt++) {
       try (MovePause pause = new MovePause(source, progress)) {
@@ -156,7 +159,10 @@ public final class Backup {
     }
   }
 
-  /** Checks that each primary has the slots that it should, and returns their epochs. */
+  /**
+   * Checks that each primary still owns the expected slots, and returns each primary's current
+   * cluster epoch.
+   */
   private static List<String> epochs(CommandRouter control) throws IOException {
     List<String> epochs = new ArrayList<>();
     for (Member node :
@@ -173,7 +179,10 @@ public final class Backup {
     return epochs;
   }
 
-  /** Receives all files side by side; the first failure ends the others. */
+  /**
+   * Downloads the RDB files of all primaries in parallel. The first failure cancels the other
+   * downloads.
+   */
   private List<ShardFile> download(CommandRouter syncs) throws IOException {
     List<Member> nodes = syncs.map().primaries();
     List<NodeClient> clients = syncs.primaries();
@@ -284,7 +293,10 @@ public final class Backup {
         });
   }
 
-  /** Marks a failure as one of the disk, which another attempt would not mend. */
+  /**
+   * Runs a disk operation and wraps its failure in a {@link TransferException}, so that the backup
+   * is not retried.
+   */
   private <T> T onDisk(DiskStep<T> step) throws TransferException {
     try {
       return step.run();

@@ -20,15 +20,15 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends commands in pipelines to the primaries of their slots, and follows slots that move. No
- * command runs twice: a connection that breaks is a failure. Belongs to one thread.
+ * Pipelines commands to the primaries that own their slots, and follows slot migrations. A broken
+ * connection is a failure and is not retried, so no command runs twice. Not thread-safe.
  */
 final class CommandRouter implements Closeable {
   private static final int COMMANDS_MAX = 1000;
   private static final int BYTES_MAX = 1 << 20;
   private static final int SCAN_COUNT = 100;
 
-  /** A command that is turned away is tried for a minute. */
+  /** The retry limit for a temporarily rejected command, which amounts to about one minute. */
   private static final int ATTEMPTS_MAX = 600;
 
   private static final int PAUSE_MILLIS = 100;
@@ -39,9 +39,12 @@ final class CommandRouter implements Closeable {
   }
 
   /**
-   * @param isOrdered whether it must not overtake earlier commands of its slot
-   * @param expected the beginning of the error that is no failure; null: each is one
-   * @param onReply gets the reply, unless that is a failure
+   * A queued command.
+   *
+   * @param isOrdered whether it must not overtake earlier commands for the same slot
+   * @param expected the prefix of an error reply that counts as success; null if every error is a
+   *     failure
+   * @param onReply receives the reply, unless the command failed
    */
   record Command(
       int database,
@@ -55,7 +58,7 @@ final class CommandRouter implements Closeable {
     }
   }
 
-  /** Stands for a SELECT among the commands that have been sent. */
+  /** The placeholder for a SELECT in the list of commands that await a reply. */
   private static final Command SELECT =
       new Command(0, -1, false, new Object[] {"SELECT"}, null, r -> {});
 
@@ -66,7 +69,7 @@ final class CommandRouter implements Closeable {
   private List<Command> batch = new ArrayList<>();
   private long batchBytes;
 
-  /** The databases beside 0 that are known to exist. */
+  /** The databases other than 0 that are known to exist on the servers. */
   private final BitSet databases = new BitSet();
 
   CommandRouter(Deployment deployment, ShardMap map) {
@@ -93,7 +96,7 @@ final class CommandRouter implements Closeable {
     return client;
   }
 
-  /** The connections to all primaries, once all commands so far have run. */
+  /** Flushes the queued commands and returns the connections to all primaries. */
   List<NodeClient> primaries() throws IOException {
     flush();
     List<NodeClient> all = new ArrayList<>();
@@ -103,7 +106,7 @@ final class CommandRouter implements Closeable {
     return all;
   }
 
-  /** Fails unless there is such a database. */
+  /** Throws unless the given database exists on all primaries. */
   void requireDatabase(int database) throws IOException {
     if (database > 0 && !databases.get(database)) {
       for (NodeClient client : primaries()) {
@@ -118,18 +121,21 @@ final class CommandRouter implements Closeable {
     }
   }
 
-  /** Adds a write that keeps its place among those of its slot. */
+  /** Queues a write that must stay in order with the other writes to its slot. */
   void write(int database, int slot, Object... words) throws IOException {
     add(new Command(database, slot, true, words, null, reply -> {}));
   }
 
-  /** Adds a command on one key whose order does not matter. */
+  /** Queues a single-key command that may be reordered. */
   void add(int database, byte[] key, Consumer<@Nullable Object> onReply, Object... words)
       throws IOException {
     add(new Command(database, ShardMap.slot(key), false, words, null, onReply));
   }
 
-  /** As above, but an error that begins as expected counts as a reply. */
+  /**
+   * Queues a single-key command that may be reordered. An error that starts with {@code expected}
+   * is passed to {@code onReply} instead of causing a failure.
+   */
   void attempt(
       int database,
       byte[] key,
@@ -152,7 +158,7 @@ final class CommandRouter implements Closeable {
     }
   }
 
-  /** Returns when all commands that were added have run. */
+  /** Sends all queued commands and waits until they have run. */
   void flush() throws IOException {
     List<Command> left = batch;
     batch = new ArrayList<>();
@@ -166,7 +172,7 @@ final class CommandRouter implements Closeable {
       }
       for (IOException refusal : refusals) {
         if (refusal instanceof TransferException) {
-          throw refusal; // only now, so that nothing runs after the tool has ended
+          throw refusal; // thrown after all replies are read, so no command outlives the tool
         }
       }
       if (!refusals.isEmpty()) {
@@ -200,7 +206,7 @@ final class CommandRouter implements Closeable {
     return sent;
   }
 
-  /** Reads all replies, and collects the commands that were turned away, and why. */
+  /** Reads all replies, and collects the rejected commands and their errors. */
   private static void receive(
       NodeClient client, List<Command> sent, List<Command> turnedAway, List<IOException> refusals)
       throws IOException {
@@ -232,7 +238,10 @@ final class CommandRouter implements Closeable {
         .collect(Collectors.joining(" "));
   }
 
-  /** Waits a moment and reads the map again, or throws the refusal after too many attempts. */
+  /**
+   * Pauses briefly and refreshes the slot map before a retry, or throws {@code refusal} after too
+   * many attempts.
+   */
   void awaitRetry(int attempt, IOException refusal) throws IOException {
     if (attempt >= ATTEMPTS_MAX) {
       throw refusal;
@@ -241,7 +250,10 @@ final class CommandRouter implements Closeable {
     map = deployment.map();
   }
 
-  /** Keeps idle connections open, and drops those that have broken with nothing on its way. */
+  /**
+   * Pings idle connections to keep them open, and drops any that broke while no command was in
+   * flight.
+   */
   void ping() throws IOException {
     flush();
     clients
@@ -267,7 +279,7 @@ final class CommandRouter implements Closeable {
     return used;
   }
 
-  /** Passes on the keys of a database, a few at a time. */
+  /** Scans a database on all primaries and passes its keys to the handler in small batches. */
   void scan(int database, Handler<List<byte[]>> keys) throws IOException {
     for (NodeClient client : primaries()) {
       String cursor = "0";
@@ -280,7 +292,7 @@ final class CommandRouter implements Closeable {
     }
   }
 
-  /** Closes the connections; any thread. */
+  /** Closes all connections. May be called from any thread. */
   @Override
   public void close() {
     clients.values().forEach(NodeClient::close);

@@ -7,7 +7,7 @@ import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.util.Arrays;
 
-/** Splits the bytes that are written to it into commands. Belongs to one thread. */
+/** An output that parses the RESP bytes written to it into commands. Not thread-safe. */
 final class CommandSplitter implements Disk.Output {
   private static final int KEPT_MAX = 1 << 20;
   private static final int BUFFER_MAX = Integer.MAX_VALUE - 64;
@@ -16,7 +16,7 @@ final class CommandSplitter implements Disk.Output {
   private final RespDecoder decoder = new RespDecoder();
   private final CommandBatch batch = new CommandBatch();
 
-  /** The beginning of the next command. */
+  /** The bytes received so far of the next, still incomplete command. */
   private byte[] buffer = Bytes.EMPTY;
 
   private int end;
@@ -66,7 +66,7 @@ final class CommandSplitter implements Disk.Output {
     return words;
   }
 
-  /** The bytes of the commands that have been passed on. */
+  /** The total size in bytes of the commands passed to the handler so far. */
   @Override
   public long size() {
     return passed;

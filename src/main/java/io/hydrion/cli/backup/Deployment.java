@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 public final class Deployment {
   private static final int TIMEOUT_MILLIS = 60_000;
 
-  /** How long a node may take to send its map, if there are others to ask. */
+  /** The timeout for fetching the slot map from a node when other nodes could be asked instead. */
   private static final int MAP_MILLIS = 5000;
 
   private final Network network;
@@ -24,14 +24,17 @@ public final class Deployment {
   private final Member named;
   private final SentinelOptions sentinel;
 
-  /** The node that has last sent its map, or else the one that was named. */
+  /**
+   * The node that most recently supplied the slot map; initially the node that the user specified.
+   */
   private volatile Member informant;
 
-  /** Who to ask when that one is gone. */
+  /** The nodes to ask for the slot map if {@link #informant} is unreachable. */
   private volatile List<Member> known = List.of();
 
   /**
-   * @param host and port: of any node, or of a Sentinel
+   * @param host the host of any node of the deployment, or of a Sentinel
+   * @param port the port of that node or Sentinel
    */
   public Deployment(
       Network network, String host, int port, @Nullable String user, @Nullable String password) {
@@ -58,12 +61,15 @@ public final class Deployment {
         options.network(), options.host, options.port, options.user, options.password);
   }
 
-  /** The user that it logs in as, with a character for each byte. */
+  /** The user name for logging in, as a string with one character per UTF-8 byte. */
   String user() {
     return user == null ? "default" : Bytes.string(Bytes.utf8(user));
   }
 
-  /** A connection that stops waiting for its node once the cluster has replaced that. */
+  /**
+   * Connects to a node. The connection stops waiting for replies once a failover has replaced the
+   * node.
+   */
   NodeClient connect(Member node) throws IOException {
     return connect(node, TIMEOUT_MILLIS, () -> isReplaced(node));
   }
@@ -103,16 +109,16 @@ public final class Deployment {
           .stream()
           .anyMatch(now -> now.id().equals(node.id()) && now.hasFailed() && now.slots().isEmpty());
     } catch (IOException e) {
-      return false; // nobody can tell
+      return false; // no other node is reachable to confirm a failover
     }
   }
 
-  /** Asks for the current nodes. */
+  /** Fetches the deployment's current nodes and slot assignment. */
   ShardMap map() throws IOException {
     return map(Stream.concat(Stream.of(informant), known.stream()).toList());
   }
 
-  /** The map of the first node that answers. */
+  /** Returns the slot map from the first candidate node that answers. */
   private ShardMap map(List<Member> candidates) throws IOException {
     int timeoutMillis = known.size() > 1 ? MAP_MILLIS : TIMEOUT_MILLIS;
     IOException failure = null;

@@ -22,11 +22,15 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A deployment that gets the data of another. It was empty, and is watched for whatever would lose
- * some of the data without an error. Thread-safe; each thread has a router of its own.
+ * The target deployment of a restore or import. It must start empty, and is monitored for silent
+ * data loss, such as evictions or a failover. Thread-safe; each thread uses its own {@link
+ * CommandRouter}.
  */
 final class Destination {
-  /** Larger collections are sent in parts, to stay within the server's limits for a request. */
+  /**
+   * A collection with more bytes than this is sent in several commands, to stay within the server's
+   * request size limits.
+   */
   private static final int PAYLOAD_MAX = 8 << 20;
 
   private static final Pattern LIBRARY_NAME = Pattern.compile("(?i)name=[\"']?(\\w+)");
@@ -36,7 +40,7 @@ final class Destination {
   private final ShardMap map;
   private final Progress progress;
 
-  /** How many keys each primary had evicted at first, by address. */
+  /** The evicted-key count of each primary before the transfer, by address. */
   private final Map<String, Long> evictedBefore = new HashMap<>();
 
   private final Map<String, ByteKey> libraries = new ConcurrentHashMap<>();
@@ -85,12 +89,13 @@ final class Destination {
         deployment,
         map,
         client -> {
-          client.attempt("REPLCONF", "restoring", 1); // if refused, the usual limits apply
+          // If REPLCONF restoring is rejected, the normal limits apply.
+          client.attempt("REPLCONF", "restoring", 1);
           onConnect.accept(client);
         });
   }
 
-  /** How many keys have been sent. */
+  /** The number of keys sent to the target so far. */
   long keys() {
     return keys.get();
   }
@@ -99,7 +104,9 @@ final class Destination {
     return libraries.size();
   }
 
-  /** Sends a key, which fails if a client has created it meanwhile. */
+  /**
+   * Sends a key to the target. Fails if a client has created the same key there in the meantime.
+   */
   void add(CommandRouter router, RdbPayloads.Key key) throws IOException {
     keys.incrementAndGet();
     lastingKeys.addAndGet(key.mayExpire() ? 0 : 1);
@@ -171,7 +178,10 @@ final class Destination {
             }));
   }
 
-  /** Loads a library on all primaries, unless another shard has had one of its name. */
+  /**
+   * Loads a function library on all target primaries, unless another source shard has already
+   * supplied a library of that name.
+   */
   void addFunctions(CommandRouter router, byte[] code) throws IOException {
     String name = libraryName(code);
     ByteKey earlier = libraries.putIfAbsent(name, new ByteKey(code));
@@ -184,10 +194,13 @@ final class Destination {
     }
   }
 
-  /** Creates an entry of the catalog, unless another shard has had one of its name. */
+  /**
+   * Creates a catalog entry, such as a search index, on the target, unless another source shard has
+   * already supplied an entry of that name.
+   */
   void define(CommandRouter router, CatalogEntry entry) throws IOException {
     if (definitions.add(entry.id())) {
-      NodeClient client = router.primaries().getFirst(); // it tells the others
+      NodeClient client = router.primaries().getFirst(); // one primary propagates the entry to all
       client.select(entry.database());
       for (List<String> words : entry.commands()) {
         client.call(words.stream().map(Bytes::of).toArray());
@@ -200,7 +213,7 @@ final class Destination {
     return name.find() ? name.group(1) : "";
   }
 
-  /** How many keys it has evicted since the beginning. */
+  /** Returns the number of keys that the target has evicted since the transfer began. */
   long evicted(CommandRouter router) throws IOException {
     router.flush();
     long evicted = 0;
@@ -211,7 +224,7 @@ final class Destination {
     return evicted;
   }
 
-  /** Names the primaries that have taken more than their maxmemory. */
+  /** Prints a warning for each target primary that has exceeded its maxmemory. */
   void reportFull(CommandRouter router) throws IOException {
     for (Member node : router.map().primaries()) {
       Map<String, String> memory = router.client(node).fields("INFO", "memory");
@@ -223,14 +236,20 @@ final class Destination {
     }
   }
 
-  /** Fails if one of the first primaries has been replaced by a replica, which may lack writes. */
+  /**
+   * Fails if a target primary has failed over since the transfer began, because its replacement may
+   * lack some writes.
+   */
   void requireSamePrimaries(CommandRouter router) throws IOException {
     for (Member node : map.primaries()) {
       requirePrimary(node, router.client(node));
     }
   }
 
-  /** Fails if it has fewer keys than were sent, apart from those that may have expired. */
+  /**
+   * Fails if the target has fewer keys than were sent, not counting keys that were evicted or may
+   * have expired.
+   */
   void requireKeys(CommandRouter router, long evicted) throws IOException {
     long present = 0;
     for (NodeClient client : router.primaries()) {

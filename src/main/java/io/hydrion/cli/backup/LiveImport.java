@@ -19,17 +19,20 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Copies a running Redis or Valkey, or a cluster of them, into an empty deployment, and repeats its
- * writes until they have ended and all keys are the same. One thread runs it; any may close it.
+ * Copies a running Redis or Valkey server or cluster into an empty deployment, then replays the
+ * source's writes until they stop and all keys match. One thread runs the import; any thread may
+ * close it.
  */
 public final class LiveImport implements Closeable {
   private static final long TICK_MILLIS = 250;
   private static final long POLL_MILLIS = 5;
 
-  /** For how long the source or the target may not answer the questions about them. */
+  /**
+   * How long status queries to the source or target may keep failing before the import gives up.
+   */
   private static final long SILENCE_MILLIS = 180_000;
 
-  /** The first that propagates absolute expiry times, and has PEXPIRETIME. */
+  /** The first Redis major version that propagates absolute expiry times and has PEXPIRETIME. */
   private static final int VERSION_MIN = 7;
 
   private final Deployment source;
@@ -45,7 +48,10 @@ public final class LiveImport implements Closeable {
   @GuardedBy("this")
   private boolean isClosed;
 
-  /** Asks the source's primaries how far they are; null before that and after a failure. */
+  /**
+   * The connections for querying the replication offsets of the source's primaries. Null before the
+   * first query and after a failure.
+   */
   private @Nullable CommandRouter control;
 
   public LiveImport(Deployment source, Deployment target, Progress progress) {
@@ -54,15 +60,19 @@ public final class LiveImport implements Closeable {
     this.progress = progress;
   }
 
-  /** Makes it verify and end, once the snapshots have arrived; any thread. */
+  /**
+   * Asks the import to verify the target and finish, once the snapshots have been copied. May be
+   * called from any thread.
+   */
   public void finish() {
     isEndWanted = true;
   }
 
   /**
-   * Returns when the target has been verified.
+   * Runs the import and returns when the target has been verified.
    *
-   * @param idleSeconds it also finishes when the source has had no writes for so long; 0: never
+   * @param idleSeconds finish automatically after the source has had no writes for this many
+   *     seconds; 0 disables that
    */
   public void run(UserRules.Mode userMode, int idleSeconds) throws IOException {
     ShardMap map = source.map().requireServed();
@@ -121,7 +131,7 @@ public final class LiveImport implements Closeable {
         } else if (targetIds.contains(info.get("run_id"))) {
           throw new TransferException("the source is the target");
         } else if (userMode != UserRules.Mode.SKIP) {
-          node.call("ACL", "LIST"); // better to be refused now than at the end
+          node.call("ACL", "LIST"); // fail early if the permission to list users is missing
         }
       }
     }
@@ -144,7 +154,10 @@ public final class LiveImport implements Closeable {
             });
   }
 
-  /** The source decides when keys expire: a write that extends a TTL may be on its way. */
+  /**
+   * Puts a target node into import mode, in which it does not expire keys itself. The source must
+   * decide on expiry, because a write that extends a TTL may still be in flight.
+   */
   private synchronized void beginImport(NodeClient node) throws IOException {
     if (isClosed) {
       throw new TransferException("the import has been stopped");
@@ -154,7 +167,10 @@ public final class LiveImport implements Closeable {
     node.call("CLIENT", "IMPORT-SOURCE", "ON");
   }
 
-  /** Shows the lag until the end has come, and returns the number of keys that were compared. */
+  /**
+   * Reports the replication lag until the import is due to finish, then verifies the target.
+   * Returns the number of keys compared.
+   */
   private long watch(Destination destination, long idleMillis) throws IOException {
     Clock clock = progress.clock();
     long writes = -1;
@@ -198,7 +214,7 @@ public final class LiveImport implements Closeable {
     }
   }
 
-  /** Waits a moment, and throws what has ended a follower. */
+  /** Sleeps briefly, then throws if a {@link ShardFollower} has failed. */
   private void tick(long millis) throws TransferException {
     Progress.pause(millis);
     Throwable e = failure.get();
@@ -212,7 +228,7 @@ public final class LiveImport implements Closeable {
     return followers.stream().mapToLong(ShardFollower::writes).sum();
   }
 
-  /** Where the stream of each shard ends now. */
+  /** Returns the current replication offset of each source primary. */
   private long[] sourceOffsets() throws IOException {
     CommandRouter router = control;
     if (router == null) {
@@ -245,7 +261,10 @@ public final class LiveImport implements Closeable {
         .sum();
   }
 
-  /** Ends when the followers have got that far, or one has given up. */
+  /**
+   * Waits until the target has caught up with the source's current replication offsets. Throws if a
+   * {@link ShardFollower} fails.
+   */
   private void catchUp() throws IOException {
     long[] offsets = sourceOffsets();
     while (lag(offsets) > 0) {
@@ -254,7 +273,10 @@ public final class LiveImport implements Closeable {
     }
   }
 
-  /** A primary that Sentinel has replaced may not know it yet, and would look idle. */
+  /**
+   * Checks that the import still replicates from the current primaries. A primary that Sentinel has
+   * replaced may not know it yet, and would merely look idle.
+   */
   private void requireCurrentPrimaries() throws IOException {
     ShardMap map = source.map();
     for (ShardFollower follower : followers) {
@@ -293,7 +315,10 @@ public final class LiveImport implements Closeable {
     private static final long serialVersionUID = 1;
   }
 
-  /** Stops following, and lets the target expire keys again. */
+  /**
+   * Stops replicating from the source, and turns import mode off so that the target expires keys
+   * again.
+   */
   @Override
   public synchronized void close() {
     isClosed = true;

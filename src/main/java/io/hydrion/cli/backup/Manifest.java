@@ -20,12 +20,13 @@ import java.util.List;
 import java.util.function.LongConsumer;
 
 /**
- * What a backup consists of. It is written last: a folder without one has no backup.
+ * The table of contents of a backup. It is written last, so a folder without a manifest is not a
+ * complete backup.
  *
- * @param format the version of this layout
+ * @param format the version of the backup layout
  * @param time when the snapshots were taken
  * @param source the address of the first primary
- * @param users lines as those of ACL LIST
+ * @param users the file with the ACL users, in the format of ACL LIST
  */
 record Manifest(
     int format,
@@ -46,14 +47,17 @@ record Manifest(
           .defaultSetterInfo(JsonSetter.Value.forContentNulls(Nulls.FAIL))
           .build();
 
-  /** A file as it is on the disk, encrypted or not. */
+  /**
+   * The name, size and SHA-256 hash of a backup file as stored on disk, that is, after any
+   * encryption.
+   */
   record Part(String name, long bytes, String sha256) {
     static Part of(Disk disk, Path file, LongConsumer onRead) throws IOException {
       MessageDigest digest;
       try {
         digest = MessageDigest.getInstance("SHA-256");
       } catch (NoSuchAlgorithmException e) {
-        throw new IllegalStateException(e); // every Java platform has it
+        throw new IllegalStateException(e); // every JVM provides SHA-256
       }
       long bytes = 0;
       try (Disk.Input in = disk.open(file)) {
@@ -69,9 +73,10 @@ record Manifest(
   }
 
   /**
-   * The full sync of a primary. It may have leftovers of other slots, which do not count.
+   * The RDB file from one primary's full sync. It may contain leftover keys of other slots, which a
+   * restore ignores.
    *
-   * @param slots ranges, as in CLUSTER NODES
+   * @param slots the primary's slot ranges, as in CLUSTER NODES
    */
   record ShardFile(Part file, List<String> slots, long keys, long events) {}
 
@@ -101,7 +106,7 @@ record Manifest(
     }
   }
 
-  /** The content of a small file. */
+  /** Reads a small file into memory. */
   static byte[] readAll(Disk disk, Path file) throws IOException {
     try (Disk.Input in = disk.open(file)) {
       if (in.size() > BYTES_MAX) {

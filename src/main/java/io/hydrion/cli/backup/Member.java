@@ -5,11 +5,12 @@ import java.util.BitSet;
 import java.util.List;
 
 /**
- * A node as a line of CLUSTER NODES shows it; only primaries have slots.
+ * A node as described by one line of CLUSTER NODES. Only primaries have slots.
  *
- * @param primary the id of the node that it follows; {@code -}: none
- * @param isSelf whether it is the one that was asked
- * @param isResharding whether keys move from it or to it one by one; known only if it was asked
+ * @param primary the ID of the node's primary, or {@code -} if it has none
+ * @param isSelf whether this is the node that was queried
+ * @param isResharding whether the node is migrating or importing a slot key by key; known only for
+ *     the queried node
  */
 public record Member(
     String id,
@@ -23,14 +24,17 @@ public record Member(
     boolean isResharding) {
   private static final String NONE = "-";
 
-  /** A server without a cluster. */
+  /** Returns a member that represents a standalone server, which owns all slots. */
   static Member alone(String host, int port) {
     BitSet all = new BitSet();
     all.set(0, Slots.COUNT);
     return new Member("", host, port, NONE, all, false, false, true, false);
   }
 
-  /** Certificates name hosts, so TLS prefers those to addresses. */
+  /**
+   * Parses a line of CLUSTER NODES. With TLS, the hostname is preferred to the IP address, because
+   * certificates contain hostnames.
+   */
   public static Member parse(String line, String askedHost, boolean isEncrypted) {
     String[] words = line.split(" ", -1);
     String[] names = words[1].split("[@,]", -1);

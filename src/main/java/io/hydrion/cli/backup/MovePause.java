@@ -5,17 +5,23 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Keeps the slots of a cluster where they are, until it is closed. Belongs to one thread. */
+/** Pauses a cluster's slot migrations until this object is closed. Not thread-safe. */
 final class MovePause implements Closeable {
   private static final long POLL_MILLIS = 50;
 
-  /** A move that has not caught up by then fails. */
+  /**
+   * How long to wait for running slot migrations. A migration that has not caught up by then fails
+   * anyway.
+   */
   private static final long WAIT_MILLIS_MAX = 660_000;
 
   private final Deployment source;
   private final Progress progress;
 
-  /** A node goes on with its moves when such a connection ends. */
+  /**
+   * One open connection per paused primary. A node resumes its slot migrations when its connection
+   * closes.
+   */
   private final List<NodeClient> connections = new ArrayList<>();
 
   MovePause(Deployment source, Progress progress) {
@@ -23,7 +29,10 @@ final class MovePause implements Closeable {
     this.progress = progress;
   }
 
-  /** Pauses all primaries, waits for the moves that have begun, and returns the map after them. */
+  /**
+   * Pauses slot migrations on all primaries, waits for running migrations to finish, and returns
+   * the resulting slot map.
+   */
   ShardMap begin() throws IOException {
     long until = progress.clock().monotonicMillis() + WAIT_MILLIS_MAX;
     List<String> paused = new ArrayList<>();
@@ -37,11 +46,12 @@ final class MovePause implements Closeable {
         if (!paused.contains(node.id())) {
           paused.add(node.id());
           connections.add(source.connect(node));
-          isSettled = false; // its slots may have moved since the map was read
+          isSettled = false; // this node's slots may have moved since the slot map was read
         }
       }
       for (NodeClient node : connections) {
-        // A server of another make refuses this, and has no such moves.
+        // Redis and Valkey reject REPLCONF pause-moves, but they do not migrate slots
+        // automatically.
         isSettled &= !Long.valueOf(0).equals(node.attempt("REPLCONF", "pause-moves", "1"));
       }
       if (isSettled && isAgreed(map)) {
@@ -56,7 +66,8 @@ final class MovePause implements Closeable {
   }
 
   /**
-   * A move may have ended since the map was read, or its node may not have heard of the last one.
+   * Whether all paused primaries report this slot map. A migration may have finished since the map
+   * was read, or the node that supplied the map may have been out of date.
    */
   private boolean isAgreed(ShardMap map) throws IOException {
     for (NodeClient node : connections) {

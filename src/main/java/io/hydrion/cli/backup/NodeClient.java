@@ -21,8 +21,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A {@link RespConnection} whose errors name its server, and say whether to try again. Strings that
- * are sent or returned have a character for each byte. Belongs to one thread, but any may close it.
+ * Wraps a {@link RespConnection} so that exceptions include the server's address and indicate
+ * whether to retry. Strings hold one character per byte. Not thread-safe, except that any thread
+ * may close it.
  */
 final class NodeClient implements Closeable {
 
@@ -34,7 +35,7 @@ final class NodeClient implements Closeable {
   final String address;
   private final boolean isEncrypted;
 
-  /** The selected database, once all that was sent has run. */
+  /** The database that will be selected once all commands sent so far have run. */
   int database;
 
   NodeClient(Network.Link link, String address, int timeoutMillis, BooleanSupplier isReplaced)
@@ -48,7 +49,10 @@ final class NodeClient implements Closeable {
     return isEncrypted;
   }
 
-  /** Buffers a command of byte arrays, payloads, and whatever has a text. */
+  /**
+   * Buffers a command. Arguments may be byte arrays, RDB payloads, or other objects, which are
+   * converted to strings.
+   */
   void send(Object... words) throws IOException {
     try {
       connection.send(words);
@@ -97,7 +101,7 @@ final class NodeClient implements Closeable {
     return reply();
   }
 
-  /** Runs a command, and throws its error. */
+  /** Runs a command and returns its reply. An error reply is thrown as an exception. */
   Object call(Object... words) throws IOException {
     Object reply = attempt(words);
     if (reply instanceof ReplyError error) {
@@ -113,7 +117,7 @@ final class NodeClient implements Closeable {
     }
   }
 
-  /** Runs a command whose reply has lines {@code name:value}. */
+  /** Runs a command such as INFO, and parses the {@code name:value} lines of its reply. */
   Map<String, String> fields(Object... words) throws IOException {
     return text(call(words))
         .lines()
@@ -131,7 +135,7 @@ final class NodeClient implements Closeable {
     return number(fields("INFO", section), name);
   }
 
-  /** One of {@link #fields}; 0 if it is missing. */
+  /** Returns a numeric field from the result of {@link #fields}, or 0 if it is missing. */
   static long number(Map<String, String> fields, String name) {
     return Long.parseLong(fields.getOrDefault(name, "0"));
   }
@@ -148,7 +152,7 @@ final class NodeClient implements Closeable {
     return counts;
   }
 
-  /** The code of its function libraries. */
+  /** Returns the source code of the server's function libraries. */
   List<byte[]> functions() throws IOException {
     return FunctionDump.codes(bytes(call("FUNCTION", "DUMP")));
   }
@@ -162,7 +166,7 @@ final class NodeClient implements Closeable {
     return isPassing(error) ? new IOException(message) : new TransferException(message);
   }
 
-  /** The failure of this connection, with its address. */
+  /** Wraps a connection failure in an exception whose message includes the server's address. */
   IOException lost(IOException cause) {
     String why = cause instanceof EOFException ? "the connection was closed" : OsErrors.text(cause);
     return new IOException(address + ": " + Printable.line(why), cause);

@@ -6,7 +6,7 @@ import java.util.Locale;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
-/** Tells the operator what happens. Thread-safe. */
+/** Prints progress messages during a backup, restore or import. Thread-safe. */
 public final class Progress {
   private static final long PERIOD_MILLIS = 1000;
 
@@ -29,7 +29,7 @@ public final class Progress {
     out.accept(Printable.line(line));
   }
 
-  /** Shows the state, at most once a second and if it has changed. */
+  /** Prints a status line if it has changed, at most once a second. */
   synchronized void update(Supplier<String> state) {
     if (clock.monotonicMillis() - shownMillis >= PERIOD_MILLIS) {
       shownMillis = clock.monotonicMillis();

@@ -22,8 +22,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends the keys, functions and events of a file that a node has quarantined to a cluster that has
- * data of its own. Belongs to one thread.
+ * Sends the keys, functions and events of a quarantine file (data that a node had to drop) to a
+ * cluster, which need not be empty. Not thread-safe.
  */
 public final class Reimport {
   private final byte[] pattern;
@@ -36,8 +36,9 @@ public final class Reimport {
   private long events;
 
   /**
-   * @param pattern which keys and streams are wanted; functions come only with all of them
-   * @param replaces whether keys and libraries that the cluster has are overwritten
+   * @param pattern a glob pattern that selects keys and event streams; functions are imported only
+   *     if it is {@code *}
+   * @param replaces whether to overwrite keys and libraries that exist in the cluster
    */
   public Reimport(String pattern, boolean replaces) {
     this.pattern = Bytes.utf8(pattern);
@@ -45,7 +46,10 @@ public final class Reimport {
     hasFunctions = pattern.equals("*");
   }
 
-  /** Checks all of a file first, so that nothing of a damaged one is sent. */
+  /**
+   * Validates the whole quarantine file and then sends it, so that nothing from a corrupt file
+   * reaches the cluster.
+   */
   public void run(Disk disk, Path path, Deployment target) throws IOException {
     try (Disk.Input checked = disk.open(path);
         Disk.Input in = disk.open(path);
@@ -58,7 +62,7 @@ public final class Reimport {
     }
   }
 
-  /** What has been sent so far. */
+  /** Returns a message with the numbers of keys, libraries and events sent so far. */
   public String summary() {
     return "Keys restored: %d. Keys left as the cluster has them: %d. Function libraries loaded: %d. Events sent: %d."
             .formatted(restored, kept, libraries, events)
@@ -68,10 +72,13 @@ public final class Reimport {
   private final class Sender implements RdbPayloads.Sink {
     private final CommandRouter router;
 
-    /** The cluster's numbers for those of the file's stores, found by name; -1: it has none. */
+    /**
+     * Maps each store's database number in the file to that of the cluster's store with the same
+     * name, or to -1 if the cluster has no such store.
+     */
     private final Map<Integer, Integer> databases = new HashMap<>();
 
-    /** The command for the events so far of an append that has several. */
+    /** The arguments collected so far for an EVENT.APPEND with several events. */
     private final List<Object> appending = new ArrayList<>();
 
     private int appendingCount;
@@ -103,7 +110,7 @@ public final class Reimport {
     @Override
     public void key(RdbPayloads.Key key) throws IOException {
       if (key.expireAt() != Partition.NEVER && key.expireAt() <= System.currentTimeMillis()) {
-        return; // with REPLACE, it would delete the cluster's key
+        return; // restoring an expired key with REPLACE would delete the live key
       }
       int database = databases.getOrDefault(key.database(), key.database());
       if (database < 0) {
@@ -145,7 +152,7 @@ public final class Reimport {
 
     private void append(EventRecord event) throws IOException {
       byte[] stream = event.streamBytes();
-      // An id lets the command be repeated.
+      // Give every event an ID, which makes EVENT.APPEND idempotent.
       Object id =
           event.hasId()
               ? event.idBytes()
@@ -160,11 +167,12 @@ public final class Reimport {
         return;
       }
       int count = appendingCount;
-      // If the cluster has some of the ids, the client has repeated the append there.
+      // DUPLICATEID is not a failure: it means that the client already retried this append on the
+      // cluster.
       router.attempt(0, stream, "DUPLICATEID ", reply -> events += count, appending.toArray());
       appending.clear();
       appendingCount = 0;
-      router.flush(); // or the next one would overtake it if it is turned away
+      router.flush(); // keeps appends in order even if this one must be retried
     }
   }
 }

@@ -26,9 +26,12 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Checks a backup, and sends it to an empty deployment of any size. Belongs to one thread. */
+/**
+ * Validates a backup and restores it into an empty deployment with any number of nodes. Not
+ * thread-safe.
+ */
 public final class Restore {
-  /** After how many bytes of a file the target is asked whether it evicts. */
+  /** The number of bytes restored between two checks of whether the target is evicting keys. */
   private static final int CHECK_BYTES = 16 << 20;
 
   private final Disk contents;
@@ -44,7 +47,7 @@ public final class Restore {
   /**
    * Reads all of a backup, and fails if it is incomplete or damaged.
    *
-   * @param decrypting {@code disk} with a key; null: there is none
+   * @param decrypting a decrypting wrapper around {@code disk}; null if no key was given
    */
   public Restore(Disk disk, @Nullable Disk decrypting, Path folder, Progress progress)
       throws IOException {
@@ -103,13 +106,13 @@ public final class Restore {
 
   private void countChecked(long more) {
     checkedBytes += more;
-    long percent = Math.min(100, 50 * checkedBytes / Math.max(1, bytes)); // it is read twice
+    long percent = Math.min(100, 50 * checkedBytes / Math.max(1, bytes)); // files are read twice
     progress.update(() -> "Checked " + percent + " % of " + Progress.megabytes(bytes));
   }
 
   /**
-   * Restores indexes, keys, functions, events and users, in this order: the first can be flushed
-   * again, and the last may change the password.
+   * Restores indexes, keys, functions, events and users, in this order. Keys precede events because
+   * they can be flushed after a failure. Users come last because they may change the password.
    *
    * @param allowsEviction whether the target may evict keys
    */
@@ -151,7 +154,7 @@ public final class Restore {
     private final boolean allowsEviction;
     private long uncheckedBytes;
 
-    /** The shard whose events are being sent; null while keys are. */
+    /** The backup file whose events are being sent; null while keys are being sent. */
     private @Nullable ShardContent eventsOf;
 
     Sender(Destination destination, CommandRouter router, boolean allowsEviction) {
@@ -225,7 +228,7 @@ public final class Restore {
     }
 
     @Override
-    public void function(byte[] code) {} // the check has collected them
+    public void function(byte[] code) {} // validation has already collected the libraries
 
     @Override
     public void auxField(String name, RdbString value) throws IOException {
@@ -246,7 +249,10 @@ public final class Restore {
       progress.update(() -> "Restored " + events + " of " + events() + " events");
     }
 
-    /** Gives each primary its records in their order. A node skips those that it has already. */
+    /**
+     * Sends event records, in order, to the primaries that own their slots. Retries are safe,
+     * because a node skips records that it already has.
+     */
     private void sendEvents(List<Entry> records) throws IOException {
       List<Entry> left = records;
       for (int attempt = 0; !left.isEmpty(); attempt++) {
@@ -277,6 +283,6 @@ public final class Restore {
     }
   }
 
-  /** A record of the event store. */
+  /** A serialized event store record and its hash slot. */
   private record Entry(int slot, byte[] bytes) {}
 }

@@ -25,7 +25,10 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.LongConsumer;
 
-/** What a shard's file has in some slots; to find out, all of it is read and checked. */
+/**
+ * A summary of what one RDB file of a backup contains in the given slots. Building the summary
+ * reads and validates the whole file.
+ */
 final class ShardContent extends IgnoredKeys {
   private final BitSet slots;
   private final LongConsumer onRead;
@@ -39,10 +42,16 @@ final class ShardContent extends IgnoredKeys {
   final Set<StoreDefinition> stores = new LinkedHashSet<>();
   final List<byte[]> functions = new ArrayList<>();
 
-  /** The position of each stream's last reset, before which its records do not count. */
+  /**
+   * The position of each event stream's last RESET record. The stream's earlier records are
+   * ignored.
+   */
   private final Map<ByteKey, Long> resets = new HashMap<>();
 
-  /** Including those of deleted streams, until they are scavenged. */
+  /**
+   * The number of events, including those of deleted event streams that have not been scavenged
+   * yet.
+   */
   long events;
 
   boolean hasRecords;
@@ -55,13 +64,15 @@ final class ShardContent extends IgnoredKeys {
   }
 
   /**
-   * @param onRead gets the number of bytes of each read
+   * Reads and validates an RDB file of a backup.
+   *
+   * @param onRead receives the byte count of each read
    */
   static ShardContent read(Disk disk, Path file, BitSet slots, LongConsumer onRead)
       throws IOException {
     ShardContent content = new ShardContent(slots, onRead);
     content.read(disk, file);
-    if (!content.resets.isEmpty()) { // only now is it known which events count
+    if (!content.resets.isEmpty()) { // recount, skipping events that precede a stream's reset
       content.keys = 0;
       content.events = 0;
       content.functions.clear();
@@ -78,7 +89,7 @@ final class ShardContent extends IgnoredKeys {
     }
   }
 
-  /** Passes on the records of events in an auxiliary field. */
+  /** Passes each event record in an RDB auxiliary field to the handler. */
   static void forEachRecord(
       String name, RdbString value, CommandRouter.Handler<EventRecord> handler) throws IOException {
     if (name.equals(EventReplication.AUX_FIELD)) {
@@ -91,7 +102,10 @@ final class ShardContent extends IgnoredKeys {
     }
   }
 
-  /** As {@link #forEachRecord}, for those that count. */
+  /**
+   * Like {@link #forEachRecord}, but skips event records of other slots and records that precede
+   * their stream's last reset.
+   */
   void forEachOwnRecord(String name, RdbString value, CommandRouter.Handler<EventRecord> handler)
       throws IOException {
     forEachRecord(

@@ -30,19 +30,25 @@ import java.util.concurrent.locks.ReadWriteLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Follows the primary of some slots as its replica, and repeats its writes on the target. It runs
- * on a thread of its own; others may ask how far it is, acknowledge, and close it.
+ * Acts as a replica of one source primary, and replays its writes on the import target. Runs on its
+ * own thread; other threads may read its offset, send acknowledgements and close it.
  */
 final class ShardFollower implements RdbPayloads.Sink, Closeable {
   private static final int READ_BYTES = 64 * 1024;
 
-  /** How long it looks for a primary after the connection has broken. */
+  /** How long to keep trying to reconnect to a source primary after the replication link breaks. */
   private static final int RESUME_SECONDS = 120;
 
-  /** What a source propagates without a client when keys and fields expire or are evicted. */
+  /**
+   * The commands that the source propagates on its own when keys or hash fields expire or are
+   * evicted.
+   */
   private static final Set<String> DELETIONS = Set.of("del", "unlink", "hdel");
 
-  /** Transactions arrive as single commands: the target has no other clients yet. */
+  /**
+   * Replicated commands that are not replayed. MULTI and EXEC can be dropped because the target has
+   * no other clients yet.
+   */
   private static final Set<String> IGNORED =
       Set.of("multi", "exec", "publish", "spublish", "script");
 
@@ -59,18 +65,23 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
   private volatile @Nullable NodeClient link;
   private volatile boolean isClosed;
 
-  /** Whether the primary takes acknowledgements on the link. */
+  /**
+   * Whether the replication link is past the full sync, so that the primary accepts REPLCONF ACK.
+   */
   @GuardedBy("this")
   private boolean isStreaming;
 
-  /** How much of the primary's stream the target has; -1: not even its snapshot. */
+  /**
+   * The source's replication offset up to which the target has all writes; -1 until the snapshot
+   * has been copied.
+   */
   private volatile long offset = -1;
 
   private String replicationId = "?";
   private int database;
   private boolean isAsked;
 
-  /** The stores that the shard has at this point of its stream, by number. */
+  /** The source primary's named stores as of the current replication offset, by database number. */
   private final Map<Integer, StoreDefinition> stores = new HashMap<>();
 
   ShardFollower(
@@ -91,12 +102,15 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     return offset;
   }
 
-  /** How many writes have come, apart from deletions. */
+  /** The number of writes received from the source, not counting deletions. */
   long writes() {
     return writes.get();
   }
 
-  /** Ends only by failing, which it does when it is closed. */
+  /**
+   * Copies the snapshot and then replays writes indefinitely. Exits only with an exception, also
+   * when this follower is closed.
+   */
   void run() throws IOException {
     Disk.Input stream = copy();
     while (true) {
@@ -112,7 +126,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     isStreaming = value;
   }
 
-  /** Tells the primary how far the target is; it drops replicas that are silent. */
+  /** Sends REPLCONF ACK with the target's offset, because a primary disconnects silent replicas. */
   synchronized void acknowledge() {
     NodeClient primary = link;
     if (isStreaming && primary != null) {
@@ -120,12 +134,15 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
         primary.send("REPLCONF", "ACK", offset);
         primary.flush();
       } catch (IOException e) {
-        primary.close(); // the reader notices, and resumes
+        primary.close(); // the reading thread notices the closed link and reconnects
       }
     }
   }
 
-  /** Fails if another node has become the primary, and then resumes from that one. */
+  /**
+   * Throws if the source has failed over, after closing the link so that replication resumes from
+   * the new primary.
+   */
   void requirePrimary(ShardMap map) throws IOException {
     NodeClient followed = requireNonNull(link);
     if (!followed.address.equals(map.owner(slots.nextSetBit(0)).address())) {
@@ -134,7 +151,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     }
   }
 
-  /** Connects to the current primary, and returns the words of its reply to PSYNC. */
+  /** Connects to the current primary, and returns the fields of its reply to PSYNC. */
   private String[] synchronize() throws IOException {
     Member node = source.map().owner(slots.nextSetBit(0));
     if (link != null) {
@@ -219,7 +236,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     }
   }
 
-  /** Repeats writes until the connection to the source breaks, and returns why it did. */
+  /** Replays writes until the connection to the source breaks, and returns the cause. */
   private IOException follow(Disk.Input stream) throws IOException {
     long start = offset;
     CommandSplitter commands = new CommandSplitter(this::repeat);
@@ -250,8 +267,8 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
   }
 
   /**
-   * Continues at the same offset. A new snapshot is refused: the source may have come back empty,
-   * and the target may have the only copy.
+   * Reconnects and resumes replication with a partial resync. A full resync is refused, because the
+   * source may have restarted empty and the target may hold the only copy.
    */
   private Disk.Input resume(IOException lost) throws IOException {
     IOException why = lost;
@@ -314,8 +331,10 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
         case String other
             when other.contains("ft.") && IndexCommands.idempotentName(other) != null ->
             changeIndexes(words);
-        case "ft.dictadd", "ft.dictdel", "_ft.dictadd", "_ft.dictdel" -> {} // for spell checking
-        case "ft._restoreifnx", "_ft._restoreifnx" -> {} // another shard has reported this index
+        // spell-check dictionaries are not imported.
+        case "ft.dictadd", "ft.dictdel", "_ft.dictadd", "_ft.dictdel" -> {}
+        // A duplicate of another source primary's index.
+        case "ft._restoreifnx", "_ft._restoreifnx" -> {}
         case "ts.madd" -> {
           for (int i = 1; i + 2 < words.length; i += 3) {
             write(words[i], words[0], words[i], words[i + 1], words[i + 2]);
@@ -330,13 +349,14 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
   }
 
   /**
-   * Each shard of a cluster reports the same changes, so they are sent in a form that may repeat.
+   * Replays a search index command in its idempotent form, because every primary of a source
+   * cluster propagates the same change.
    */
   private void changeIndexes(byte[][] words) throws IOException {
     if (!isDropped(database)) {
       router.flush();
       router.requireDatabase(database);
-      NodeClient client = router.primaries().getFirst(); // it tells the others
+      NodeClient client = router.primaries().getFirst(); // one primary propagates the change to all
       client.select(database);
       words[0] = Bytes.of(requireNonNull(IndexCommands.idempotentName(lowerCase(words, 0))));
       client.call((Object[]) words);
@@ -354,7 +374,10 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     }
   }
 
-  /** Each shard of a cluster reports the same changes, at its own pace. */
+  /**
+   * Replays STORE.CREATE, STORE.ALTER or STORE.DROP. Every primary of a source cluster propagates
+   * the same change, at different times.
+   */
   private void changeStore(String command, List<String> arguments) throws IOException {
     String name = arguments.getFirst();
     StoreDefinition store =
@@ -394,7 +417,10 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     }
   }
 
-  /** Two streams have no common order, so a key that moves between them could be lost. */
+  /**
+   * Returns the error for a source that is resharding. The replication streams of two primaries
+   * have no common order, so a key that migrates between them could be lost.
+   */
   static TransferException resharded() {
     return new TransferException("slots of the source are moving; import when that is over");
   }
@@ -403,7 +429,9 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     return slots.cardinality() == Slots.COUNT;
   }
 
-  /** Deletes the keys of this shard only. */
+  /**
+   * Replays FLUSHDB or FLUSHALL, deleting only the target's keys in this source primary's slots.
+   */
   private void flush(boolean isAll) throws IOException {
     if (!isAll && isDropped(database)) {
       return;
@@ -438,7 +466,10 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     }
   }
 
-  /** Each shard of the source reports the same change, so all of them must be repeatable. */
+  /**
+   * Replays a FUNCTION command idempotently, because every source primary propagates the same
+   * change.
+   */
   private void changeFunctions(byte[][] words) throws IOException {
     String action = lowerCase(words, 1);
     for (NodeClient client : router.primaries()) {

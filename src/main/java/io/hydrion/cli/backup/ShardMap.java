@@ -17,7 +17,7 @@ import java.util.Map;
  * @param nodes in the order of their first slots
  */
 record ShardMap(boolean isCluster, boolean isGroup, List<Member> nodes) {
-  /** Asks a node that has been reached at this address. */
+  /** Fetches the slot map from a node that was reached at the given host and port. */
   static ShardMap of(NodeClient node, String host, int port) throws IOException {
     Map<String, String> info = node.fields("INFO", "cluster");
     boolean isGroup = info.containsKey("replication_group");
@@ -35,9 +35,9 @@ record ShardMap(boolean isCluster, boolean isGroup, List<Member> nodes) {
   }
 
   /**
-   * The slots of ranges such as {@code 0-99} and {@code 200}.
+   * Parses slot ranges such as {@code 0-99} and {@code 200}.
    *
-   * @throws IllegalArgumentException for anything else
+   * @throws IllegalArgumentException if a range is malformed
    */
   static BitSet parse(List<String> ranges) {
     BitSet slots = new BitSet();
@@ -105,7 +105,7 @@ record ShardMap(boolean isCluster, boolean isGroup, List<Member> nodes) {
     throw new IOException("no node has slot " + slot);
   }
 
-  /** Returns this map if all slots have a primary that works. */
+  /** Returns this map if every slot has a working primary, and throws otherwise. */
   ShardMap requireServed() throws IOException {
     if (!isPartition(slots()) || primaries().stream().anyMatch(Member::hasFailed)) {
       throw new IOException(
@@ -114,7 +114,7 @@ record ShardMap(boolean isCluster, boolean isGroup, List<Member> nodes) {
     return this;
   }
 
-  /** Fails unless the node that was asked has exactly these slots, each with all of its keys. */
+  /** Throws unless the queried node owns exactly the expected slots and is not migrating keys. */
   void requireOwn(Member expected) throws IOException {
     if (nodes.stream()
         .noneMatch(

@@ -16,24 +16,36 @@ import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The named stores of a {@link Destination}. While keys arrive, the stores neither evict them nor
- * give them a TTL; they get their real options at the end. Thread-safe.
+ * Manages the named stores on the target of a restore or import. During the transfer their eviction
+ * and default TTL are disabled; the real options are applied at the end. Thread-safe.
  */
 final class TargetStores {
   private static final String NO_EVICTION = "noeviction";
 
   private final Progress progress;
 
-  /** The stores whose options are suspended, with those that they get at the end. */
+  /**
+   * The stores whose eviction and TTL are disabled during the transfer, with the definitions to
+   * apply at the end.
+   */
   private final Map<String, StoreDefinition> suspended = new LinkedHashMap<>();
 
-  /** The stores that have come from the source, each of whose shards names them all. */
+  /**
+   * The database numbers, by name, of the stores already copied from the source. Every source
+   * primary reports all stores, so duplicates must be detected.
+   */
   private final Map<String, Integer> added = new HashMap<>();
 
-  /** The ids of a cluster's stores that one of its shards has dropped. Others may lag behind. */
+  /**
+   * The IDs of the stores that at least one source primary has dropped. Other primaries may lag and
+   * still send writes for them.
+   */
   private final Set<Long> dropped = ConcurrentHashMap.newKeySet();
 
-  /** Followers share it while they have writes under way; one that drops a store holds it alone. */
+  /**
+   * Each {@link ShardFollower} holds this lock in shared mode while writing to the target. Dropping
+   * a store takes it exclusively.
+   */
   final ReadWriteLock writing = new ReentrantReadWriteLock();
 
   private boolean hasEnded;
@@ -42,7 +54,10 @@ final class TargetStores {
     this.progress = progress;
   }
 
-  /** The numbers of a server's stores by name; none if it does not know of stores. */
+  /**
+   * Returns the database numbers of a server's named stores, by name. Empty if the server does not
+   * support STORE.LIST.
+   */
   static Map<String, Integer> numbers(NodeClient node) throws IOException {
     Map<String, Integer> numbers = new LinkedHashMap<>();
     pairs(node.attempt("STORE.LIST"))
@@ -64,9 +79,10 @@ final class TargetStores {
   }
 
   /**
-   * Fails unless the target can have these stores, and has the other databases. Changes nothing.
+   * Throws if the source's stores conflict with the target's, or the target lacks a needed
+   * database. Changes nothing.
    *
-   * @param databases those of the source that have keys
+   * @param databases the source databases that contain keys
    */
   void check(CommandRouter router, Map<String, Integer> stores, Set<Integer> databases)
       throws IOException {
@@ -90,7 +106,10 @@ final class TargetStores {
             .formatted(name, number, own, ownNumber));
   }
 
-  /** Suspends the options of the target's own stores among some databases. */
+  /**
+   * Temporarily disables eviction and TTLs for the target's existing stores among the given
+   * databases.
+   */
   synchronized void suspendOwn(CommandRouter router, Set<Integer> databases) throws IOException {
     NodeClient node = router.primaries().getFirst();
     for (Map.Entry<String, Integer> store : numbers(node).entrySet()) {
@@ -112,7 +131,9 @@ final class TargetStores {
     return new StoreDefinition(name, number, StoreOptions.PLAIN.with(words));
   }
 
-  /** Gives the target a store of the source. One that it has already gets the source's options. */
+  /**
+   * Creates a source store on the target. If the store exists there, it gets the source's options.
+   */
   synchronized void add(CommandRouter router, StoreDefinition store) throws IOException {
     Integer earlier = added.putIfAbsent(store.name(), store.number());
     if (earlier != null) {
@@ -146,7 +167,7 @@ final class TargetStores {
     }
   }
 
-  /** Repeats STORE.ALTER. */
+  /** Replays a STORE.ALTER from the source on the target. */
   synchronized void alter(CommandRouter router, String name, List<String> changes)
       throws IOException {
     StoreDefinition old = added.containsKey(name) ? suspended.get(name) : StoreDefinition.DEFAULT;
@@ -156,7 +177,7 @@ final class TargetStores {
     }
   }
 
-  /** Repeats STORE.DROP, for the first shard that has it. */
+  /** Replays a STORE.DROP on the target, only for the first source primary that reports it. */
   synchronized void drop(CommandRouter router, StoreDefinition store) throws IOException {
     boolean isFirst = store.id() == StoreDefinition.NO_ID || dropped.add(store.id());
     if (isFirst && added.remove(store.name()) != null) {
@@ -165,7 +186,10 @@ final class TargetStores {
     }
   }
 
-  /** Whether what a shard still sends for a store is to be left out; null: a plain database. */
+  /**
+   * Whether the store has been dropped, so that late writes to it must be skipped. A null store
+   * stands for a plain database.
+   */
   boolean isDropped(@Nullable StoreDefinition store) {
     return store != null && dropped.contains(store.id());
   }
@@ -183,7 +207,8 @@ final class TargetStores {
   }
 
   /**
-   * A store that keeps each key as it comes. One with a disk needs its limit in order to use it.
+   * Returns the store definition with eviction and the default TTL disabled. A store with a disk
+   * tier keeps its memory limit, which is what moves its values to disk.
    */
   private static StoreDefinition lenient(StoreDefinition store) {
     StoreOptions options = store.options();
@@ -202,7 +227,7 @@ final class TargetStores {
     await(router, store);
   }
 
-  /** Waits until all primaries of a cluster have heard of a change. */
+  /** Waits until all target primaries have the given store definition. */
   private static void await(CommandRouter router, StoreDefinition store) throws IOException {
     for (NodeClient node : router.primaries()) {
       for (int attempt = 0; !has(node, store); attempt++) {
@@ -221,9 +246,9 @@ final class TargetStores {
   }
 
   /**
-   * Gives all stores their real options.
+   * Applies the real options to all stores at the end of the transfer.
    *
-   * @return the names of those that have too much for their limit, and evict keys now
+   * @return the names of the stores that exceed their limit and are now evicting keys
    */
   synchronized List<String> finish(CommandRouter router) throws IOException {
     hasEnded = true;
@@ -268,7 +293,10 @@ final class TargetStores {
     return Long.parseLong(info.getOrDefault(field, "0"));
   }
 
-  /** As {@link #finish}, after a failure that may have broken the connections. */
+  /**
+   * Restores the stores' real options after a failed transfer. Uses new connections, because the
+   * old ones may be broken.
+   */
   synchronized void abandon(Deployment target) {
     hasEnded = true;
     if (suspended.isEmpty()) {

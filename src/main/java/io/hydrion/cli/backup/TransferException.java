@@ -2,7 +2,10 @@ package io.hydrion.cli.backup;
 
 import java.io.IOException;
 
-/** A failure that another attempt would meet again, unlike a lost connection or a failover. */
+/**
+ * A permanent failure of a backup, restore or import. Unlike a lost connection or a failover, it is
+ * not retried.
+ */
 final class TransferException extends IOException {
   private static final long serialVersionUID = 1;
 

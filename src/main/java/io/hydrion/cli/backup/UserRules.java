@@ -17,11 +17,11 @@ import java.util.stream.Stream;
 
 /** The users of a deployment, with their rules as ACL LIST shows them. */
 public final class UserRules {
-  /** What to do with the users of the source. */
+  /** How a restore or import treats the source's ACL users. */
   public enum Mode {
-    /** Create those that the target lacks. */
+    /** Creates only the ACL users that the target lacks. */
     ADD,
-    /** Also replace those that it has. */
+    /** Creates missing ACL users and overwrites existing ones. */
     REPLACE,
     SKIP
   }
@@ -30,7 +30,7 @@ public final class UserRules {
 
   private UserRules() {}
 
-  /** Parses lines {@code user name rules}. */
+  /** Parses ACL LIST lines of the form {@code user name rules}. */
   static UserRules of(Stream<String> lines) {
     UserRules users = new UserRules();
     lines
@@ -44,7 +44,10 @@ public final class UserRules {
     return of(NodeClient.list(node.call("ACL", "LIST")).stream().map(NodeClient::text));
   }
 
-  /** Those of all nodes; of users that differ, that of the first. */
+  /**
+   * Collects the ACL users of all nodes. If a user's rules differ between nodes, the first node
+   * wins.
+   */
   static UserRules of(List<NodeClient> nodes, Progress progress) throws IOException {
     UserRules all = new UserRules();
     Set<String> different = new TreeSet<>();
@@ -68,14 +71,14 @@ public final class UserRules {
     return byName.size();
   }
 
-  /** The content of an ACL file. */
+  /** Returns the users in ACL file format. */
   byte[] file() {
     StringBuilder text = new StringBuilder();
     byName.forEach((name, rules) -> text.append("user " + name + " " + rules + "\n"));
     return Bytes.of(text.toString());
   }
 
-  /** Creates them on all nodes: replicas do not get users from their primaries. */
+  /** Creates the ACL users on every target node, because replication does not carry users. */
   void create(Deployment target, Mode mode, Progress progress) throws IOException {
     if (mode == Mode.SKIP) {
       return;
@@ -85,7 +88,8 @@ public final class UserRules {
     boolean isSaved = true;
     ShardMap map = target.map();
     try (CommandRouter router = new CommandRouter(target, map)) {
-      // All log in first, since the password may change. A cluster may share changes at once.
+      // Log in to all nodes before changing any user: our own password may change, and a cluster
+      // may propagate that immediately.
       Map<NodeClient, List<String>> missing = new LinkedHashMap<>();
       for (Member node : map.nodes()) {
         if (node.hasFailed()) {
@@ -116,7 +120,10 @@ public final class UserRules {
     }
   }
 
-  /** The names to set, with the tool's own last: it may lose its permissions. */
+  /**
+   * Returns the names of the users to create or replace. The tool's own user comes last, because it
+   * may lose its permissions.
+   */
   private List<String> toCreate(UserRules present, Mode mode, String own, Set<String> kept) {
     List<String> names = new ArrayList<>();
     byName.forEach(
@@ -130,7 +137,10 @@ public final class UserRules {
     return names;
   }
 
-  /** Leaves out what Valkey shows for all users, and what has no effect here. */
+  /**
+   * Splits ACL rules, omitting {@code alldbs} and {@code sanitize-payload}, which Valkey lists for
+   * every user and which have no effect in Hydrion.
+   */
   private static List<String> words(String rules) {
     return Stream.of(rules.split(" ", -1))
         .filter(word -> !word.equals("alldbs") && !word.equals("sanitize-payload"))

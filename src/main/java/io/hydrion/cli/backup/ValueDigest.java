@@ -27,7 +27,10 @@ final class ValueDigest implements ValueSink {
 
   private final long horizon;
 
-  /** The sum over all elements; those that have an order include their place. */
+  /**
+   * The sum of the hashes of all elements. In an ordered collection, each hash includes the
+   * element's position.
+   */
   private long sum;
 
   private long elements;
@@ -39,10 +42,10 @@ final class ValueDigest implements ValueSink {
   }
 
   /**
-   * The hash of a reply of DUMP; 0 for no value.
+   * Hashes a DUMP payload; returns 0 for a missing value.
    *
-   * @param horizon fields that expire until this time do not count, in ms since the epoch
-   * @throws RdbFormatException when it is invalid
+   * @param horizon hash fields that expire by this time, in epoch milliseconds, are ignored
+   * @throws RdbFormatException if the payload is invalid
    */
   static long of(byte[] payload, long horizon) {
     ValueDigest digest = new ValueDigest(horizon);
@@ -70,7 +73,10 @@ final class ValueDigest implements ValueSink {
     add('s', hash(value));
   }
 
-  /** Of a sketch only the type counts: the same commands need not give the same on two servers. */
+  /**
+   * Hashes a module value. For a probabilistic sketch only the type is hashed, because the same
+   * commands may produce different contents on two servers.
+   */
   @Override
   public void object(ModuleInput saved) {
     add('o', saved.moduleName().hashCode());
@@ -85,7 +91,10 @@ final class ValueDigest implements ValueSink {
     }
   }
 
-  /** Values count as floats: each server computes its compactions, and rounds in its own way. */
+  /**
+   * Hashes a time series. Samples are reduced to float precision, because each server computes its
+   * own compactions and may round differently.
+   */
   private void addSeries(TimeSeries series) {
     add('T', series.options().retentionMillis(), SeededHash.of(series.labels().packed()));
     for (SampleView.Cursor sample = series.all().cursor(); sample.next(); ) {
@@ -117,7 +126,8 @@ final class ValueDigest implements ValueSink {
 
   @Override
   public void sortedSetMember(RdbString member, double score) {
-    add('z', hash(member), Double.doubleToLongBits(score + 0.0)); // -0 is 0 in some encodings
+    // Some encodings turn a score of -0 into 0.
+    add('z', hash(member), Double.doubleToLongBits(score + 0.0));
   }
 
   @Override

@@ -13,13 +13,16 @@ import java.util.stream.IntStream;
 
 /** Compares all keys, expiry times and functions of two deployments. Belongs to one thread. */
 final class Verification {
-  /** What expires this soon counts as gone: the two are asked at different times. */
+  /**
+   * Keys that expire within this time are treated as already expired, because source and target are
+   * queried at different moments.
+   */
   private static final long HORIZON_MILLIS = 2000;
 
   private static final int ROUNDS = 3;
   private static final int SHOWN_MAX = 10;
 
-  /** Brings the target up to date, or fails to end the comparison. */
+  /** Waits until the target has caught up with the source, or throws to abort the comparison. */
   interface CatchUp {
     void run() throws IOException;
   }
@@ -42,7 +45,9 @@ final class Verification {
     return compared;
   }
 
-  /** Returns the number of differences, of which it shows the first. */
+  /**
+   * Compares source and target, prints the first few differences, and returns their total number.
+   */
   long run() throws IOException {
     for (int database : source.databases()) {
       source.scan(
@@ -78,7 +83,10 @@ final class Verification {
     return lacked;
   }
 
-  /** A difference counts only if it stays: a deletion may be on its way. */
+  /**
+   * Compares the given keys. A difference is reported only if it persists over several rounds,
+   * because a deletion may still be in flight.
+   */
   private void compare(int database, List<byte[]> keys) throws IOException {
     List<byte[]> different = keys;
     for (int round = 0; round < ROUNDS && !different.isEmpty(); round++) {

@@ -26,10 +26,10 @@ public final class BulkPipe {
   private final long timeoutSeconds;
   private final String marker = UUID.randomUUID().toString();
 
-  /** Holds an element if a reply has arrived since the sender last looked. */
+  /** Signals the sending thread that a reply has arrived since it last checked. */
   private final BlockingQueue<Boolean> progress = new ArrayBlockingQueue<>(1);
 
-  /** Why the sender has closed the connection. */
+  /** The reason why the sending thread aborted the transfer, or null. */
   private volatile @Nullable String failure;
 
   /**
@@ -78,7 +78,7 @@ public final class BulkPipe {
       while (length >= 0 && trySend(chunk, length)) {
         length = in.read(chunk);
       }
-      byte[] echo = Bytes.of("\r\nECHO " + marker + "\r\n"); // the last line may lack its end
+      byte[] echo = Bytes.of("\r\nECHO " + marker + "\r\n"); // the input may lack a final newline
       if (length < 0 && trySend(echo, echo.length)) {
         awaitSilence();
         abort("no reply for " + timeoutSeconds + " s; is the last command incomplete?");
@@ -90,7 +90,10 @@ public final class BulkPipe {
     }
   }
 
-  /** The receiver reports a broken connection, after any error that explains it. */
+  /**
+   * Sends bytes and returns false if the connection is broken. The receiving thread reports that
+   * failure, after any error reply that explains it.
+   */
   private boolean trySend(byte[] bytes, int length) {
     try {
       connection.sendRaw(bytes, length);
@@ -102,7 +105,7 @@ public final class BulkPipe {
 
   private void awaitSilence() throws InterruptedException {
     while (progress.poll(timeoutSeconds, TimeUnit.SECONDS) != null) {
-      // Replies are still arriving.
+      // Keep waiting as long as replies arrive.
     }
   }
 

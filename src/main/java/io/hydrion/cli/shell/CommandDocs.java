@@ -15,21 +15,27 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** What a server's COMMAND DOCS says, as completions, hints and help. It ignores other shapes. */
+/**
+ * Derives completions, hints and help from a server's reply to COMMAND DOCS. Parts of the reply
+ * with an unexpected structure are ignored.
+ */
 final class CommandDocs {
   private static final int TEXT_MAX = 200;
 
   /**
-   * A node of a command's syntax.
+   * An element of a command's syntax.
    *
-   * @param tokens the keywords in it
-   * @param isOneWord whether it is exactly one word
+   * @param tokens the keywords that it contains
+   * @param isOneWord whether it matches exactly one typed argument
    */
   private record Argument(String syntax, List<String> tokens, boolean isOneWord, boolean repeats) {}
 
   private record Entry(String summary, List<Argument> arguments) {}
 
-  /** By name in upper case; that of a subcommand has two words. */
+  /**
+   * The documentation by upper-case command name. A subcommand's name has the form {@code CLIENT
+   * LIST}.
+   */
   private final SortedMap<String, Entry> entries = new TreeMap<>();
 
   CommandDocs(Object reply) {
@@ -97,7 +103,7 @@ final class CommandDocs {
     return Printable.line(Printable.abbreviate(text, TEXT_MAX));
   }
 
-  /** The name of the command or subcommand with which these words begin. */
+  /** Returns the name of the command or subcommand at the start of the typed arguments. */
   private String name(List<String> words) {
     String both = word(words, 0) + " " + word(words, 1);
     return entries.containsKey(both) ? both : word(words, 0);
@@ -107,7 +113,7 @@ final class CommandDocs {
     return entries.subMap(name + " ", name + "!");
   }
 
-  /** The commands, subcommands or keywords that may follow these words. */
+  /** Returns the commands, subcommands or keywords that may follow the arguments typed so far. */
   List<String> completions(List<String> words) {
     if (words.isEmpty()) {
       return entries.keySet().stream().filter(name -> !name.contains(" ")).toList();
@@ -121,12 +127,15 @@ final class CommandDocs {
     return next.stream().distinct().toList();
   }
 
-  /** The syntax of what may follow these words. */
+  /** Returns the syntax hint for the rest of a partly typed command. */
   String hint(List<String> words) {
     return remaining(words).stream().map(Argument::syntax).collect(joining(" "));
   }
 
-  /** Leaves out the leading arguments that are there, and options whose keyword is. */
+  /**
+   * Returns the syntax elements not yet typed, omitting leading arguments and options that are
+   * already present.
+   */
   private List<Argument> remaining(List<String> words) {
     String name = name(words);
     Entry entry = entries.get(name);

@@ -40,10 +40,13 @@ public final class Prompt {
   private final LineReader reader;
   private CommandDocs docs = new CommandDocs(List.of());
 
-  /** False until a server was reached, and the user has logged in. */
+  /**
+   * Whether COMMAND DOCS has been requested. Stays false until the server is reachable and the user
+   * has logged in.
+   */
   private boolean hasAskedForDocs;
 
-  /** Runs on the terminal of this process, until the user leaves. */
+  /** Runs the interactive prompt on this process's terminal until the user quits. */
   public static void run(Shell shell, Path history) throws IOException {
     try (Terminal terminal = TerminalBuilder.builder().system(true).dumb(true).build()) {
       new Prompt(shell, terminal, history).run();
@@ -61,7 +64,8 @@ public final class Prompt {
             .history(new DiscreetHistory())
             .variable(LineReader.HISTORY_SIZE, HISTORY_LINES)
             .variable(LineReader.HISTORY_FILE_SIZE, HISTORY_LINES)
-            .option(LineReader.Option.DISABLE_EVENT_EXPANSION, true) // or it takes ! and \ away
+            // Or JLine strips ! and backslashes.
+            .option(LineReader.Option.DISABLE_EVENT_EXPANSION, true)
             .option(LineReader.Option.HISTORY_REDUCE_BLANKS, false)
             .option(LineReader.Option.CASE_INSENSITIVE, true)
             .option(LineReader.Option.INSERT_TAB, false)
@@ -88,7 +92,7 @@ public final class Prompt {
     while (true) {
       Thread.interrupted();
       try {
-        // Pasted text may have several lines. In a prompt, % begins a directive.
+        // Pasted text may have several lines. Escape %, which starts a directive in a JLine prompt.
         String text = reader.readLine(shell.session.prompt().replace("%", "%%"));
         for (String line : text.lines().toList()) {
           if (List.of("QUIT", "EXIT").contains(word(words(line), 0))) {
@@ -132,7 +136,7 @@ public final class Prompt {
     }
   }
 
-  /** None while a quote is open. */
+  /** Splits a line into arguments. Returns an empty list if a quote is unclosed. */
   private static List<String> words(String line) {
     List<String> words = QuotedWords.split(Bytes.string(Bytes.utf8(line)));
     return words == null ? List.of() : words;
@@ -149,7 +153,10 @@ public final class Prompt {
     }
   }
 
-  /** Errs on the safe side: a line with a mistake holds a password just as well. */
+  /**
+   * Whether a line may contain a password and must stay out of the history. The match is
+   * deliberately loose, because a mistyped command can contain a password too.
+   */
   private static boolean hasSecret(String line) {
     return Pattern.compile("[\\s'\"]+")
         .splitAsStream(line)
@@ -161,7 +168,10 @@ public final class Prompt {
             });
   }
 
-  /** JLine asks its highlighter whenever it draws the line. */
+  /**
+   * Updates the syntax hint. It is implemented as a highlighter because JLine calls that on every
+   * redraw.
+   */
   private final class Hints extends DefaultHighlighter {
     @Override
     public AttributedString highlight(LineReader editor, String line) {

@@ -15,11 +15,11 @@ import java.util.stream.IntStream;
 import org.jline.utils.AttributedString;
 
 /**
- * Prints replies as redis-cli does. Raw, each value is a line with its bytes. For people, nothing
- * that a server sends can control the terminal, and the result of a query is a table.
+ * Prints replies as redis-cli does. In raw mode, each value's bytes are printed on one line. In
+ * readable mode, terminal control characters are escaped and query results are shown as tables.
  */
 public final class ReplyPrinter {
-  /** Longer cells do not widen their column. */
+  /** The maximum column width in a result table. Longer cells do not widen their column. */
   private static final int WIDTH_MAX = 60;
 
   private static final Pattern REPORT =
@@ -30,7 +30,7 @@ public final class ReplyPrinter {
   private static final Pattern NUMERIC = Pattern.compile("[IF](32|64).*|DECIMAL.*");
   private static final Pattern UNPRINTABLE = Pattern.compile("[\\p{C}\\p{Zl}\\p{Zp}\\x{fffd}]");
 
-  /** How replies are written. */
+  /** The output format for replies. */
   public enum Style {
     READABLE,
     RAW,
@@ -50,7 +50,7 @@ public final class ReplyPrinter {
     this.style = style;
   }
 
-  /** False once the reader of the output has gone. */
+  /** Whether the output is still being read; false after a write error such as a broken pipe. */
   boolean isRead() {
     return !destination.checkError();
   }
@@ -134,7 +134,7 @@ public final class ReplyPrinter {
     }
   }
 
-  /** In the syntax of the prompt; readable UTF-8 is not escaped. */
+  /** Quotes a value so that it can be typed at the prompt. Printable UTF-8 is not escaped. */
   private static String quoted(byte[] bytes) {
     String text = new String(bytes, UTF_8);
     return UNPRINTABLE.matcher(text).find()
@@ -149,7 +149,10 @@ public final class ReplyPrinter {
                 i -> word(command, i).equals("FORMAT") && word(command, i + 1).equals("COLUMNS"));
   }
 
-  /** Draws names, types and rows, perhaps with a cursor; false if the reply has another shape. */
+  /**
+   * Prints a query result (column names, types, rows and an optional cursor) as a table. Returns
+   * false if the reply has a different structure.
+   */
   private boolean table(List<?> parts) {
     if (parts.size() == 2
         && parts.get(0) instanceof List<?> page

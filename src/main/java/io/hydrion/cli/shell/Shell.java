@@ -15,16 +15,22 @@ import java.io.InterruptedIOException;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/** Runs commands and prints their replies. Words and lines have a character for each byte. */
+/**
+ * Runs commands and prints their replies. Arguments and lines are strings with one character per
+ * byte.
+ */
 public final class Shell {
   private static final Pattern STREAMING =
       Pattern.compile("MONITOR|[PS]?SUBSCRIBE|EVENT\\.SUBSCRIBE(ALL)?");
   private static final Pattern UNSUBSCRIBING = Pattern.compile("([PS]|EVENT\\.)?UNSUBSCRIBE");
 
-  /** After these, the server sends nothing or no RESP2. */
+  /**
+   * Commands that the shell refuses, because afterwards the server sends no replies, or data that
+   * is not RESP2.
+   */
   private static final Pattern REFUSED = Pattern.compile("(HELLO 3|P?SYNC|CLIENT REPLY)( .*)?");
 
-  /** What became of a command, from good to bad. */
+  /** The outcome of a command, ordered from best to worst. */
   public enum Outcome {
     DONE,
     REFUSED,
@@ -59,7 +65,9 @@ public final class Shell {
     return words.isEmpty() ? Outcome.DONE : run(words);
   }
 
-  /** Runs a command. A subscription goes on until the thread is interrupted or nobody reads. */
+  /**
+   * Runs a command. A subscription goes on until the thread is interrupted or the output is closed.
+   */
   public Outcome run(List<String> words) {
     String name = word(words, 0);
     if (REFUSED.matcher(name + " " + word(words, 1)).matches()) {

@@ -15,7 +15,9 @@ import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Where the other nodes are, by gossip, the seeds and the topology. Thread-safe. */
+/**
+ * Looks up the addresses of other nodes from gossip, the seed nodes and the topology. Thread-safe.
+ */
 record AddressBook(
     String id,
     Gossip gossip,
@@ -40,8 +42,9 @@ record AddressBook(
   }
 
   /**
-   * The address of any node of this cluster: it may know the leader. Nodes that have moved may have
-   * found only each other, so one without a lease to lose also tries those that gossip has lost.
+   * Returns the address of some other node of this cluster, which may know the leader. After
+   * address changes, gossip may have found only part of the cluster, so a node without a lease also
+   * tries the addresses in its last known topology.
    */
   @Nullable String anyAddress(boolean hasLease) {
     Map<String, String> byId = new HashMap<>();
@@ -65,7 +68,10 @@ record AddressBook(
     return Stream.concat(gossip.others().stream(), reachedSeeds.get().stream());
   }
 
-  /** The leader looks for nodes that gossip has lost: without seeds, they cannot find it. */
+  /**
+   * Called on the leader to contact a node that is in the topology but missing from gossip. Without
+   * seeds, that node could not find the leader itself.
+   */
   void contactMissing() {
     List<Node> missing =
         topology.get().nodes().stream()

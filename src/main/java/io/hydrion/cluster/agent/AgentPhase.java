@@ -2,12 +2,12 @@ package io.hydrion.cluster.agent;
 
 /** The life cycle of a {@link ClusterAgent}. It only moves forward. */
 enum AgentPhase {
-  /** It has had no lease since it started. */
+  /** The node has not held a lease since it started. */
   STARTING,
   SERVING,
-  /** It is shutting down, and has never had a lease. */
+  /** The node is shutting down without ever having held a lease. */
   ABORTING,
-  /** It is shutting down, and waits for a replica to take over. */
+  /** The node is shutting down and waiting for a replica to take over. */
   LEAVING,
   CLOSED;
 

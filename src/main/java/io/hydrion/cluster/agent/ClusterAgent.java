@@ -68,7 +68,7 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A node's part in its cluster, from its start until it stops or is reset; see {@link
+ * Runs a node's cluster protocols, from its start until it stops or is reset; see {@link
  * MetadataQuorum} for most methods. Gossip finds the others, a few of them vote on the topology by
  * Raft, and their leader decides which changes to make. All nodes report to it, and get the
  * topology and their leases in return. Thread-safe.
@@ -76,13 +76,16 @@ import org.jspecify.annotations.Nullable;
 public final class ClusterAgent implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(ClusterAgent.class);
 
-  /** How many reports fit into a lease. */
+  /** The number of heartbeats sent per lease period. */
   private static final int REPORTS = 10;
 
-  /** Long leases must not slow down joins and other changes. */
+  /**
+   * The maximum heartbeat interval, so that long leases do not slow down joins and other topology
+   * changes.
+   */
   private static final long TICK_MILLIS_MAX = 150;
 
-  /** How many times as often a node reports while it looks for a new leader. */
+  /** The factor by which a node speeds up its heartbeats while it looks for a new leader. */
   private static final int HASTE = 4;
 
   private static final int LEASE_MILLIS_MIN = 500;
@@ -91,17 +94,23 @@ public final class ClusterAgent implements AutoCloseable {
   private static final long PROBE_MILLIS = 2000;
   private static final long RETRY_MILLIS = 50;
 
-  /** How often a node may announce its details: each announcement costs many messages. */
+  /**
+   * The minimum interval between gossip announcements of this node's metadata. Each announcement
+   * costs many messages.
+   */
   private static final long ANNOUNCE_NANOS = 500_000_000;
 
-  /** How much longer the grace period of a restarted node is: it connects with cold code. */
+  /**
+   * Extra time that commands on a restarted node wait for its first lease, because connecting is
+   * slow before the JVM has warmed up.
+   */
   private static final long REJOINING_NANOS = 2_000_000_000;
 
   private static final long FOUNDING_MILLIS = 30_000;
   private static final long LEAVING_MILLIS = 3000;
 
   /**
-   * The state of a server's data.
+   * The state of a server's data, as reported in its heartbeats.
    *
    * @param offset see {@link Heartbeat#offset}
    * @param hasKeys whether it has data that clients would miss
@@ -126,7 +135,7 @@ public final class ClusterAgent implements AutoCloseable {
   private final Path directory;
   private final Supplier<Progress> progress;
 
-  /** What this node's file said when it started; null: it has none. */
+  /** The content of this node's cluster configuration file at startup; null if it has none. */
   private final @Nullable ClusterFile file;
 
   private final String id;
@@ -145,7 +154,7 @@ public final class ClusterAgent implements AutoCloseable {
   private final AddressBook addresses;
   private final Meetings meetings;
 
-  /** Makes decisions; never blocks. */
+  /** The cluster agent's single decision-making thread. Its tasks must not block. */
   private final SerialExecutor loop = new SerialExecutor("hydrion-cluster");
 
   private final Membership membership;
@@ -164,10 +173,13 @@ public final class ClusterAgent implements AutoCloseable {
 
   private volatile long tickNanos;
 
-  /** Whether the leader has ever told this process that the cluster can lose a node. */
+  /**
+   * Whether the leader has reported, at any time since this process started, that the cluster can
+   * survive a node failure.
+   */
   private volatile boolean hasBeenRedundant;
 
-  /** The part of this server that hangs; null: none. */
+  /** The name of the server component that is stalled, or null. */
   private volatile @Nullable String stalled;
 
   private volatile MetadataQuorum.@Nullable Service server;
@@ -175,33 +187,40 @@ public final class ClusterAgent implements AutoCloseable {
   private volatile CompletableFuture<Void> released = new CompletableFuture<>();
   private final CompletableFuture<Void> rejected = new CompletableFuture<>();
 
-  // Confined to the loop:
+  // The following fields are confined to the agent's thread.
   private @Nullable Leader leadership;
 
   private boolean wasListed;
 
-  /** Whether the topology may still call it a replica in sync for what it had before its start. */
+  /**
+   * Whether the topology may still list this node as an in-sync replica because of data that it had
+   * before it restarted.
+   */
   private boolean isSuspect = true;
 
   private long announcedNanos;
   private final CompletableFuture<@Nullable Void> replaced = new CompletableFuture<>();
 
-  // The latest proposals, which are not repeated while they are pending.
+  // The latest proposals to rejoin and to share the cluster file. Neither is repeated while it is
+  // pending.
   private CompletableFuture<?> rejoining = CompletableFuture.completedFuture(null);
   private CompletableFuture<?> sharing = CompletableFuture.completedFuture(null);
 
-  /** The cluster that it has last refused to join; that is logged once. */
+  /**
+   * The ID of the cluster that this node last refused to join, kept so that the refusal is logged
+   * only once.
+   */
   private @Nullable String refusedCluster;
 
   /** The slots that this node brings from another cluster. */
   private @Nullable BitSet broughtSlots;
 
   /**
-   * Begins to look for other nodes.
+   * Starts the agent, which begins to discover other nodes.
    *
-   * @param info what this node says about itself; with bus port 0, it announces the actual one
-   * @param port where it listens for others; 0: any free one
-   * @param tls null: the bus is not encrypted
+   * @param info this node's details to announce; a bus port of 0 is replaced by the actual port
+   * @param port the cluster bus port; 0 picks a free one
+   * @param tls null if the bus is not encrypted
    * @param directory holds the state that must survive a restart
    */
   public ClusterAgent(
@@ -363,7 +382,10 @@ public final class ClusterAgent implements AutoCloseable {
         .anyMatch(node -> address.equals(Addresses.ip(node.info().busAddress())));
   }
 
-  /** Keeps a copy of a node's directory from voting and serving beside the original. */
+  /**
+   * Throws if a node with this ID is already running at the address. This prevents a node started
+   * from a copied directory from voting and serving alongside the original.
+   */
   private void refuseIfRunningAt(@Nullable String address) throws IOException {
     if (address == null || address.equals(info.busAddress())) {
       return;
@@ -385,7 +407,10 @@ public final class ClusterAgent implements AutoCloseable {
     phase = transition.apply(phase);
   }
 
-  /** The bus stays where it is when CONFIG SET moves the port that it was derived from. */
+  /**
+   * Fills in the port on which the cluster bus actually listens. That port does not change when
+   * CONFIG SET changes the client port from which it was derived.
+   */
   private NodeInfo withPort(NodeInfo of) {
     return hasAnyPort || settings.get(CLUSTER_ANNOUNCE_BUS_PORT) == 0
         ? of.withBusPort(bus.port())
@@ -397,7 +422,10 @@ public final class ClusterAgent implements AutoCloseable {
     return id;
   }
 
-  /** Lets a new node without seeds found its cluster: tools send it CLUSTER commands at once. */
+  /**
+   * Waits until a new node without seeds has created its single-node cluster, because tools send
+   * CLUSTER commands right after startup.
+   */
   void awaitOwnCluster() {
     if (isNew && !membership.usesSeeds()) {
       propose(new TopologyChange.Join(id, info))
@@ -406,17 +434,20 @@ public final class ClusterAgent implements AutoCloseable {
     }
   }
 
-  /** The port on which it listens for other nodes. */
+  /** The port on which the cluster bus listens. */
   int port() {
     return bus.port();
   }
 
-  /** This node's own setting, which holds for the cluster while it leads. */
+  /**
+   * This node's {@code cluster-node-timeout}, which applies to the whole cluster while this node is
+   * the leader.
+   */
   private int timeoutMillis() {
     return Math.clamp(settings.get(CLUSTER_NODE_TIMEOUT), LEASE_MILLIS_MIN, LEASE_MILLIS_MAX);
   }
 
-  /** The timeout on which the cluster has agreed, as far as this node knows. */
+  /** The lease duration that the cluster has agreed on, as far as this node knows. */
   private long leaseMillis() {
     long agreed = topologyFile.newest().topology().leaseMillis();
     return agreed > 0 ? agreed : timeoutMillis();
@@ -490,9 +521,10 @@ public final class ClusterAgent implements AutoCloseable {
   }
 
   /**
-   * Adopts a topology unless a newer one is known, and tells the listeners.
+   * Adopts a topology unless a newer one is known, and notifies the listeners.
    *
-   * @param cluster whose it is: this node may have moved to another while it was on its way
+   * @param cluster the ID of the topology's cluster, which this node may have left while the
+   *     message was in flight
    */
   private synchronized void accept(@Nullable String cluster, Topology next) {
     if (Objects.equals(cluster, membership.cluster()) && next.epoch() > topology.epoch()) {
@@ -566,7 +598,7 @@ public final class ClusterAgent implements AutoCloseable {
     return refusal == null ? known : known.with(refusal);
   }
 
-  /** Why this node has no lease, as a clause. */
+  /** Explains why this node has no lease, as a clause to embed in a message. */
   String leaseProblem() {
     return stalled != null ? "it is stalled" : contact.leaseProblem(id, lastKnown());
   }
@@ -575,7 +607,7 @@ public final class ClusterAgent implements AutoCloseable {
     return bus.links();
   }
 
-  // ---- every few milliseconds
+  // ---- the periodic tick
 
   private void tick() {
     try {
@@ -617,18 +649,22 @@ public final class ClusterAgent implements AutoCloseable {
     }
   }
 
-  /** Makes the node's heartbeats depend on the progress of a part of its server. */
+  /**
+   * Adds a server component to the watchdog. The node stops sending heartbeats while that component
+   * is stalled.
+   */
   public void watch(Watchdog.Part part) {
     watchdog.add(part);
   }
 
   /**
-   * Whether a part hangs. The node then acts as if it were paused: it sends no heartbeats and does
-   * not lead, so others replace it as they would after a crash.
+   * Checks whether a server component is stalled. The node then acts as if it were paused: it sends
+   * no heartbeats and does not lead, so others replace it as they would after a crash.
    */
   private boolean checkStall(long now) {
     String found = watchdog.check(now, leaseMillis());
-    found = topology.nodes().size() > 1 ? found : null; // nobody could take over
+    // Ignore stalls if no other node could take over.
+    found = topology.nodes().size() > 1 ? found : null;
     if (found != null && stalled == null) {
       LOG.error(
           "This node gives up its lease. {} makes no progress, as on a disk that hangs.", found);
@@ -645,7 +681,7 @@ public final class ClusterAgent implements AutoCloseable {
     return found != null;
   }
 
-  /** Whether nothing hangs, including the loop that would notice it. */
+  /** Whether no server component is stalled, including the agent's thread, which detects stalls. */
   private boolean isResponsive() {
     long timeoutMillis = Math.max(leaseMillis(), Watchdog.DISK_TIMEOUT_MILLIS);
     return stalled == null
@@ -654,12 +690,15 @@ public final class ClusterAgent implements AutoCloseable {
 
   private byte[] answerReport(byte[] question) throws IOException {
     if (stalled != null) {
-      throw new IOException("this node is stalled"); // and may not know that another leads
+      throw new IOException("this node is stalled"); // it may not know of a new leader
     }
     return heartbeats.answer(question);
   }
 
-  /** A node that has lost its leader must find the next one before its lease ends. */
+  /**
+   * Returns the heartbeat interval. It is shorter while the leader is silent, because the node must
+   * find the next leader before its lease ends.
+   */
   private long tickMillis() {
     long usual = Math.min(leaseMillis() / REPORTS, TICK_MILLIS_MAX);
     boolean isUnanswered = contact.silentMillis() > 2 * usual;
@@ -669,8 +708,8 @@ public final class ClusterAgent implements AutoCloseable {
   // ---- finding a cluster
 
   /**
-   * Whether this node has never been in a cluster, and would get slots that have nothing to do with
-   * the keys in its files: clients would no longer see most of them.
+   * Whether this node has never been in a cluster but has loaded keys. If it joined, it would be
+   * assigned unrelated slots, and most of those keys would become invisible to clients.
    */
   boolean mayLackSlotsForItsKeys() {
     if (membership.cluster() != null || !membership.usesSeeds()) {
@@ -680,7 +719,10 @@ public final class ClusterAgent implements AutoCloseable {
     return current.offset() == Heartbeat.LOADING || (current.hasKeys() && info.group() == null);
   }
 
-  /** Publishes the file of this node, the leader, as the shared cluster file. */
+  /**
+   * On the leader, publishes its own cluster configuration file to the cluster, if the cluster has
+   * none yet.
+   */
   private void shareFile(Leader leading) {
     ClusterFile own = file;
     if (own != null && topology.file() == null && topology.node(id) != null && sharing.isDone()) {
@@ -710,7 +752,8 @@ public final class ClusterAgent implements AutoCloseable {
   }
 
   /**
-   * Moves to another cluster with the slots that nobody serves there, unless data would be lost.
+   * Moves this node to another cluster, keeping those of its slots that are unassigned there. Does
+   * nothing if data would be lost.
    */
   private void move(Home home) {
     String own = Objects.requireNonNull(membership.cluster());
@@ -738,11 +781,12 @@ public final class ClusterAgent implements AutoCloseable {
       }
       membership.join(to);
       Thread.startVirtualThread(() -> voting.end(own));
-      lead(); // steps down
+      lead(); // steps down as leader of the old cluster
       heartbeats.forgetLeader();
       lease.end();
       feed.hold();
-      broughtSlots = broughtSlots == null ? slots : broughtSlots; // it may move twice in a row
+      // The node may switch clusters twice in a row.
+      broughtSlots = broughtSlots == null ? slots : broughtSlots;
       synchronized (this) {
         topology = Topology.EMPTY;
       }
@@ -755,7 +799,10 @@ public final class ClusterAgent implements AutoCloseable {
     return recovery.recover();
   }
 
-  /** Stops serving and voting in this cluster, which another has replaced, and joins that. */
+  /**
+   * Stops serving and voting in the current cluster, and joins the cluster that replaced it in a
+   * recovery.
+   */
   private void followSuccessor(String successor, Topology known) {
     String own = Objects.requireNonNull(membership.cluster());
     LOG.warn("A recovery has replaced cluster {} by {}. This node follows it.", own, successor);
@@ -770,7 +817,7 @@ public final class ClusterAgent implements AutoCloseable {
       topology = Topology.EMPTY;
       accept(successor, known);
     }
-    lead(); // steps down
+    lead(); // steps down as leader of the old cluster
     heartbeats.forgetLeader();
   }
 
@@ -781,7 +828,7 @@ public final class ClusterAgent implements AutoCloseable {
         : gossip.receive(message);
   }
 
-  // ---- leading
+  // ---- acting as the leader
 
   private void lead() {
     Voter current = voting.voter();
@@ -813,19 +860,22 @@ public final class ClusterAgent implements AutoCloseable {
     }
   }
 
-  /** Messages may run before the next tick, after the process was suspended for long. */
+  /**
+   * Returns the leader state, or null if a recovery may have replaced this cluster. The check is
+   * needed here because, after a long process pause, messages may be handled before the next tick.
+   */
   private @Nullable Leader clearedLeadership() {
     return recovery.mayLead() ? leadership : null;
   }
 
-  // ---- reports
+  // ---- heartbeats
 
   private Heartbeat report() {
     Progress current = progress.get();
     Set<String> inSync = new HashSet<>();
     for (Node replica : topology.replicas(id)) {
-      // A node that hangs hears no acknowledgements, and must not disqualify its successors for
-      // that.
+      // A stalled primary receives no acknowledgements, and must not report its replicas as out of
+      // sync for that reason.
       boolean isExcused = watchdog.isDelayed() && replica.isInSync() && !replica.hasFailed();
       if (isExcused || current.inSync().contains(replica.id())) {
         inSync.add(replica.id());
@@ -865,16 +915,19 @@ public final class ClusterAgent implements AutoCloseable {
   private void applyVerdict(long askedNanos, Heartbeats.Verdict verdict) {
     recovery.onVerdict(askedNanos);
     if (verdict.topology() != null) {
-      accept(membership.cluster(), verdict.topology()); // before the lease: it is for this topology
+      // Apply the topology before the lease that depends on it.
+      accept(membership.cluster(), verdict.topology());
     }
     renew(askedNanos, verdict.leaseNanos());
     Node self = topology.node(id);
-    if (verdict.leaseNanos() > 0 && self != null) { // so its topology is the newest
+    // A granted lease implies that our topology is current.
+    if (verdict.leaseNanos() > 0 && self != null) {
       isSuspect &= self.isInSync();
     }
     String leader = heartbeats.lastAnswered();
     contact.answered(leader != null ? topology.node(leader) : null, verdict.health());
-    // A node with a history waits only for the voters: it may be a new one that has restarted.
+    // A restarted node waits only for a spare voter rather than for full redundancy. It cannot skip
+    // the wait, because it may be a newly added node that has restarted.
     if (self != null
         && !self.hasFailed()
         && (isNew ? verdict.isRedundant() : contact.health().hasSpareVoter(topology))) {
@@ -888,7 +941,10 @@ public final class ClusterAgent implements AutoCloseable {
     }
   }
 
-  /** Runs only after an answer of the leader: a voter's old log may show an earlier removal. */
+  /**
+   * Updates this node's saved membership from the topology. Runs only after a reply from the
+   * leader, because a voter's old Raft log may show an outdated removal.
+   */
   private void updateMembership(boolean isReleased) throws IOException {
     Topology current = topology;
     if (current.node(id) != null) {
@@ -896,7 +952,7 @@ public final class ClusterAgent implements AutoCloseable {
       membership.confirm();
     } else if (membership.isJoining()) {
       if (current.left().contains(id) && rejoining.isDone()) {
-        info = info.withWeight(settings.get(CLUSTER_WEIGHT)); // it was 0 for leaving
+        info = info.withWeight(settings.get(CLUSTER_WEIGHT)); // leaving had set the weight to 0
         rejoining =
             proposals
                 .submit(new TopologyChange.Join(id, info))
@@ -950,7 +1006,7 @@ public final class ClusterAgent implements AutoCloseable {
 
   CompletableFuture<Topology> propose(TopologyChange change) {
     if (change instanceof TopologyChange.Join join && join.id().equals(id)) {
-      info = withPort(join.info()); // the next report has it
+      info = withPort(join.info()); // the next heartbeat carries the new node details
       CompletableFuture<Topology> result = new CompletableFuture<>();
       loop.execute(() -> awaitSelf(result));
       return result;
@@ -958,7 +1014,10 @@ public final class ClusterAgent implements AutoCloseable {
     return proposals.submit(change);
   }
 
-  /** Waits until the topology has what this node says about itself, however long that takes. */
+  /**
+   * Completes the future once the topology contains this node's current details. There is no
+   * timeout.
+   */
   private void awaitSelf(CompletableFuture<Topology> result) {
     Node self = topology.node(id);
     if (self == null ? topology.left().contains(id) : self.info().equals(info)) {
@@ -968,7 +1027,7 @@ public final class ClusterAgent implements AutoCloseable {
     }
   }
 
-  // ---- the end
+  // ---- shutdown and removal
 
   void planReturn(boolean returns) throws IOException {
     membership.planReturn(returns);
@@ -983,7 +1042,7 @@ public final class ClusterAgent implements AutoCloseable {
     return rejected;
   }
 
-  /** Closes, and leaves the directory as that of a lone node. */
+  /** Closes the agent and resets its directory to that of a node that belongs to no cluster. */
   void reset(String nextId) throws IOException {
     membership.reset(nextId, topology.epoch() > 0 && topology.nodes().isEmpty());
     close();
@@ -993,7 +1052,7 @@ public final class ClusterAgent implements AutoCloseable {
     }
   }
 
-  /** Cuts this node off from others, for tests. */
+  /** Simulates a network partition in tests: this node reaches only the matching addresses. */
   void reachOnly(Predicate<String> addresses) {
     bus.reachOnly(addresses);
   }
@@ -1004,7 +1063,10 @@ public final class ClusterAgent implements AutoCloseable {
         && topology.replicas(id).stream().anyMatch(node -> node.isInSync() && !node.hasFailed());
   }
 
-  /** An election would take so long that the leases of all nodes end. */
+  /**
+   * Transfers Raft leadership before a shutdown. An election instead would take so long that the
+   * leases of all nodes would expire.
+   */
   private CompletableFuture<Void> handOverLeadership() {
     Leader leading = leadership;
     return leading == null ? CompletableFuture.completedFuture(null) : leading.handOver();
@@ -1025,7 +1087,7 @@ public final class ClusterAgent implements AutoCloseable {
     replaced.completeOnTimeout(null, LEAVING_MILLIS, TimeUnit.MILLISECONDS).join();
     loop.call(this::handOverLeadership)
         .thenCompose(done -> done)
-        .exceptionally(failure -> null) // the others hold an election
+        .exceptionally(failure -> null) // if the transfer fails, the voters elect a leader
         .completeOnTimeout(null, LEAVING_MILLIS, TimeUnit.MILLISECONDS)
         .join();
     advance(any -> AgentPhase.CLOSED);

@@ -14,7 +14,7 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a node has last heard from its leader, and when. It logs what changes. The agent's loop
+ * Tracks the leader's latest reply to this node's heartbeats, and logs changes. The agent's thread
  * writes it; any thread may read.
  */
 final class LeaderContact {
@@ -29,7 +29,10 @@ final class LeaderContact {
   private volatile ClusterHealth health = ClusterHealth.NO_LEADER;
   private volatile long answeredNanos;
 
-  /** The address of the leader that has answered last; null: none has, for a whole lease. */
+  /**
+   * The address of the leader that answered last; null if no leader has answered for a whole lease
+   * period.
+   */
   private volatile @Nullable String address;
 
   LeaderContact(Clock clock) {
@@ -41,12 +44,12 @@ final class LeaderContact {
     return health;
   }
 
-  /** For how long no leader has answered. */
+  /** The time in milliseconds since a leader last answered a heartbeat. */
   long silentMillis() {
     return TimeUnit.NANOSECONDS.toMillis(clock.nanos() - answeredNanos);
   }
 
-  /** Records an answer, whose sender and report may be unknown. */
+  /** Records a heartbeat reply. The leader and its health report are null if unknown. */
   void answered(@Nullable Node leader, @Nullable ClusterHealth told) {
     answeredNanos = clock.nanos();
     if (leader != null && !leader.info().address().equals(address)) {
@@ -59,7 +62,7 @@ final class LeaderContact {
     }
   }
 
-  /** Gives the leader up once it has been silent for a lease. */
+  /** Considers the leader lost once it has been silent for a lease period. */
   void check(long leaseMillis) {
     if (address != null && silentMillis() > leaseMillis) {
       LOG.warn(
@@ -68,7 +71,7 @@ final class LeaderContact {
     }
   }
 
-  /** Why a node that is not stalled has no lease, as a clause. */
+  /** Explains why a node that is not stalled has no lease, as a clause to embed in a message. */
   String leaseProblem(String id, Topology known) {
     String leader = address;
     if (leader != null) {
@@ -83,7 +86,10 @@ final class LeaderContact {
     return "it reaches no leader" + (others.isEmpty() ? "" : " among " + String.join(", ", others));
   }
 
-  /** Those that have just outlasted a restart. Until then, their remedies would be bad advice. */
+  /**
+   * Returns the problems that have now lasted longer than a node restart takes, each only once.
+   * Logging them earlier would suggest remedies that are not needed.
+   */
   private List<String> lastingProblems(List<String> problems) {
     long now = clock.nanos();
     problemsDueNanos.keySet().retainAll(problems);

@@ -14,7 +14,9 @@ import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
-/** Both sides of CLUSTER MEET. Thread-safe; it decides on the agent's loop. */
+/**
+ * Implements both sides of CLUSTER MEET. Thread-safe; decisions run on the cluster agent's thread.
+ */
 record Meetings(
     ClusterBus bus,
     Gossip gossip,
@@ -38,8 +40,8 @@ record Meetings(
   }
 
   /**
-   * Reads the metadata of the other node of a CLUSTER MEET, which undoes a removal from its
-   * cluster.
+   * Reads the other node's metadata in a CLUSTER MEET. If this node was removed from that node's
+   * cluster, the MEET allows it to rejoin.
    */
   private MemberMetadata acceptMeeting(byte[] json) throws IOException {
     MemberMetadata other = ClusterJson.read(json, MemberMetadata.class);

@@ -57,13 +57,17 @@ final class QuorumRecovery {
   private static final long RETRY_MILLIS = 200;
   private static final long PROBE_NANOS = 1_000_000_000;
 
-  /** How long an election may take, beyond the absence, before a recovery gives up. */
+  /**
+   * How long a recovery waits for an election before giving up, in addition to the required time
+   * without a leader.
+   */
   private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(30);
 
   /**
-   * What a node knows of its cluster.
+   * A node's view of its cluster, exchanged during a quorum recovery.
    *
-   * @param offset see {@link io.hydrion.cluster.topology.MetadataQuorum#recover}
+   * @param offset how much data the node has; see {@link
+   *     io.hydrion.cluster.topology.MetadataQuorum#recover}
    */
   private record Standing(
       String id,
@@ -74,9 +78,9 @@ final class QuorumRecovery {
       long offset) {}
 
   /**
-   * Asks a node for its standing.
+   * Asks a node for its view of the cluster during a recovery.
    *
-   * @param base the topology with which it is to found a cluster first; null: it founds none
+   * @param base if not null, the node must first create a replacement cluster from this topology
    */
   private record Request(Standing from, @Nullable Topology base) {}
 
@@ -94,20 +98,24 @@ final class QuorumRecovery {
   private final BiConsumer<String, Topology> mover;
   private final Object foundingLock = new Object();
 
-  /** When a leader last answered, or else when this node entered its cluster. */
+  /**
+   * The time of the leader's last reply or, without one, the time when this node entered its
+   * cluster.
+   */
   private volatile long heardNanos;
 
-  /** When a leader last answered, or else when this node started. */
+  /** The time of the leader's last reply or, without one, the time when this node started. */
   private volatile long verdictNanos;
 
-  // Confined to the loop:
+  // The following fields are confined to the agent's thread.
   private @Nullable Long clearedNanos;
   private boolean isClearing;
   private long probedNanos;
 
   /**
-   * @param nearby the nodes that gossip or the seeds have found; called on the loop
-   * @param mover moves this node into a cluster that replaces its own; called on the loop
+   * @param nearby supplies the nodes found through gossip or the seeds; called on the agent's
+   *     thread
+   * @param mover moves this node into a cluster that replaces its own; called on the agent's thread
    */
   QuorumRecovery(
       String id,
@@ -148,28 +156,35 @@ final class QuorumRecovery {
     return clock.nanos() - heardNanos > absenceNanos();
   }
 
-  // ---- fencing, on the loop
+  // ---- fencing (runs on the agent's thread)
 
-  /** Called with each answer of a leader, which may have waited while the process was suspended. */
+  /**
+   * Records a reply from the leader. It uses the time of the request, because the reply may have
+   * been queued while the process was suspended.
+   */
   void onVerdict(long askedNanos) {
     heardNanos = askedNanos;
     clearedNanos = askedNanos;
     verdictNanos = askedNanos;
   }
 
-  /** Whether the cluster cannot have been replaced since this node last made sure. */
+  /**
+   * Whether this node may act as leader: its last check is recent enough that no recovery can have
+   * replaced the cluster since.
+   */
   boolean mayLead() {
     return clearedNanos != null && clock.nanos() - clearedNanos < absenceNanos();
   }
 
   /**
-   * Asks all nodes for their cluster; {@link #mayLead} holds if none has a later one.
+   * Asks all nodes for their cluster ID. If none is in a replacement cluster, {@link #mayLead}
+   * becomes true.
    *
-   * @param seeds where nodes may be that have new addresses; null: not known yet
+   * @param seeds further addresses to try, in case nodes have moved; null if not resolved yet
    */
   void seekClearance(@Nullable Set<String> seeds) {
     if (lastKnown().nodes().stream().allMatch(node -> node.id().equals(id))) {
-      clearedNanos = clock.nanos(); // nobody else could have recovered it
+      clearedNanos = clock.nanos(); // no other node exists that could have run a recovery
       return;
     } else if (isClearing || seeds == null) {
       return;
@@ -188,7 +203,10 @@ final class QuorumRecovery {
             loop);
   }
 
-  /** Looks for a later cluster. Without a leader, it also asks nodes that gossip has lost. */
+  /**
+   * Checks whether a recovery has replaced this cluster. While there is no leader, it also probes
+   * nodes that are missing from gossip.
+   */
   void watch() {
     nearby.get().forEach(this::followIfLater);
     long now = clock.nanos();
@@ -246,7 +264,10 @@ final class QuorumRecovery {
 
   // ---- recovering
 
-  /** See {@link io.hydrion.cluster.topology.MetadataQuorum#recover}. */
+  /**
+   * Replaces the Raft group if it has lost its majority, and returns how much data each reachable
+   * node has. See {@link io.hydrion.cluster.topology.MetadataQuorum#recover}.
+   */
   Map<String, Long> recover() throws IOException {
     long began = clock.nanos();
     while (true) {
@@ -265,7 +286,7 @@ final class QuorumRecovery {
         throw new IOException(Objects.requireNonNullElse(obstacle, "no leader has been found"));
       } else if (obstacle == null) {
         replace(survivors);
-        continue; // the next survey tells the others
+        continue; // the next survey() tells the other nodes about the new cluster
       }
       try {
         Thread.sleep(RETRY_MILLIS);
@@ -276,7 +297,10 @@ final class QuorumRecovery {
     }
   }
 
-  /** The nodes that answer, by address; this node has the empty one. */
+  /**
+   * Queries all known nodes and returns the replies by address. This node's own entry has the empty
+   * address.
+   */
   private Map<String, Standing> survey(String own) throws IOException {
     Map<String, Standing> found = new ConcurrentHashMap<>();
     CompletableFuture<?>[] answers =
@@ -295,7 +319,10 @@ final class QuorumRecovery {
     return found;
   }
 
-  /** The loop drops its tasks once the node closes, so every wait has a bound. */
+  /**
+   * Waits for a result with a timeout, because the agent's executor silently drops tasks once the
+   * node closes.
+   */
   private static <T> T await(CompletableFuture<T> result) throws IOException {
     try {
       return result.orTimeout(FOUNDING_MILLIS, TimeUnit.MILLISECONDS).join();
@@ -304,7 +331,7 @@ final class QuorumRecovery {
     }
   }
 
-  /** Why the cluster must not be replaced now; null: it may be. */
+  /** Returns the reason why a recovery must not replace the cluster now, or null if it may. */
   private static @Nullable String obstacle(String own, Collection<Standing> survivors) {
     if (survivors.stream().anyMatch(node -> !node.isLeaderless || !own.equals(node.cluster))) {
       return "other nodes have a leader, which this node does not reach";
@@ -327,7 +354,10 @@ final class QuorumRecovery {
         : null;
   }
 
-  /** Recoveries that begin on several nodes at once choose the same founder. */
+  /**
+   * Asks the survivor with the lowest ID to create the replacement cluster, so that concurrent
+   * recoveries choose the same node.
+   */
   private void replace(Map<String, Standing> survivors) throws IOException {
     Topology base =
         survivors.values().stream()
@@ -351,7 +381,7 @@ final class QuorumRecovery {
   private void found(@Nullable String old, Topology base) throws IOException {
     synchronized (foundingLock) {
       if (old == null || !old.equals(membership.cluster())) {
-        return; // another node has asked first
+        return; // a concurrent recovery has already replaced the cluster
       }
       String next = ClusterIds.successor(old, random);
       LOG.warn("Recovery: this node replaces the voters, from topology {}", base.epoch());
@@ -377,7 +407,10 @@ final class QuorumRecovery {
     return send(address, new Request(standing(), null), ANSWER_MILLIS);
   }
 
-  /** Whichever of the two nodes is in an earlier cluster follows the other. */
+  /**
+   * Exchanges recovery state with another node. If one of the two is in a replaced cluster, it
+   * joins the other's cluster.
+   */
   private CompletableFuture<Standing> send(String address, Request request, long timeoutMillis) {
     return bus.ask(address, Kind.RECOVER, ClusterJson.write(request), timeoutMillis)
         .thenApplyAsync(
@@ -389,7 +422,7 @@ final class QuorumRecovery {
             loop);
   }
 
-  /** Answers another node. */
+  /** Handles a recovery request from another node. */
   CompletableFuture<byte[]> answer(byte[] question) {
     return CompletableFuture.supplyAsync(
         () -> {

@@ -15,8 +15,9 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The metadata quorum of nodes in many processes. A {@link ClusterAgent} does the work. A reset
- * replaces it, so that no state of the old cluster survives. Thread-safe.
+ * The {@link MetadataQuorum} for nodes in separate processes. It delegates to a {@link
+ * ClusterAgent}, which CLUSTER RESET replaces so that no state of the old cluster survives.
+ * Thread-safe.
  */
 public final class RaftQuorum implements MetadataQuorum {
   private static final Logger LOG = LogManager.getLogger(RaftQuorum.class);
@@ -32,17 +33,20 @@ public final class RaftQuorum implements MetadataQuorum {
   private final List<Consumer<Topology>> listeners = new CopyOnWriteArrayList<>();
   private volatile ClusterAgent current;
 
-  /** Whether the listeners may still have a topology of the old cluster. */
+  /**
+   * Whether a CLUSTER RESET is in progress, so that listeners may still have the old cluster's
+   * topology.
+   */
   private volatile boolean isResetting;
 
-  // Guarded by this:
+  // The following fields are guarded by this.
   private @Nullable Service service;
   private volatile boolean isClosed;
 
   /**
-   * Begins to look for other nodes.
+   * Starts the cluster agent, which begins to discover other nodes.
    *
-   * @param port where it listens for them; 0: any free one
+   * @param port the cluster bus port; 0 picks a free one
    */
   public RaftQuorum(int port, Starter starter) throws IOException {
     this.starter = starter;
@@ -90,12 +94,15 @@ public final class RaftQuorum implements MetadataQuorum {
     return current.id();
   }
 
-  /** Whether this node has loaded keys, and so does not join a cluster by its seeds. */
+  /**
+   * Whether this new node has loaded existing keys, which prevents it from joining a cluster
+   * through its seeds.
+   */
   public boolean hasStrayKeys() {
     return current.mayLackSlotsForItsKeys();
   }
 
-  /** The port on which it listens for other nodes. */
+  /** The port on which the cluster bus listens. */
   public int port() {
     return port;
   }

@@ -32,7 +32,7 @@ final class TopologyFeed {
     listeners.add(listener);
   }
 
-  /** Is called when there is a newer topology. */
+  /** Schedules delivery of the newest topology to the listeners. */
   void signal() {
     delivery.execute(this::deliver);
   }
@@ -42,7 +42,10 @@ final class TopologyFeed {
     return delivered == topology.get();
   }
 
-  /** Hides all changes while the slots that this node brings are not in its new cluster yet. */
+  /**
+   * Withholds topology updates from the listeners until this node's slots have been registered in
+   * the cluster that it has just joined.
+   */
   void hold() {
     isHeld = true;
   }

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The newest topology that a node has seen. It is saved in the background, because a node that does
- * not vote has no log, and may be the only survivor. Thread-safe.
+ * not vote has no Raft log, and may be the only survivor. Thread-safe.
  */
 final class TopologyFile {
   private static final Logger LOG = LogManager.getLogger(TopologyFile.class);
@@ -33,10 +33,10 @@ final class TopologyFile {
   private final SerialExecutor writer = new SerialExecutor("hydrion-topology-file");
   private volatile Known newest = new Known("", Topology.EMPTY);
 
-  // Guarded by this:
+  // Whether a save of the topology is scheduled. Guarded by this.
   private boolean isPending;
 
-  // Confined to the writer:
+  // Whether saving the topology has failed. Only the writer thread uses it.
   private boolean hasFailed;
 
   TopologyFile(Disk disk, Path directory) {
@@ -56,7 +56,10 @@ final class TopologyFile {
     return newest;
   }
 
-  /** Keeps a node from starting in another mode than the one in which its cluster knows it. */
+  /**
+   * Refuses to start if {@code cluster-shards} or {@code cluster-witness} differs from what the
+   * saved topology records for this node.
+   */
   void requireSameMode(String id, NodeInfo info) throws IOException {
     Node saved = newest.topology.node(id);
     if (saved != null
@@ -68,7 +71,10 @@ final class TopologyFile {
     }
   }
 
-  /** Ignores older topologies, which a voter sees when it replays its log. */
+  /**
+   * Records a topology and saves it in the background. Ignores older topologies, which a voter sees
+   * while replaying its Raft log.
+   */
   synchronized void remember(@Nullable String cluster, Topology topology) {
     if (cluster != null
         && (!cluster.equals(newest.cluster) || topology.epoch() > newest.topology.epoch())) {
@@ -95,7 +101,7 @@ final class TopologyFile {
     }
   }
 
-  /** Waits for the last write. */
+  /** Waits until the last topology has been written to disk. */
   void close() {
     writer.shutdown();
     Uninterruptibles.run(() -> writer.awaitTermination(CLOSE_SECONDS_MAX, TimeUnit.SECONDS));

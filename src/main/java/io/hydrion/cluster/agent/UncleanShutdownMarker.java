@@ -11,9 +11,9 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells a node whether it has started without some writes that it acknowledged in sync. While a
- * node acknowledges writes that way, a file says which failures they would survive. A shutdown that
- * saves all keys deletes the file. Thread-safe.
+ * Detects at startup whether the node may have lost writes that it acknowledged under synchronous
+ * replication. While it acknowledges such writes, a marker file records how durable they are. A
+ * shutdown that saves all keys deletes the file. Thread-safe.
  */
 public final class UncleanShutdownMarker {
   private static final Logger LOG = LogManager.getLogger(UncleanShutdownMarker.class);
@@ -21,13 +21,13 @@ public final class UncleanShutdownMarker {
   private static final String NAME = "running.json";
   private static final int BYTES_MAX = 4096;
 
-  /** Where a write is when the node acknowledges it. */
+  /** How durable a write is at the moment the node acknowledges it. */
   public enum Durability {
-    /** Only in memory, so it survives nothing. */
+    /** The write is only in memory, so any crash loses it. */
     MEMORY,
-    /** In the append log, but not synced. It survives a crash of the process. */
+    /** The write is in the append log but not fsynced, so it survives only a process crash. */
     PAGE_CACHE,
-    /** In the append log, and synced. It survives a crash of the machine too. */
+    /** The write is in the append log and fsynced, so it also survives a machine crash. */
     DISK
   }
 
@@ -38,13 +38,13 @@ public final class UncleanShutdownMarker {
   private final String bootId;
   private volatile boolean mayHaveLostWrites;
 
-  // Guarded by this:
+  // The following fields are guarded by this.
   private @Nullable Content saved;
   private boolean hasFailed;
   private boolean isClosed;
 
   /**
-   * Reads what the node's last process has left.
+   * Reads the marker file left by the node's previous run.
    *
    * @param loadsLog whether this process loads the append log, and not a snapshot
    * @param bootId see {@link #bootId()}
@@ -75,15 +75,19 @@ public final class UncleanShutdownMarker {
     }
   }
 
-  /** Whether the node may lack such writes, and nobody has dealt with that yet. */
+  /**
+   * Whether the node may have lost acknowledged writes in a crash, and neither a failover nor an
+   * operator has resolved that yet.
+   */
   public boolean mayHaveLostWrites() {
     return mayHaveLostWrites;
   }
 
   /**
-   * Called when another node has taken over, or an operator has accepted the loss.
+   * Clears the possible loss of writes, after another node has taken over or an operator has
+   * accepted it.
    *
-   * @return what {@link #mayHaveLostWrites} said until now
+   * @return the previous value of {@link #mayHaveLostWrites}
    */
   public boolean dismiss() {
     boolean before = mayHaveLostWrites;
@@ -92,10 +96,11 @@ public final class UncleanShutdownMarker {
   }
 
   /**
-   * Records where acknowledged writes are from now on. Blocks for the disk if that has changed.
-   * Until {@link #dismiss}, the file stays as it is, so that another restart does not hide a loss.
+   * Records the current durability of acknowledged writes in the marker file, blocking on disk I/O
+   * if it has changed. After a possible loss the file is left alone until {@link #dismiss}, so that
+   * another restart does not hide the loss.
    *
-   * @param durability null: no write that was acknowledged in sync can be lost
+   * @param durability null if no synchronously acknowledged write can be lost
    */
   public synchronized void update(@Nullable Durability durability) {
     Content next = durability == null ? null : new Content(durability, bootId);

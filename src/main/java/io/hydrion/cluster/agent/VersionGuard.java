@@ -10,9 +10,10 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps a node away from a directory or a cluster whose version its build lacks. A file such as
- * {@code version-2} marks each cluster version after the first that the directory has seen; only
- * its name is read, so it needs no format and no key. Thread-safe.
+ * Prevents a node from using a directory or joining a cluster whose version this build does not
+ * support. A marker file such as {@code version-2} records each cluster version after the first
+ * that the directory has seen. Only its name is read, so it needs no format and no encryption key.
+ * Thread-safe.
  */
 final class VersionGuard {
   private static final Logger LOG = LogManager.getLogger(VersionGuard.class);
@@ -24,13 +25,13 @@ final class VersionGuard {
   private final ClusterVersions own;
   private volatile @Nullable String refusal;
 
-  /** Guarded by this. */
+  /** The highest cluster version recorded in the directory. Guarded by this. */
   private int saved = ClusterVersions.FIRST;
 
   /**
-   * Checks the directory, before anything else reads or writes it.
+   * Checks the directory's cluster version, before anything else reads or writes the directory.
    *
-   * @throws IOException if it is too new or too old
+   * @throws IOException if that version is too new or too old
    */
   VersionGuard(Disk disk, Path directory, ClusterVersions own) throws IOException {
     this.disk = disk;
@@ -77,16 +78,16 @@ final class VersionGuard {
     return next == null;
   }
 
-  /** Why {@link #admits} has last refused; null if it has not. */
+  /** The version mismatch found by the last call to {@link #admits}, or null. */
   @Nullable String refusal() {
     return refusal;
   }
 
   /**
-   * Records the version of a topology. A voter also sees old ones, when it replays its log.
+   * Records a topology's cluster version. It may be an old one while a voter replays its Raft log.
    *
-   * @return the versions that other nodes need from now on
-   * @throws IllegalStateException if it is too new
+   * @return the range of versions required of other nodes from now on
+   * @throws IllegalStateException if the version is too new for this build
    */
   synchronized ClusterVersions adopt(int version) {
     if (version > own.newest() && !admits(version)) {

@@ -7,26 +7,32 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the parts of a server that hang, as on a frozen disk. One thread checks them; any may add
- * one.
+ * Detects stalled server components, for example on a frozen disk. One thread runs the checks; any
+ * thread may add a component.
  */
 public final class Watchdog {
-  /** For {@link Part#task}: the part has nothing to do. */
+  /** The value of {@link Part#task} for a component with no pending work. */
   public static final long IDLE = 0;
 
-  /** A disk may take this long, unless a lease is longer. */
+  /**
+   * How long a disk operation may take before it counts as stalled, unless the lease period is
+   * longer.
+   */
   public static final long DISK_TIMEOUT_MILLIS = 3000;
 
-  /** A longer gap between two checks was a pause of the whole process, and counts as this much. */
+  /**
+   * The most waiting time charged between two watchdog checks. A longer gap means that the whole
+   * process was paused.
+   */
   private static final long GAP_NANOS_MAX = 500_000_000;
 
   private static final long DELAY_NANOS = 1_000_000_000;
 
   /**
-   * Something without which the server cannot serve. The suppliers must not block.
+   * A monitored component that the server needs in order to serve. The suppliers must not block.
    *
-   * @param name as the subject of a sentence
-   * @param task a number for the oldest task that is unfinished, or {@link #IDLE}
+   * @param name the component's name, used as the subject of a log message
+   * @param task an identifier of its oldest unfinished task, or {@link #IDLE}
    * @param timeoutMillis how long that task may take
    */
   public record Part(String name, LongSupplier task, LongSupplier timeoutMillis) {}
@@ -49,10 +55,10 @@ public final class Watchdog {
   }
 
   /**
-   * Looks at all parts; call it several times a second.
+   * Checks all monitored components; call this several times a second.
    *
-   * @param timeoutMillisMin what any task may take
-   * @return the name of a part that is stalled; null if none is
+   * @param timeoutMillisMin the minimum timeout for any task
+   * @return the name of a stalled component, or null
    */
   @Nullable String check(long nowNanos, long timeoutMillisMin) {
     long passed = Math.min(nowNanos - checkedNanos, GAP_NANOS_MAX);
@@ -72,7 +78,10 @@ public final class Watchdog {
     return stalled;
   }
 
-  /** Whether a part has been waiting for a second at the last check, and may turn out to hang. */
+  /**
+   * Whether a component had made no progress for a second at the last check, and so may be
+   * stalling.
+   */
   boolean isDelayed() {
     return watches.stream().anyMatch(watch -> watch.waitedNanos >= DELAY_NANOS);
   }

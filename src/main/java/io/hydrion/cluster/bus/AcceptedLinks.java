@@ -11,19 +11,25 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
 /**
- * Bounds the connections that others have opened to the bus: the number of those in the handshake,
- * and the memory of those beyond it. Belongs to the bus's event loop.
+ * Limits inbound cluster bus connections: the number that are in the handshake, and the memory of
+ * those that are authenticated. Confined to the bus's event loop.
  */
 final class AcceptedLinks {
   private static final Logger LOG = LogManager.getLogger(AcceptedLinks.class);
 
-  /** A handshake takes one round trip, so the oldest gives way. */
+  /**
+   * The maximum number of concurrent handshakes. Beyond it the oldest is closed, since a genuine
+   * handshake takes only one round trip.
+   */
   static final int HANDSHAKES_MAX = 256;
 
-  /** Has space for three of the longest messages at once. */
+  /**
+   * The memory limit for all inbound bus connections, enough for three messages of the maximum
+   * size.
+   */
   static final long BYTES_MAX = 64L << 20;
 
-  /** What an idle connection takes. */
+  /** The estimated memory use of an idle bus connection. */
   private static final int LINK_BYTES = 4096;
 
   private final SequencedSet<Channel> handshakes = new LinkedHashSet<>();
@@ -43,7 +49,10 @@ final class AcceptedLinks {
     hold(channel, 0);
   }
 
-  /** Sets what a connection's buffers hold, and closes the largest while the sum is too high. */
+  /**
+   * Records a connection's buffer size, and closes the largest connections while the total exceeds
+   * the limit.
+   */
   void hold(Channel channel, long bufferBytes) {
     if (!channel.isOpen()) {
       return;

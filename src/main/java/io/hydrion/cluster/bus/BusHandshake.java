@@ -53,8 +53,8 @@ final class BusHandshake extends ByteToMessageDecoder {
   private boolean hasProved;
 
   /**
-   * @param accepts whether the other end has connected to this one
-   * @param onRefusal is told the other address when either end refuses the other
+   * @param accepts true on the accepting side of the connection
+   * @param onRefusal receives the peer's address when either side rejects the handshake
    */
   BusHandshake(
       PeerAuthenticator authenticator, boolean accepts, Consumer<SocketAddress> onRefusal) {
@@ -78,7 +78,8 @@ final class BusHandshake extends ByteToMessageDecoder {
                 },
                 TIMEOUT_SECONDS,
                 TimeUnit.SECONDS);
-    channel.closeFuture().addListener(closed -> deadline.cancel(false)); // it holds the channel
+    // The timer would retain the channel.
+    channel.closeFuture().addListener(closed -> deadline.cancel(false));
     SslHandler tls = channel.pipeline().get(SslHandler.class);
     if (accepts && tls != null) {
       tls.handshakeFuture().addListener(done -> challenge(context));
@@ -100,7 +101,7 @@ final class BusHandshake extends ByteToMessageDecoder {
       return;
     }
     hasProved = true;
-    // Without the nonce, nobody can try a password.
+    // Throttle guessing by delaying the nonce, without which the peer cannot try a secret.
     Runnable send = () -> context.writeAndFlush(Unpooled.wrappedBuffer(own));
     long millis = authenticator.delayMillis(Addresses.text(context.channel().remoteAddress()));
     if (millis == 0) {
@@ -186,7 +187,8 @@ final class BusHandshake extends ByteToMessageDecoder {
   }
 
   static byte[] proof(String secret, String role, byte[] accepting, byte[] connecting) {
-    Mac mac = Hmac.sha256(("hydrion cluster " + secret).getBytes(UTF_8)); // a key must not be empty
+    // The prefix avoids an empty HMAC key.
+    Mac mac = Hmac.sha256(("hydrion cluster " + secret).getBytes(UTF_8));
     mac.update(role.getBytes(UTF_8));
     mac.update(accepting);
     return mac.doFinal(connecting);

@@ -56,8 +56,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Carries all messages between nodes, over one port and one kind of connection. Nodes are addressed
- * as {@code id@host:port}, with the beginning of their id, so that a node which has got the address
- * of another gets none of its messages. A plain {@code host:port} reaches whoever is there.
+ * as {@code id@host:port}, with a prefix of their ID, so that a node that takes over another's
+ * address does not receive its messages. A plain {@code host:port} reaches whoever is there.
  * Thread-safe.
  *
  * <p>A message is {@code [length, 4 bytes][kind, 1][number, 8][body]}; number 0 means no response
@@ -67,28 +67,31 @@ import org.jspecify.annotations.Nullable;
 public final class ClusterBus implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(ClusterBus.class);
 
-  private static final int BODY_MAX = 20 << 20; // a page that ends with the largest event
+  // Fits a page of events that ends with a maximum-size event.
+  private static final int BODY_MAX = 20 << 20;
   private static final int HEADER = 1 + Long.BYTES;
   private static final int NAME_MAX = 256;
 
-  /** What an unsent answer takes besides its bytes. */
+  /** The estimated memory overhead of an unsent response, excluding its body. */
   private static final int ANSWER_BYTES = 256;
 
   private static final int CONNECT_MILLIS = 1000;
   private static final long LOOKUP_MILLIS = 5000;
 
-  /** How many messages wait for a connection, and how many questions for an answer. */
+  /**
+   * The maximum number of messages queued while connecting, and of requests awaiting a response.
+   */
   private static final int WAITING_MAX = 1024;
 
   /**
-   * After so many timeouts in a row a connection is replaced: after a long partition, TCP may wait
-   * for minutes before it sends again.
+   * After this many timeouts in a row a connection is replaced: after a long partition, TCP may
+   * wait for minutes before it sends again.
    */
   private static final int TIMEOUTS_MAX = 10;
 
   private static final long WARNING_MILLIS = 60_000;
 
-  /** What a message is about. */
+  /** The type of a cluster bus message. */
   public enum Kind {
     ANSWER(0),
     FAILURE(1),
@@ -105,9 +108,10 @@ public final class ClusterBus implements AutoCloseable {
     RECOVER(13),
     SEED(14),
     /**
-     * The first message in each direction: {@code id oldest newest @recipient}: the sender, its
-     * {@link ClusterVersions}, and how the id of the recipient begins. Further words are ignored.
-     * Without a common version, or with another recipient, the connection ends.
+     * The first message in each direction, {@code id oldest newest @recipient}: the sender's ID,
+     * its {@link ClusterVersions}, and a prefix of the intended recipient's ID. Further fields are
+     * ignored. The connection is closed if there is no common version or the recipient does not
+     * match.
      */
     NAME(12);
 
@@ -154,7 +158,7 @@ public final class ClusterBus implements AutoCloseable {
   private volatile ClusterVersions versions = ClusterVersions.OF_THIS_BUILD;
   private volatile @Nullable Refusal refusal;
 
-  /** Confined to the event loop. */
+  /** The earliest time for the next rate-limited warning. Confined to the event loop. */
   private long nextWarningMillis = Long.MIN_VALUE;
 
   public ClusterBus(String id, PeerAuthenticator authenticator, @Nullable Tls tls, Clock clock) {
@@ -212,7 +216,9 @@ public final class ClusterBus implements AutoCloseable {
     services.put(kind, service);
   }
 
-  /** Sets the versions of which the other end of a new connection must have one. */
+  /**
+   * Sets the range of cluster versions; a newly connected peer must support at least one of them.
+   */
   public void setVersions(ClusterVersions value) {
     versions = value;
   }
@@ -225,26 +231,29 @@ public final class ClusterBus implements AutoCloseable {
         : null;
   }
 
-  /** Sets which addresses have a member, and so pass {@link PeerAuthenticator#admits}. */
+  /**
+   * Sets the test for addresses of known cluster members, which are exempt from {@link
+   * PeerAuthenticator#admits}.
+   */
   public void setMembers(Predicate<InetAddress> value) {
     members = value;
   }
 
-  /** Cuts this node off from others, for tests. */
+  /** Simulates a network partition in tests: this node reaches only the matching addresses. */
   public void reachOnly(Predicate<String> addresses) {
     reachable = addresses;
   }
 
-  /** Sends a message that may get lost. */
+  /** Sends a one-way message to another node, with no delivery guarantee. */
   public void sendOneWay(String address, Kind kind, byte[] body) {
     connection(address).send(kind, 0, body);
   }
 
   /**
-   * Asks another node.
+   * Sends a request to another node.
    *
-   * @return fails with an IOException when no answer comes in time, or when the other node could
-   *     not give one
+   * @return the response; the future fails with an IOException on a timeout, or if the other node
+   *     could not answer
    */
   public CompletableFuture<byte[]> ask(String address, Kind kind, byte[] body, long timeoutMillis) {
     return connection(address).ask(kind, body, timeoutMillis);
@@ -288,7 +297,10 @@ public final class ClusterBus implements AutoCloseable {
     };
   }
 
-  /** Splits the input into messages, and reports what an accepted connection holds. */
+  /**
+   * Splits the input into messages, and reports the buffer memory of inbound connections to {@link
+   * AcceptedLinks}.
+   */
   private final class Frames extends LengthFieldBasedFrameDecoder {
     private final boolean accepts;
 
@@ -360,10 +372,10 @@ public final class ClusterBus implements AutoCloseable {
   }
 
   /**
-   * Records who is at the other end.
+   * Validates and records the peer's identity from its NAME message.
    *
-   * @param expected how its id must begin; null if it has opened the connection
-   * @return why it is refused; null if it is not
+   * @param expected the required prefix of the peer's ID; null for an inbound connection
+   * @return the reason for rejecting the peer, or null
    */
   private @Nullable String identify(Channel channel, ByteBuf frame, @Nullable String expected) {
     boolean isOutgoing = expected != null;
@@ -419,7 +431,7 @@ public final class ClusterBus implements AutoCloseable {
         .writeBytes(body);
   }
 
-  /** The rest of a frame; it has failed if there is no memory for that. */
+  /** Copies the body of a frame. Returns a failed future if there is not enough memory. */
   private static CompletableFuture<byte[]> body(ByteBuf frame) {
     try {
       return CompletableFuture.completedFuture(
@@ -444,7 +456,7 @@ public final class ClusterBus implements AutoCloseable {
           isRefused |= identify(context.channel(), frame, null) != null;
           return;
         } else if (isRefused) {
-          return; // the other end closes, once it has read why
+          return; // the rejected peer closes the connection once it has read our NAME message
         }
         Service service = kind == null ? null : services.get(kind);
         CompletableFuture<byte[]> body = body(frame);
@@ -572,7 +584,8 @@ public final class ClusterBus implements AutoCloseable {
       asked.put(number, answer);
       send(kind, number, body);
       if (connections.get(key) != this) {
-        end(new IOException("lost the connection to " + address)); // it may have ended before
+        // It may have closed before this request was registered.
+        end(new IOException("lost the connection to " + address));
       }
       return answer
           .orTimeout(timeoutMillis, TimeUnit.MILLISECONDS)
@@ -617,7 +630,7 @@ public final class ClusterBus implements AutoCloseable {
         return;
       }
       if (answer == null || !reachable.test(address)) {
-        return; // too late
+        return; // ignore a response whose request has timed out
       }
       CompletableFuture<byte[]> body = body(frame);
       if (body.isCompletedExceptionally()) {
@@ -648,7 +661,7 @@ public final class ClusterBus implements AutoCloseable {
   @Override
   public void close() {
     isClosed = true;
-    // The port is free only once its loop has ended, which takes a while on a busy machine.
+    // The port is free only once its event loop has ended, which takes a while on a busy machine.
     loops.shutdownGracefully(0, 1, TimeUnit.SECONDS).awaitUninterruptibly(20, TimeUnit.SECONDS);
     connections.values().forEach(connection -> connection.end(new IOException("closed")));
   }

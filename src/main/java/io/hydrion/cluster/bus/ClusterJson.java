@@ -69,9 +69,9 @@ public final class ClusterJson {
   }
 
   /**
-   * Reads what {@link #write} wrote.
+   * Parses JSON produced by {@link #write}.
    *
-   * @throws IOException when it is something else
+   * @throws IOException if the input is not a valid value of the given type
    */
   public static <T> T read(byte[] json, Class<T> type) throws IOException {
     T value = MAPPER.readValue(json, type);
@@ -81,12 +81,15 @@ public final class ClusterJson {
     return value;
   }
 
-  /** Whether {@link #read} has failed on a kind of change that this build does not know. */
+  /** Whether {@link #read} failed on a type of topology change that this build does not know. */
   public static boolean isUnknownChange(IOException failure) {
     return failure instanceof InvalidTypeIdException unknown && unknown.getTypeId() != null;
   }
 
-  /** As {@link #read}, for the stages of a future. */
+  /**
+   * Like {@link #read}, but throws an unchecked exception, for use in {@code CompletableFuture}
+   * stages.
+   */
   public static <T> T readUnchecked(byte[] json, Class<T> type) {
     try {
       return read(json, type);
@@ -124,7 +127,9 @@ public final class ClusterJson {
   })
   private interface ChangeNames {}
 
-  /** A component of a record must be there unless it is primitive or {@link Nullable}. */
+  /**
+   * Makes Jackson require every record component that is neither primitive nor {@link Nullable}.
+   */
   private static final class RequiredComponents extends JacksonAnnotationIntrospector {
     private static final long serialVersionUID = 1L;
 
@@ -142,7 +147,7 @@ public final class ClusterJson {
     }
   }
 
-  /** The parts of a {@link Topology}. */
+  /** The serialized form of a {@link Topology}. */
   private record Parts(
       long epoch,
       List<Node> nodes,

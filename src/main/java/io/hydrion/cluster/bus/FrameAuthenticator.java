@@ -12,9 +12,9 @@ import java.util.Arrays;
 import javax.crypto.Mac;
 
 /**
- * Ends each frame of a connection without TLS with a tag: 16 bytes of HMAC-SHA256 over its number
- * and its content. Whoever has only relayed the handshake between two nodes cannot make one.
- * Belongs to the channel's event loop.
+ * Appends an authentication tag to each frame on a bus connection without TLS: 16 bytes of
+ * HMAC-SHA256 over its sequence number and content. An attacker who merely relayed the handshake
+ * between two nodes cannot forge it. Confined to the channel's event loop.
  */
 final class FrameAuthenticator extends ChannelDuplexHandler {
   static final int TAG_BYTES = 16;
@@ -24,13 +24,13 @@ final class FrameAuthenticator extends ChannelDuplexHandler {
   private long sent;
   private long received;
 
-  /** Each direction of each connection has a key of its own. */
+  /** Creates the authenticator. Each direction of each connection has its own HMAC key. */
   FrameAuthenticator(Mac sending, Mac receiving) {
     this.sending = sending;
     this.receiving = receiving;
   }
 
-  /** Takes a whole frame, with its length. */
+  /** Appends the authentication tag to a complete frame, and adjusts its length prefix. */
   @Override
   public void write(ChannelHandlerContext context, Object message, ChannelPromise promise) {
     ByteBuf frame = (ByteBuf) message;
@@ -41,7 +41,8 @@ final class FrameAuthenticator extends ChannelDuplexHandler {
   }
 
   /**
-   * Takes a whole frame, without its length; the decoder has checked that it has space for a tag.
+   * Verifies and strips the authentication tag of a complete frame without its length prefix. The
+   * decoder has checked that the frame is long enough.
    */
   @Override
   public void channelRead(ChannelHandlerContext context, Object message) {

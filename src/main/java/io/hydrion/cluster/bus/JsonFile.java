@@ -12,7 +12,10 @@ public final class JsonFile {
 
   private JsonFile() {}
 
-  /** Reads about {@code bytesMax} bytes at most; null when there is no file. */
+  /**
+   * Parses a JSON file, reading at most about {@code bytesMax} bytes. Returns null if the file does
+   * not exist.
+   */
   public static <T> @Nullable T read(Disk disk, Path file, Class<T> type, int bytesMax)
       throws IOException {
     if (!disk.exists(file)) {

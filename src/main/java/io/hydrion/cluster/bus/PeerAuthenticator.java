@@ -2,32 +2,40 @@ package io.hydrion.cluster.bus;
 
 import org.jspecify.annotations.Nullable;
 
-/** Decides who counts as a node. It is asked for each new connection. */
+/** Decides which peers may use the cluster bus. It is consulted for each new connection. */
 @FunctionalInterface
 public interface PeerAuthenticator {
   /**
-   * What the other end must prove to know.
+   * Returns the secret that the peer must prove it knows.
    *
-   * @param isLocal whether it is on this machine
-   * @return null: it is refused
+   * @param isLocal whether the peer is on this machine
+   * @return null to reject the peer
    */
   @Nullable String secret(boolean isLocal);
 
-  /** What a connecting node may prove instead, while the secret is being changed; or null. */
+  /**
+   * A second secret that is also accepted from connecting nodes during secret rotation, or null.
+   */
   default @Nullable String alternateSecret() {
     return null;
   }
 
-  /** Whether a connection from {@code host:port}, where no member is, may try its proof. */
+  /**
+   * Whether a connection from {@code host:port}, which is not a known member's address, may attempt
+   * to authenticate.
+   */
   default boolean admits(String address) {
     return true;
   }
 
-  /** How long a connection from {@code host:port} has to wait, after failures from there. */
+  /**
+   * How long to delay a handshake with {@code host:port} because of its earlier authentication
+   * failures.
+   */
   default long delayMillis(String address) {
     return 0;
   }
 
-  /** Records that a connection from {@code host:port} has sent a wrong proof. */
+  /** Records a failed authentication attempt from {@code host:port}. */
   default void failed(String address) {}
 }

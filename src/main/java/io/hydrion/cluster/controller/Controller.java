@@ -38,49 +38,74 @@ import org.jspecify.annotations.Nullable;
  * some does not empty its replicas. The slots stay down instead, and {@link #problems} says why.
  */
 public final class Controller {
-  /** The answer to a node that has to stop serving. */
+  /** The heartbeat reply that tells a node to stop serving. */
   public static final long STOP = -1;
 
-  /** How much faster a node's clock may run than the leader's: one part in this many. */
+  /** The tolerated clock drift between a node and the leader, as a divisor: 20 means 5%. */
   private static final int DRIFT = 20;
 
-  /** The fraction of a lease that must pass without joins before a new cluster assigns slots. */
+  /**
+   * A new cluster assigns slots only when no node has joined for the lease period divided by this
+   * number.
+   */
   private static final int QUIET = 2;
 
-  /** For how many leases to wait for a primary without a replica in sync. */
+  /**
+   * The number of lease periods to wait for a silent primary that has no in-sync replica, before a
+   * lossy failover is considered.
+   */
   private static final int LOSS_LEASES = 3;
 
-  /** For how many leases a new cluster waits for its voters and replicas before it serves. */
+  /**
+   * The number of lease periods that a new cluster waits for its voters and replicas before it
+   * serves anyway.
+   */
   private static final int FORMING_LEASES = 20;
 
-  /** A new cluster serves with so many voters, and adds the others meanwhile. */
+  /**
+   * The number of voters needed to survive one failure. A new cluster starts serving with this
+   * many, and adds the rest later.
+   */
   private static final int VOTERS_FOR_A_FAILURE = 3;
 
-  /** For how many leases a node that has started is slow. */
+  /**
+   * The number of lease periods after its start during which a node is considered slow because its
+   * JVM is warming up.
+   */
   private static final int WARM_UP_LEASES = 30;
 
-  /** For how many leases a voter may be silent before another one takes its place. */
+  /** The number of lease periods that a voter may be silent before another node takes its place. */
   private static final int VOTER_LEASES = 5;
 
-  /** For how many leases a node must be silent before a new one at its address replaces it. */
+  /**
+   * The number of lease periods that a node must be silent before a new node at its address
+   * replaces it.
+   */
   private static final int REPLACED_LEASES = 10;
 
-  /** For how many leases any other node that has been replaced stays in the topology. */
+  /**
+   * The number of lease periods that a dead node stays in the topology if its replacement has a
+   * different address.
+   */
   private static final int FORGET_LEASES = 100;
 
-  /** For how many leases a silent node may be restarting, so that nobody should give it up. */
+  /**
+   * The number of lease periods during which a silent node may just be restarting, so that
+   * operators are not advised to remove it.
+   */
   private static final int RESTART_LEASES = 60;
 
   /**
-   * For how many leases a node that has given away its slots may leave before it must replicate.
+   * The number of lease periods that a node has to leave the cluster after giving away its slots.
+   * After that it is made a replica.
    */
   private static final int LEAVE_LEASES = 30;
 
   /**
-   * The operator's settings.
+   * The settings that govern the leader's decisions.
    *
    * @param leaseNanos how long a node serves after the last confirmation
-   * @param replicas how many each primary has
+   * @param replicas the desired number of replicas per primary
    * @param places whether a cluster without slots places them by itself
    * @param rebalances whether nodes that join later get slots
    * @param mayLose whether primaries acknowledge writes before any replica has them
@@ -94,47 +119,58 @@ public final class Controller {
       boolean mayLose,
       Predicate<Set<String>> isSeedMajority) {}
 
-  /** What is known of a node. */
+  /** The leader's state for one node, derived from its heartbeats. */
   private static final class NodeState {
     @Nullable Heartbeat report;
     long heardNanos;
 
-    /** When its first report came. */
+    /** When the node's first heartbeat arrived. */
     long firstHeardNanos;
 
-    /** When the report before that came; the latest one was made after it. */
+    /**
+     * When the node's second-to-last heartbeat arrived. Its latest heartbeat was created after this
+     * time.
+     */
     long heardBeforeNanos;
 
     long leaseEndNanos;
 
-    /** When it last had slots; null: not under this leader. */
+    /** When the node last owned slots; null if it has owned none under this leader. */
     @Nullable Long ownedNanos;
 
-    /** Whether it gets no new lease, because another node is about to take over. */
+    /** Whether the node's lease is no longer renewed, because a replica is about to take over. */
     boolean isRevoked;
 
-    /** Whether it has restarted as a primary, perhaps without its keys. */
+    /** Whether the node has restarted as a primary, possibly without its keys. */
     boolean isRestarted;
 
-    /** When {@link #isRestarted} was last set; null: not under this leader. */
+    /** When the node's last restart was noticed; null if it has not restarted under this leader. */
     @Nullable Long restartedNanos;
 
-    /** Whether it refuses writes because of its disk, or would as a primary. */
+    /** Whether the node rejects writes because of a disk error, or would do so as a primary. */
     boolean refusesWrites;
 
-    /** The replicas that the latest decisions, which may still be under way, call in sync. */
+    /**
+     * The replicas that the latest proposed topology changes mark as in sync. Those changes may not
+     * be committed yet.
+     */
     Set<String> proposedInSync = Set.of();
 
     /**
-     * The epoch when it was last suspect, or fell out of sync. Older reports of its primary say
-     * nothing about it.
+     * The epoch at which this replica last fell out of sync or may have lost data. Its primary's
+     * heartbeats from older epochs cannot prove that it is in sync.
      */
     long suspectEpoch;
 
-    /** Whether it has reported from another address than the topology had. */
+    /**
+     * Whether the node has sent a heartbeat from a different address than the one in the topology.
+     */
     boolean hasMoved;
 
-    /** Another process with its id, and when that last reported; null: there has been none. */
+    /**
+     * A second process that uses this node's ID, and the time of its last heartbeat; null if there
+     * has been none.
+     */
     @Nullable NodeInfo duplicate;
 
     long duplicateNanos;
@@ -142,7 +178,7 @@ public final class Controller {
 
   private final long startNanos;
 
-  /** When the leases of earlier leaders have ended. */
+  /** The time by which all leases granted by earlier leaders have expired. */
   private final long inheritedEndNanos;
 
   private final Map<String, NodeState> nodes = new HashMap<>();
@@ -152,8 +188,9 @@ public final class Controller {
   private boolean lacksVoters;
 
   /**
-   * @param inheritedNanos see {@link Topology#longestLeaseMillis}
-   * @param nowNanos a moment after this node has become the leader
+   * @param inheritedNanos the longest lease that an earlier leader may have granted; see {@link
+   *     Topology#longestLeaseMillis}
+   * @param nowNanos a time after this node became the leader
    */
   public Controller(Rules rules, long inheritedNanos, long nowNanos) {
     inheritedEndNanos = nowNanos + longest(inheritedNanos);
@@ -166,12 +203,12 @@ public final class Controller {
     this.rules = rules;
   }
 
-  /** How long the leases are that it grants now. */
+  /** The duration of the leases that this leader currently grants. */
   public long leaseNanos() {
     return rules.leaseNanos;
   }
 
-  /** Whether a lease that a node may hold ends later than one that is granted now. */
+  /** Whether any outstanding lease may outlast a lease granted now. */
   public boolean hasLongerLeases(long nowNanos) {
     long end = nowNanos + longest(rules.leaseNanos);
     return inheritedEndNanos - end > 0
@@ -204,11 +241,11 @@ public final class Controller {
   }
 
   /**
-   * Processes a report.
+   * Processes a node's heartbeat.
    *
-   * @param confirmedNanos a time since which a majority has confirmed this leader
-   * @return how long the node may serve, in ns from when it sent the report; 0: its lease is
-   *     unchanged; {@link #STOP}: it must stop
+   * @param confirmedNanos a time at or after which a majority confirmed this leader
+   * @return the lease duration in nanoseconds, counted from when the node sent the heartbeat; 0 to
+   *     leave its lease unchanged; or {@link #STOP} if it must stop serving
    */
   public long onHeartbeat(
       Heartbeat heartbeat, Topology topology, long confirmedNanos, long nowNanos) {
@@ -236,7 +273,8 @@ public final class Controller {
       return STOP;
     }
     if (!heartbeat.hasLease() && (seen.isRevoked || seen.isRestarted)) {
-      // Only the leader before this one may still renew it, and not for long.
+      // The node has given up its lease. Only the previous leader could still renew it, and only
+      // until inheritedEndNanos.
       seen.leaseEndNanos = Math.max(nowNanos, inheritedEndNanos);
     }
     Node node = topology.node(heartbeat.id());
@@ -246,7 +284,7 @@ public final class Controller {
     seen.hasMoved |=
         node != null && !node.info().busAddress().equals(heartbeat.info().busAddress());
     if (seen.hasMoved && !heartbeat.hasLease() && nowNanos - inheritedEndNanos <= 0) {
-      return 0; // it may be a copy of a node that has a lease from the last leader
+      return 0; // this may be a clone of a node that still holds a lease from the previous leader
     }
     if (seen.isRevoked || (node != null && hasLostWrites(node, topology, nowNanos))) {
       return STOP;
@@ -267,8 +305,8 @@ public final class Controller {
   }
 
   /**
-   * Whether a primary has lost a replica that is about to count as in sync. With a lease, it would
-   * rely on the topology, and stop waiting for that replica.
+   * Whether a primary has lost a replica that a pending change is about to mark as in sync. If that
+   * primary got a lease, it would trust the current topology and stop waiting for the replica.
    */
   private boolean mayGiveUpEarly(Heartbeat primary, Topology topology) {
     return seen(primary.id()).proposedInSync.stream()
@@ -280,12 +318,18 @@ public final class Controller {
             });
   }
 
-  /** A promotion that is under way rests on what the replica had before any restart. */
+  /**
+   * Whether a failover of this primary is under way. Its restarted replicas then get no lease,
+   * because the promotion was decided on the data that they had before the restart.
+   */
   private boolean isBeingReplaced(@Nullable String primary) {
     return primary != null && seen(primary).isRevoked;
   }
 
-  /** Whether a node speaks from a new address while it may still be running at its old one. */
+  /**
+   * Whether a heartbeat comes from a new address while a node with the same ID may still be running
+   * at the old address.
+   */
   private boolean isDuplicate(Heartbeat heartbeat, long nowNanos) {
     Heartbeat last = seen(heartbeat.id()).report;
     return last != null
@@ -294,9 +338,12 @@ public final class Controller {
         && !isSilent(heartbeat.id(), nowNanos, 1);
   }
 
-  /** Whether a primary has restarted with less data than it has promised, or than a replica has. */
+  /**
+   * Whether a primary has restarted with less data than it acknowledged, or than one of its
+   * replicas has.
+   */
   private boolean hasLostWrites(Node node, Topology topology, long nowNanos) {
-    // A replica that refuses to take over must not be emptied either.
+    // Also count replicas that refuse failover: a full sync must not wipe their data either.
     return topology.hasSlots(node.id())
         && (mayHaveLostInSyncWrites(node)
             || longest(node, topology, nowNanos, replica -> hasMore(replica, node)) != null);
@@ -313,7 +360,10 @@ public final class Controller {
         || (!hasAppendLog(primary) && primary.offset() < replica.departureOffset());
   }
 
-  /** The append log of a crashed primary has no offset, but all writes. */
+  /**
+   * Whether a restarted primary has loaded its append log after a crash. It then has all writes,
+   * but no replication offset.
+   */
   private static boolean hasAppendLog(Heartbeat restarted) {
     return restarted.offset() == 0 && restarted.hasKeys();
   }
@@ -335,7 +385,10 @@ public final class Controller {
         : other.offset() > 0 && its.offset() > other.offset();
   }
 
-  /** The replica that a restarted primary must wait for, since it may have more; or null. */
+  /**
+   * Returns a replica that a restarted primary must wait for because it may have more data, or
+   * null.
+   */
   private @Nullable Node awaitedReplica(Node node, Topology topology, long nowNanos) {
     Heartbeat own = seen(node.id()).report;
     if (own == null || !seen(node.id()).isRestarted || !topology.hasSlots(node.id())) {
@@ -355,7 +408,10 @@ public final class Controller {
         .orElse(null);
   }
 
-  /** An earlier report may lack the last writes that the primary has acknowledged. */
+  /**
+   * Whether the replica's latest heartbeat was created after its primary restarted. An earlier
+   * heartbeat may not reflect the last acknowledged writes.
+   */
   private boolean hasReportedSinceRestart(Node replica, Node primary) {
     long restartedNanos = requireNonNull(seen(primary.id()).restartedNanos);
     return seen(replica.id()).heardBeforeNanos - restartedNanos >= 0;
@@ -366,7 +422,10 @@ public final class Controller {
     return heartbeat != null && heartbeat.isSuspect();
   }
 
-  /** Whether a node has been silent for the given number of leases, or has said that it stops. */
+  /**
+   * Whether a node has been silent for the given number of lease periods, or has announced its
+   * shutdown.
+   */
   private boolean isSilent(String id, long nowNanos, int leases) {
     Heartbeat heartbeat = seen(id).report;
     return isOverdue(id, nowNanos, leases) || (heartbeat != null && heartbeat.isLeaving());
@@ -377,15 +436,15 @@ public final class Controller {
   }
 
   /**
-   * Whether a promotion may be put in the log: the old primary has stopped serving. It gets no
-   * lease until {@link #endPromotion}.
+   * Whether a promotion may be written to the Raft log, which requires that the old primary has
+   * stopped serving. That primary then gets no lease until {@link #endPromotion}.
    *
    * @param insists whether to stop renewing its lease even though it is still serving
    */
   public boolean mayPromote(String replica, boolean insists, Topology topology, long nowNanos) {
     Node node = topology.node(replica);
     if (node == null || node.primary() == null) {
-      return true; // and will be refused
+      return true; // not a replica, so the promotion is rejected when it is applied
     }
     NodeState old = seen(node.primary());
     boolean hasEnded = old.leaseEndNanos - nowNanos <= 0;
@@ -393,12 +452,18 @@ public final class Controller {
     return hasEnded;
   }
 
-  /** Called when a promotion is in the log, or will not be: the old primary may serve again. */
+  /**
+   * Called when a promotion has been committed or abandoned, so that the old primary can get leases
+   * again.
+   */
   public void endPromotion(String oldPrimary) {
     seen(oldPrimary).isRevoked = false;
   }
 
-  /** The changes that are due; to be called once the earlier ones have been made, or failed. */
+  /**
+   * Returns the topology changes that are needed now. Call this only after the previous changes
+   * have been committed or have failed.
+   */
   public List<TopologyChange> decide(Topology topology, long nowNanos) {
     List<TopologyChange> changes = new ArrayList<>();
     for (NodeState seen : nodes.values()) {
@@ -422,7 +487,8 @@ public final class Controller {
     if (!changes.isEmpty()) {
       return changes;
     }
-    for (Node node : topology.nodes()) { // first the changes that clients are waiting for
+    // Failovers come first, because clients are waiting for them.
+    for (Node node : topology.nodes()) {
       if (node.isPrimary()
           && topology.hasSlots(node.id())
           && (isSilent(node.id(), nowNanos, 1) || hasLostWrites(node, topology, nowNanos))) {
@@ -452,8 +518,9 @@ public final class Controller {
   }
 
   /**
-   * Whether a dead node has been replaced: by a node at its address, or by a replica of its shard.
-   * Without seeds, the operator has given it its role, which it would lose by being forgotten.
+   * Whether a dead node can be removed because it has been replaced, either by a node at its
+   * address or by a replica in its cluster shard. The latter applies only with seeds; otherwise an
+   * operator assigned the node's role, which removal would discard.
    */
   private boolean mayForget(Node node, Topology topology, long nowNanos) {
     String primary = node.primary();
@@ -470,12 +537,18 @@ public final class Controller {
             && (primary == null || topology.replicas(primary).stream().anyMatch(Node::isInSync)));
   }
 
-  /** A new leader gives all nodes time to report, but that does not bring a failed one back. */
+  /**
+   * Whether a node counts as failed. A new leader gives all nodes time to report, but a node
+   * already marked as failed stays so until it sends a heartbeat.
+   */
   private boolean isGone(Node node, long nowNanos) {
     return isSilent(node.id(), nowNanos, 1) || (node.hasFailed() && seen(node.id()).report == null);
   }
 
-  /** Whether a restarted primary counts as failed although it reports, since it may not serve. */
+  /**
+   * Whether a restarted primary is marked as failed despite its heartbeats, because it may have
+   * lost writes and must not serve.
+   */
   private boolean isHeldBack(Node node, Topology topology, long nowNanos) {
     return (awaitedReplica(node, topology, nowNanos) != null
             || hasLostWrites(node, topology, nowNanos))
@@ -494,11 +567,11 @@ public final class Controller {
     return offsets;
   }
 
-  /** States which replicas are in sync, as their primary says. */
+  /** Proposes an update of the topology's in-sync replicas from their primary's heartbeat. */
   private void updateReplicas(Node primary, Topology topology, List<TopologyChange> changes) {
     Heartbeat heartbeat = seen(primary.id()).report;
     if (heartbeat == null || seen(primary.id()).isRestarted) {
-      return; // a restarted primary has no replicas yet, but they may have what it has lost
+      return; // keep the in-sync set: the replicas may have data that the restarted primary lost
     }
     long offset = Math.max(0, heartbeat.offset());
     Set<String> stated = new HashSet<>();
@@ -514,12 +587,14 @@ public final class Controller {
       if (heartbeat.inSync().contains(replica.id()) && isProven && !isSuspect(replica.id())) {
         actual.add(replica.id());
       } else if (replica.isInSync()) {
-        // The primary checks the replica anew once it learns of this. If a report from before then
-        // could undo the change, the replica would leave and return forever.
+        // The primary rechecks the replica once it learns that the replica has left the in-sync
+        // set. If an older heartbeat could undo this change, the replica would flap in and out
+        // forever.
         seen(replica.id()).suspectEpoch = topology.epoch() + 1;
       }
     }
-    // A primary that serves with less has begun another stream, whose offsets cannot be compared.
+    // A primary that serves at a lower offset has started a new replication stream, so its offsets
+    // cannot be compared with the recorded ones.
     boolean isRewound =
         heartbeat.epoch() >= primary.configEpoch()
             && topology.replicas(primary.id()).stream()
@@ -531,19 +606,21 @@ public final class Controller {
   }
 
   /**
-   * Whether a node has reported within half a lease. A replica that was killed with its primary may
-   * not be silent for a whole one yet, and would return as a primary without its keys.
+   * Whether a node has sent a heartbeat within half a lease period. A replica killed together with
+   * its primary may not count as silent yet; if promoted, it would come back as a primary without
+   * its keys.
    */
   private boolean isResponsive(String id, long nowNanos) {
     return nowNanos - seen(id).heardNanos <= rules.leaseNanos / 2;
   }
 
   /**
-   * The most up-to-date replica that loses nothing by taking over; null if none is available. One
-   * that accepts writes goes first, unless that may cost acknowledged ones.
+   * The most up-to-date replica that loses nothing by taking over; null if none is available. A
+   * replica whose disk accepts writes is preferred, unless that could lose acknowledged writes.
    */
   private @Nullable Node successor(Node primary, Topology topology, long nowNanos) {
-    // When all nodes of a shard have restarted, the one with the most data in its files serves.
+    // When all nodes of a cluster shard have restarted, the one with the most data in its files
+    // serves.
     boolean mayCompare =
         !isSilent(primary.id(), nowNanos, 1)
             && !mayHaveLostInSyncWrites(primary)
@@ -576,15 +653,18 @@ public final class Controller {
         && takesWrites(replica);
   }
 
-  /** How much of its shard's stream a replica has: a former primary may have gone its own way. */
+  /**
+   * The offset up to which a replica shares its primary's replication stream. A former primary may
+   * have diverged beyond that point.
+   */
   private long sharedOffset(Node replica) {
     long offset = offset(replica.id());
     return replica.isInSync() ? offset : Math.min(offset, replica.departureOffset());
   }
 
   /**
-   * The replica for an unclean failover, when no other is left and the primary does not return;
-   * null if none has any data, or its settings do not allow that.
+   * Chooses a replica for a lossy failover, when no in-sync replica is left and the primary does
+   * not return. Returns null if no replica has data, or the settings forbid this.
    */
   private @Nullable Node lateSuccessor(Node primary, Topology topology, long nowNanos) {
     return isSilent(primary.id(), nowNanos, LOSS_LEASES)
@@ -620,7 +700,10 @@ public final class Controller {
     return heartbeat == null ? Heartbeat.LOADING : heartbeat.offset();
   }
 
-  /** What stays wrong until an operator acts or a node returns, and what ends it. */
+  /**
+   * Describes the cluster's problems that persist until an operator acts or a node returns, each
+   * with its remedy.
+   */
   public List<String> problems(Topology topology, long nowNanos) {
     List<String> problems = new ArrayList<>();
     for (Node node : topology.nodes()) {
@@ -691,8 +774,8 @@ public final class Controller {
 
   /**
    * Whether the cluster would survive the loss of any one node, as far as its size allows. Only
-   * nodes that have reported since the given one first did count: the node that it replaces may
-   * have died too recently to count as failed.
+   * nodes heard from since the newcomer's first heartbeat count, because the node that the newcomer
+   * replaces may have died too recently to count as failed.
    *
    * @param unable the voters that cannot vote, even if they report
    */
@@ -755,7 +838,10 @@ public final class Controller {
         problems(topology, nowNanos));
   }
 
-  /** Gives a new cluster its slots, and nodes without slots to primaries that lack replicas. */
+  /**
+   * Assigns the slots of a new cluster, and makes nodes without slots replicas of primaries that
+   * lack replicas.
+   */
   private void place(Topology topology, long nowNanos, List<TopologyChange> changes) {
     if (!rules.places || nowNanos - joinedNanos < rules.leaseNanos / QUIET) {
       return;
@@ -768,7 +854,8 @@ public final class Controller {
       form(topology, alive, nowNanos, changes);
       return;
     } else if (alive.stream().anyMatch(node -> seen(node.id()).heardNanos - joinedNanos <= 0)) {
-      return; // the new node may replace one that does not count as failed yet, and add no shard
+      // Wait for all heartbeats: the new node may replace one whose failure is still undetected.
+      return;
     }
     List<Node> primaries = new ArrayList<>();
     List<Node> idle = new ArrayList<>();
@@ -778,7 +865,7 @@ public final class Controller {
         (isUsed ? primaries : idle).add(node);
       }
     }
-    // A shard whose primary has failed still counts: it needs a new node as its replica.
+    // A cluster shard whose primary has failed still counts: it needs a new node as its replica.
     int shards =
         (int)
             topology.nodes().stream()
@@ -787,7 +874,7 @@ public final class Controller {
     int missing = Placement.primaryCount(alive.size(), rules.replicas) - shards;
     if (rules.rebalances) {
       List<Node> next = Placement.morePrimaries(primaries, idle, missing);
-      primaries.addAll(next); // the others will give them slots
+      primaries.addAll(next); // the existing primaries will migrate slots to the new ones
       idle.removeAll(next);
       missing -= next.size();
     }
@@ -798,7 +885,7 @@ public final class Controller {
     TopologyChange next = Placement.nextReplica(topology, idle, primaries, enough);
     if (next != null) {
       changes.add(next);
-      return; // the next choice depends on it
+      return; // assign one replica at a time, because each choice affects the next
     }
     if (rules.rebalances) {
       // With cluster-replicas 0, only an operator can have added a replica.
@@ -826,8 +913,8 @@ public final class Controller {
   }
 
   /**
-   * The primary of a replication group. That of a new group is the node that has brought data, if
-   * one has, so this is null until all nodes have reported.
+   * Returns the primary of a replication group. A new group prefers a node that has existing data,
+   * so the result is null until all nodes have reported.
    */
   private @Nullable Node groupPrimary(Topology topology) {
     List<Node> able = topology.nodes().stream().filter(node -> !node.info().isWitness()).toList();
@@ -871,8 +958,8 @@ public final class Controller {
   }
 
   /**
-   * Whether to assign the slots. That comes last, so that a cluster survives a failure from its
-   * first write on.
+   * Whether a new cluster is ready to have its slots assigned. This is the last step of forming it,
+   * so that it can survive a failure from its first write on.
    */
   private boolean mayBegin(Topology topology, Collection<Node> alive, long nowNanos) {
     Set<String> upToDate =
@@ -885,7 +972,7 @@ public final class Controller {
                 })
             .collect(Collectors.toSet());
     if (!rules.isSeedMajority.test(upToDate)) {
-      return false; // see ClusterMerger
+      return false; // a minority of the seeds must not start serving; see ClusterMerger
     }
     boolean isReady =
         !lacksVoters && alive.stream().allMatch(node -> node.isPrimary() || node.isInSync());
@@ -924,10 +1011,10 @@ public final class Controller {
   }
 
   /**
-   * Chooses the voters. One that stops keeps its vote like one that has crashed: it may be back
-   * soon, and leadership cannot be handed over while the voters change.
+   * Chooses the Raft voters. A voter that shuts down keeps its vote like a crashed one: it may be
+   * back soon, and leadership cannot be transferred during a membership change.
    *
-   * @return differs from the current voters by one node at most
+   * @return a set that differs from the current voters by at most one node
    */
   public Set<String> voters(Topology topology, Set<String> current, String self, long nowNanos) {
     List<Node> able =
@@ -938,7 +1025,8 @@ public final class Controller {
                         ? !isOverdue(node.id(), nowNanos, VOTER_LEASES)
                         : !node.hasFailed() && answers(node.id(), nowNanos))
             .toList();
-    // Dead nodes do not raise the number, but three voters stay three while one of them is away.
+    // Dead nodes do not raise the voter count, but three voters stay three while one of them is
+    // down.
     int count =
         Placement.voterCount(
             Math.max(able.size(), Math.min(topology.nodes().size(), VOTERS_FOR_A_FAILURE)));
@@ -951,7 +1039,7 @@ public final class Controller {
         return next;
       }
     }
-    // A voter that answers goes only when all do: the others may never be back.
+    // Remove a live voter only when all voters are live, because the silent ones may never return.
     boolean doAllAnswer = current.stream().allMatch(id -> answers(id, nowNanos));
     current.stream()
         .filter(id -> !wanted.contains(id))
@@ -960,7 +1048,8 @@ public final class Controller {
                 topology.node(id) == null
                     || (current.size() > count && (doAllAnswer || !answers(id, nowNanos))))
         .filter(id -> hasMajorityWithout(id, current, nowNanos))
-        // A node that has left may be stopped at any moment, so it must not outlast a member.
+        // First remove voters that have left the cluster, because they may be stopped at any
+        // moment.
         .min(
             Comparator.<String, Boolean>comparing(id -> topology.node(id) != null)
                 .thenComparing(self::equals))
@@ -968,7 +1057,10 @@ public final class Controller {
     return next;
   }
 
-  /** Whether a node has reported to this leader lately. A new leader finds no node silent yet. */
+  /**
+   * Whether a node has recently sent a heartbeat to this leader. This is stricter than not being
+   * silent, because a new leader considers no node silent at first.
+   */
   private boolean answers(String id, long nowNanos) {
     return seen(id).report != null && !isSilent(id, nowNanos, 1);
   }
@@ -979,8 +1071,8 @@ public final class Controller {
   }
 
   /**
-   * The voter that has reported last, of those that are not stopping. One that has just started
-   * goes last: its code is not compiled yet, and leases may end before it leads.
+   * Chooses the next leader: the most recently heard voter that is not shutting down. Freshly
+   * started voters come last, because their JVM is cold and leases could expire before they lead.
    */
   public String nextLeader(Set<String> voters, long nowNanos) {
     return Collections.min(

@@ -4,7 +4,7 @@ import io.hydrion.cluster.topology.NodeInfo;
 import java.util.Set;
 
 /**
- * What a node tells the leader, several times in each lease.
+ * The status that a node sends to the leader several times per lease period.
  *
  * @param epoch of the newest topology that it has applied
  * @param hasLease whether it still serves its slots
@@ -18,7 +18,7 @@ import java.util.Set;
  *     files in a full sync
  * @param acceptsLoss whether its settings prefer serving with lost writes to not serving
  * @param mayHaveLostWrites whether it has started from files that may lack writes which it has
- *     acknowledged in sync, and no operator has accepted that
+ *     acknowledged under synchronous replication, and no operator has accepted that
  * @param hasLoadedData whether its files had anything at its start: keys, events or definitions
  */
 public record Heartbeat(

@@ -22,11 +22,11 @@ public final class Lease {
   }
 
   /**
-   * Applies the leader's answer.
+   * Applies the leader's heartbeat reply to the lease.
    *
-   * @param askedNanos when the node asked, on its monotonic clock
-   * @param nanos how long the lease holds from then on, unless it holds longer already; {@link
-   *     Controller#STOP}: it ends now
+   * @param askedNanos when the node sent the heartbeat, on its monotonic clock
+   * @param nanos the lease duration from that time, which never shortens the current lease; or
+   *     {@link Controller#STOP} to end it now
    */
   public void renew(long askedNanos, long nanos) {
     if (nanos == Controller.STOP) {
@@ -47,7 +47,7 @@ public final class Lease {
     graceUntilNanos = NONE;
   }
 
-  /** Whether it is held, or has run out so recently that commands should wait for a renewal. */
+  /** Whether the lease is held, or expired so recently that commands should wait for a renewal. */
   public boolean isInGracePeriod(long nowNanos) {
     return isBefore(nowNanos, graceUntilNanos);
   }

@@ -39,10 +39,10 @@ public final class Placement {
   private Placement() {}
 
   /**
-   * Where all slots should be.
+   * Computes the ideal assignment of all slots.
    *
-   * @param primaries the nodes to place slots on, with a weight above 0
-   * @return the slots of each of them by id; pinned slots stay with them
+   * @param primaries the nodes to place slots on, each with a weight above 0
+   * @return each node's slots by node ID; pinned slots stay with their owners
    */
   public static Map<String, BitSet> slots(Topology topology, Collection<Node> primaries) {
     Map<String, BitSet> placed = new TreeMap<>();
@@ -64,7 +64,7 @@ public final class Placement {
     String[] ring = ring(primaries);
     keep(topology, open, placed, quota, ring, true);
     keep(topology, open, placed, quota, ring, false);
-    int at = 0; // earlier nodes are full, and stay so
+    int at = 0; // the ring position; nodes before it have no quota left
     for (int slot = open.nextSetBit(0); slot >= 0; slot = open.nextSetBit(slot + 1)) {
       at = Math.max(at, slot);
       while (quota.getOrDefault(ring[at % Slots.COUNT], 0) == 0) {
@@ -86,7 +86,7 @@ public final class Placement {
    */
   public static @Nullable Transfer surplus(Topology topology, String id, int slotsMax) {
     BitSet own = topology.slots(id);
-    topology.moves().keySet().forEach(own::clear); // an operator moves these
+    topology.moves().keySet().forEach(own::clear); // skip slots that an operator is migrating
     List<Node> primaries =
         topology.nodes().stream()
             .filter(node -> node.isPrimary() && node.info().weight() > 0)
@@ -131,7 +131,9 @@ public final class Placement {
     quota.merge(id, -1, Integer::sum);
   }
 
-  /** How many open slots each node gets, so that its load is like that of the others. */
+  /**
+   * Computes how many of the unplaced slots each node gets, so that the load is balanced by weight.
+   */
   private static Map<String, Integer> quota(
       Topology topology, Collection<Node> primaries, Map<String, BitSet> placed, int open) {
     record Share(String id, int weight, int slots) {
@@ -144,7 +146,8 @@ public final class Placement {
     var shares =
         new PriorityQueue<Share>(
             Comparator.comparingDouble(Share::loadWithNext)
-                // An odd slot stays where it is, also when a failover changes the order of ids.
+                // On a tie, a leftover slot stays with its owner, even if a failover changes the
+                // order of node IDs.
                 .thenComparing(share -> share.slots >= owned.getOrDefault(share.id, 0))
                 .thenComparing(Share::id));
     for (Node node : primaries) {
@@ -163,7 +166,9 @@ public final class Placement {
     return quota;
   }
 
-  /** For each slot the first choice: the primary whose virtual node is next. */
+  /**
+   * Returns each slot's preferred owner: the primary with the next virtual node on the hash ring.
+   */
   private static String[] ring(Collection<Node> primaries) {
     double average = primaries.stream().mapToInt(node -> node.info().weight()).average().orElse(1);
     @Nullable String[] points = new String[Slots.COUNT];
@@ -188,7 +193,10 @@ public final class Placement {
     return ring;
   }
 
-  /** How many primaries can have enough replicas. */
+  /**
+   * The number of primaries that this many nodes allow if each primary gets the configured number
+   * of replicas.
+   */
   public static int primaryCount(int nodes, int replicas) {
     return Math.max(1, nodes / (replicas + 1));
   }
@@ -207,7 +215,7 @@ public final class Placement {
     return chosen;
   }
 
-  /** Chooses up to so many further primaries, in the zones that have the fewest. */
+  /** Chooses up to {@code count} additional primaries, in the zones with the fewest primaries. */
   static List<Node> morePrimaries(List<Node> primaries, List<Node> candidates, int count) {
     Map<String, Integer> perZone = new HashMap<>();
     primaries.forEach(node -> perZone.merge(node.info().failureDomain(), 1, Integer::sum));
@@ -228,11 +236,11 @@ public final class Placement {
   }
 
   /**
-   * Makes one of the idle nodes a replica. The zones with the most unpaired nodes go first, or
-   * theirs would be left to each other in the end.
+   * Makes one of the idle nodes a replica. Zones with the most unpaired nodes go first; otherwise
+   * those nodes would end up paired within their own zone.
    *
-   * @param enough up to how many replicas a primary may have to get this node
-   * @return null when no primary needs any of them
+   * @param enough for each idle node, the replica count at which a primary no longer needs it
+   * @return null if no primary needs a replica
    */
   static TopologyChange.@Nullable Replicate nextReplica(
       Topology topology, List<Node> idle, List<Node> primaries, ToIntFunction<Node> enough) {
@@ -268,11 +276,11 @@ public final class Placement {
   }
 
   /**
-   * The primary that most needs a node as a replica: the one with the fewest, then one whose zones
-   * do not include the node's.
+   * Returns the primary that most needs this node as a replica: the one with the fewest replicas,
+   * preferably one with no copy in the node's zone.
    *
-   * @param replicas how many are enough
-   * @return null when all have enough
+   * @param replicas the desired number of replicas per primary
+   * @return null if all primaries have enough
    */
   public static @Nullable Node primaryFor(
       Node node, Topology topology, Collection<Node> primaries, int replicas) {
@@ -295,7 +303,10 @@ public final class Placement {
     return neediest;
   }
 
-  /** The order in which a shard gives replicas away: last those that are alone in their zone. */
+  /**
+   * Sorts a primary's replicas in the order in which they may be reassigned. Replicas that are
+   * alone in their zone come last.
+   */
   static List<Node> sparesInOrder(Node primary, List<Node> replicas) {
     Map<String, Integer> perZone = new HashMap<>(Map.of(primary.info().failureDomain(), 1));
     replicas.forEach(node -> perZone.merge(node.info().failureDomain(), 1, Integer::sum));
@@ -326,7 +337,8 @@ public final class Placement {
               .min(
                   Comparator.<Node, Boolean>comparing(node -> !node.id().equals(leader))
                       .thenComparing(node -> perZone.getOrDefault(node.info().failureDomain(), 0))
-                      .thenComparing(node -> node.info().weight() == 0) // it may be leaving
+                      // A node with weight 0 may be leaving.
+                      .thenComparing(node -> node.info().weight() == 0)
                       .thenComparing(node -> !current.contains(node.id()))
                       .thenComparing(Node::id))
               .orElseThrow();

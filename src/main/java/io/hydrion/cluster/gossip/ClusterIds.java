@@ -9,26 +9,33 @@ import org.jspecify.annotations.Nullable;
  * so any two ids tell whether one cluster has replaced the other.
  */
 public final class ClusterIds {
-  /** Larger than its random part, so that two recoveries outrank one. */
+  /**
+   * The amount that a recovery adds to the cluster ID. It exceeds the random increment, so an ID
+   * after two recoveries is always higher than after one.
+   */
   private static final long STEP = 1L << 48;
 
   private ClusterIds() {}
 
-  /** The id for a cluster that replaces another. Two rivals get different ones. */
+  /** Returns the ID for a cluster that replaces another. Competing recoveries get different IDs. */
   public static String successor(String id, RandomGenerator random) {
     UUID old = UUID.fromString(id);
     long next = old.getLeastSignificantBits() + STEP + random.nextLong(STEP >> 8);
     return new UUID(old.getMostSignificantBits(), next).toString();
   }
 
-  /** Whether a cluster has replaced another, or has won against it as a rival. */
+  /**
+   * Whether cluster {@code id} supersedes {@code other}, as its replacement or as the winner of
+   * competing recoveries.
+   */
   public static boolean replaces(@Nullable String id, @Nullable String other) {
     UUID one = parse(id);
     UUID two = parse(other);
     return one != null
         && two != null
         && one.getMostSignificantBits() == two.getMostSignificantBits()
-        && one.getLeastSignificantBits() - two.getLeastSignificantBits() > 0; // it may wrap around
+        // Safe against overflow.
+        && one.getLeastSignificantBits() - two.getLeastSignificantBits() > 0;
   }
 
   /** Whether two ids name the same cluster, before or after recoveries. */
@@ -40,7 +47,7 @@ public final class ClusterIds {
     try {
       return id == null ? null : UUID.fromString(id);
     } catch (IllegalArgumentException e) {
-      return null; // another node may send anything
+      return null; // an ID received from another node may be malformed
     }
   }
 }

@@ -16,29 +16,30 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * When two clusters meet, the nodes of the one that has come less far join the other, or else those
- * of the smaller one. Confined to the loop.
+ * Merges two clusters that discover each other: the nodes of the cluster at the earlier {@link
+ * Stage}, or on a tie of the smaller cluster, join the other. Confined to the agent's thread.
  *
  * <p>Nodes with the same seeds may found several clusters, but only one of them gets slots. A
  * leader assigns them once a majority of the seeds has seen a topology that lists such a majority.
- * A node that has seen one is {@link Stage#FORMING}, and leaves only for a cluster that has slots.
+ * A node that has seen that topology is {@link Stage#FORMING}, and leaves only for a cluster that
+ * has slots.
  */
 public final class ClusterMerger {
   private static final long ANSWER_MILLIS = 5000;
   private static final long POLL_MILLIS = 100;
 
-  /** How far a cluster has come. */
+  /** How far a cluster's formation has progressed. */
   public enum Stage {
     EMPTY,
-    /** Its leader may be assigning the slots. */
+    /** The cluster's leader may be in the middle of assigning slots. */
     FORMING,
     HAS_SLOTS
   }
 
   /**
-   * Where a node belongs.
+   * The cluster that a node belongs to, and that cluster's state.
    *
-   * @param cluster null: it is looking for one, or moving into one
+   * @param cluster the cluster ID; null while the node is looking for a cluster or moving into one
    */
   public record Home(
       @Nullable String cluster, Topology topology, boolean isDetached, Stage stage) {}
@@ -74,9 +75,11 @@ public final class ClusterMerger {
   }
 
   /**
-   * Compares this node's cluster with another one, if gossip knows of any.
+   * Compares this node's cluster with another cluster known to gossip, to decide whether to move
+   * there.
    *
-   * @param isStranded whether it is new, and no leader answers: the founder may have moved on
+   * @param isStranded whether this node is new and no leader answers, perhaps because the cluster's
+   *     founder has joined another cluster
    */
   public void compare(String own, boolean isVoter, boolean isStranded) {
     Node self = home.get().topology.node(id);
@@ -84,7 +87,7 @@ public final class ClusterMerger {
     if (isAsking
         || (primary != null && stays(primary, own))
         || (self == null
-            && (isVoter || (isThere(own) && !isStranded)))) { // it will get its topology
+            && (isVoter || (isThere(own) && !isStranded)))) { // wait for this cluster's topology
       return;
     }
     List<MemberMetadata> strangers =
@@ -110,7 +113,7 @@ public final class ClusterMerger {
     return gossip.others().stream().anyMatch(metadata -> cluster.equals(metadata.cluster()));
   }
 
-  /** Whether a node appears to belong to a cluster. */
+  /** Whether, as far as gossip knows, the node is still in the given cluster. */
   private boolean stays(String node, String cluster) {
     MemberMetadata metadata = gossip.find(node);
     return metadata == null || cluster.equals(metadata.cluster());
@@ -127,12 +130,15 @@ public final class ClusterMerger {
     } else if (size != ownSize) {
       return size > ownSize;
     } else if (size == 1 && theirs.isDetached != ours.isDetached) {
-      return !theirs.isDetached; // the node that was removed comes back
+      return !theirs.isDetached; // of two lone nodes, the previously removed one joins the other
     }
     return own.compareTo(theirs.cluster) > 0;
   }
 
-  /** Completes when this node and another one are in one cluster, or after some seconds. */
+  /**
+   * Returns a future that completes when this node and the other are in the same cluster, or after
+   * a timeout of a few seconds.
+   */
   public CompletableFuture<Void> awaitUnion(String other, String address) {
     CompletableFuture<Boolean> united = new CompletableFuture<>();
     poll(other, address, united);
@@ -140,7 +146,7 @@ public final class ClusterMerger {
   }
 
   private void poll(String other, String address, CompletableFuture<Boolean> united) {
-    gossip.greet(other, address); // a node that has just started may miss a greeting
+    gossip.greet(other, address); // repeated, since a starting node may miss a gossip greeting
     ask(
         address,
         theirs -> {
@@ -156,7 +162,9 @@ public final class ClusterMerger {
     return home.cluster != null && home.topology.node(node) != null;
   }
 
-  /** A node that does not answer counts as one without a cluster. */
+  /**
+   * Asks a node which cluster it belongs to. A node that does not answer is treated as having none.
+   */
   private void ask(String address, Consumer<Home> then) {
     bus.ask(address, Kind.HOME, new byte[0], ANSWER_MILLIS)
         .thenApply(json -> ClusterJson.readUnchecked(json, Home.class))

@@ -20,7 +20,9 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
-/** Finds a cluster for a node that has none, or decides to found one. Belongs to one thread. */
+/**
+ * Finds a cluster for a node that has none, or decides to create a new cluster. Not thread-safe.
+ */
 public final class Discovery {
   private static final Logger LOG = LogManager.getLogger(Discovery.class);
 
@@ -29,7 +31,10 @@ public final class Discovery {
   /** How long discovery must find no new nodes before a cluster is founded. */
   private static final long QUIET_NANOS = 1_000_000_000;
 
-  /** The same while a seed does not answer: it may be starting, or founding a cluster itself. */
+  /**
+   * How long discovery must find no new nodes before a cluster is created while a seed is
+   * unreachable. That seed may be starting, or creating a cluster itself.
+   */
   private static final long SILENT_SEED_NANOS = 3_000_000_000L;
 
   /** For how long a new cluster waits for the nodes that were there when it was founded. */
@@ -79,7 +84,7 @@ public final class Discovery {
     this.founder = founder;
   }
 
-  /** Takes the next step; called until the node has a cluster. */
+  /** Performs one discovery step. Called repeatedly until the node has a cluster. */
   public void search(MemberMetadata own, long now) throws IOException {
     if (isFounding) {
       return;
@@ -149,7 +154,8 @@ public final class Discovery {
   }
 
   /**
-   * Why this node neither joins nor founds a cluster; null: nothing prevents it. For any thread.
+   * The reason why this node can neither join nor create a cluster, or null. May be called from any
+   * thread.
    */
   public @Nullable String problem() {
     return problem;
@@ -183,7 +189,7 @@ public final class Discovery {
       Topology there = ClusterJson.read(json, Topology.class);
       String theirs = there.file();
       if (theirs == null && there.nodes().stream().noneMatch(node -> there.hasSlots(node.id()))) {
-        return; // it has just been founded, and may get a file before it serves anything
+        return; // retry later: a brand-new cluster may still get a cluster file
       }
       List<String> differences =
           theirs == null ? List.of() : own.differences(ClusterFile.parse(theirs.getBytes(UTF_8)));

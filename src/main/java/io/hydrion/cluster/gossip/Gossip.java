@@ -41,24 +41,26 @@ public final class Gossip implements AutoCloseable {
   static final int SYNC_MILLIS = 15_000;
 
   /**
-   * How often a node checks another one. The answer may take half as long, which is enough between
-   * continents. Failovers do not depend on it, but on leases.
+   * The interval between gossip pings. The reply timeout is half of it, which is enough between
+   * continents. Failovers depend on leases, not on these pings.
    */
   private static final int PING_MILLIS = 1500;
 
-  /** A placeholder address for the seeds, because the library periodically contacts one. */
+  /** A placeholder seed address, because the gossip library periodically contacts a seed. */
   private static final String SEEDS = "seeds:1";
 
   private static final String GREETING = "sc/membership/sync";
   private static final String WELCOME = "sc/membership/syncAck";
 
   /**
-   * What a node says about itself. It must change rarely: all nodes fetch each new version.
+   * The metadata that a node publishes through gossip. It must change rarely, because all nodes
+   * fetch each new version.
    *
-   * @param cluster the id of its cluster; null: it looks for one
-   * @param founds whether it may found a cluster together with others
+   * @param cluster the ID of its cluster; null while it looks for one
+   * @param founds whether it may create a cluster together with other nodes
    * @param isDetached see {@link Membership#isDetached}
-   * @param mayHaveData whether it has no cluster yet, and files that have data or are still loading
+   * @param mayHaveData whether it has no cluster yet, and its files contain data or are still
+   *     loading
    */
   public record MemberMetadata(
       String id,
@@ -73,9 +75,9 @@ public final class Gossip implements AutoCloseable {
   }
 
   /**
-   * A live node.
+   * A live node known to gossip.
    *
-   * @param member its process: a node that has restarted is another member
+   * @param member the gossip library's member ID, which changes when the node restarts
    */
   private record KnownMember(String member, MemberMetadata card) {}
 
@@ -88,7 +90,8 @@ public final class Gossip implements AutoCloseable {
   private volatile byte @Nullable [] greeting;
 
   /**
-   * @param network sends a message to an address, where {@link #receive} gets it unless it is lost
+   * @param network sends a message, with no delivery guarantee, to {@link #receive} on the node at
+   *     an address
    */
   public Gossip(BiConsumer<String, byte[]> network, MemberMetadata own) {
     this.network = network;
@@ -120,7 +123,7 @@ public final class Gossip implements AutoCloseable {
 
   public void start() {
     try {
-      InetAddress.getLocalHost(); // the library insists on it
+      InetAddress.getLocalHost(); // scalecube needs a resolvable local hostname
     } catch (UnknownHostException e) {
       LOG.error(
           "The name of this machine has no address, so there is no gossip: this node finds only its"
@@ -133,7 +136,10 @@ public final class Gossip implements AutoCloseable {
         done -> hasJoined = true, failure -> LOG.error("Gossip has not started", failure));
   }
 
-  /** Takes a message from another node, on one thread at a time; the answer is empty. */
+  /**
+   * Handles a gossip message from another node, and returns an empty response. Calls must not be
+   * concurrent.
+   */
   public CompletableFuture<byte[]> receive(byte[] bytes) {
     try {
       transport.receive(GossipInput.message(bytes));
@@ -148,13 +154,13 @@ public final class Gossip implements AutoCloseable {
     return others.values().stream().map(KnownMember::card).toList();
   }
 
-  /** Another node, as it describes itself; null when it is not there. */
+  /** Returns the metadata of another live node, or null if gossip does not know that node. */
   public @Nullable MemberMetadata find(String id) {
     KnownMember known = others.get(id);
     return known == null ? null : known.card;
   }
 
-  /** Tells all nodes something new about this one. */
+  /** Publishes this node's metadata through gossip if it has changed. */
   public void update(MemberMetadata metadata) {
     if (!metadata.equals(own)) {
       own = metadata;
@@ -165,8 +171,8 @@ public final class Gossip implements AutoCloseable {
   }
 
   /**
-   * Introduces this node to another one, unless it is already known there. The other node replies
-   * with everything it knows.
+   * Introduces this node to a node that gossip does not know yet, which replies with its member
+   * list.
    *
    * @return whether a greeting was sent
    */
@@ -205,7 +211,7 @@ public final class Gossip implements AutoCloseable {
     return bytes;
   }
 
-  /** Node metadata is already encoded as bytes. */
+  /** A pass-through codec, because node metadata is already encoded as bytes. */
   private static final class Bytes implements MetadataCodec {
     @Override
     public Object deserialize(ByteBuffer buffer) {
@@ -226,14 +232,17 @@ public final class Gossip implements AutoCloseable {
     return bytes.toByteArray();
   }
 
-  /** The library's messages over the bus. An answer is a message, too, with the same number. */
+  /**
+   * Carries the gossip library's messages over the cluster bus. A response is an ordinary message
+   * with the request's correlation ID.
+   */
   private final class BusTransport implements Transport {
     private final Sinks.Many<Message> received = Sinks.many().multicast().directBestEffort();
     private final Map<String, Sinks.One<Message>> asked = new ConcurrentHashMap<>();
 
     /**
-     * The answer of the seeds. The library takes only this list of members silently. It would tell
-     * all nodes about each new entry of any other list.
+     * The initial member list, from the seeds. The gossip library accepts only this list silently;
+     * for any later list, it would broadcast each new entry to all nodes.
      */
     private final Sinks.One<Message> firstList = Sinks.one();
 
@@ -254,7 +263,8 @@ public final class Gossip implements AutoCloseable {
         firstList.tryEmitValue(message);
         return;
       } else if (GREETING.equals(message.qualifier())) {
-        firstList.tryEmitEmpty(); // this node is a seed itself
+        // Being greeted makes this node a seed, so stop waiting for a member list.
+        firstList.tryEmitEmpty();
       }
       String number = message.correlationId();
       Sinks.One<Message> waiting = number == null ? null : asked.remove(number);
@@ -286,7 +296,8 @@ public final class Gossip implements AutoCloseable {
             try {
               if (GREETING.equals(message.qualifier())) {
                 Map<String, String> headers = new HashMap<>(message.headers());
-                headers.remove(Message.HEADER_CORRELATION_ID); // nobody waits for this answer
+                // No caller waits for the reply to a greeting.
+                headers.remove(Message.HEADER_CORRELATION_ID);
                 greeting = write(Message.withHeaders(headers).data(message.data()).build());
               }
               if (!address.equals(SEEDS)) {
@@ -306,7 +317,8 @@ public final class Gossip implements AutoCloseable {
       String number = request.correlationId();
       return Mono.defer(
           () -> {
-            // The requests of an indirect ping share their number, and the first answer.
+            // The requests of an indirect ping share one correlation ID, and the first response
+            // completes them all.
             Sinks.One<Message> answer = asked.computeIfAbsent(number, any -> Sinks.one());
             return send(address, request)
                 .then(answer.asMono())
@@ -323,7 +335,7 @@ public final class Gossip implements AutoCloseable {
   /** Tells the other nodes that this one is leaving. */
   @Override
   public void close() {
-    transport.firstList.tryEmitEmpty(); // a lone node is still starting
+    transport.firstList.tryEmitEmpty(); // on a lone node, gossip is still waiting for a member list
     members.shutdown();
     try {
       members.onShutdown().block(Duration.ofSeconds(1));

@@ -15,17 +15,23 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads a message of the gossip library, which trusts its input: it allocates by announced sizes,
- * and stops listening for good after a message that lacks a part.
+ * Deserializes and validates a gossip message. The gossip library trusts its input: it allocates
+ * whatever sizes are announced, and stops listening for good after a message with a missing field.
  */
 final class GossipInput extends ObjectInputStream {
   private static final String LIBRARY = ".scalecube.";
 
-  /** What precedes that in our class names. Embedded nodes and servers differ in it. */
+  /**
+   * The package prefix before {@code .scalecube.} in this build's class names. It differs between
+   * embedded nodes and standalone servers.
+   */
   private static final String PREFIX =
       Member.class.getName().substring(0, Member.class.getName().indexOf(LIBRARY));
 
-  /** The messages are serialized objects of the library, and of few other classes. */
+  /**
+   * The deserialization filter, which allows only the gossip library's classes and a few JDK
+   * packages.
+   */
   private static final ObjectInputFilter FILTER =
       ObjectInputFilter.Config.createFilter(
           "maxdepth=20;maxarray=1000000;"
@@ -33,10 +39,13 @@ final class GossipInput extends ObjectInputStream {
               + LIBRARY
               + "cluster.**;java.util.*;java.lang.*;!*");
 
-  /** The only integers besides sizes count how often a member has changed. */
+  /**
+   * The upper bound for any integer in a gossip message. Apart from sizes, the only integers are
+   * members' incarnation numbers.
+   */
   private static final int SIZE_MAX = 1_000_000;
 
-  /** The class of a message's data, by its qualifier. */
+  /** The expected payload class of each gossip message type (qualifier). */
   private static final Map<String, String> MESSAGES =
       Map.of(
           "sc/fdetector/ping", "PingData",
@@ -48,7 +57,7 @@ final class GossipInput extends ObjectInputStream {
           "sc/metadata/resp", "GetMetadataResponse",
           "sc/gossip/req", "GossipRequest");
 
-  /** The same for the messages within a {@code GossipRequest}. */
+  /** The expected payload class of each message type nested in a {@code GossipRequest}. */
   private static final Map<String, String> GOSSIPS =
       Map.of("sc/membership/gossip", "MembershipRecord");
 
@@ -97,7 +106,10 @@ final class GossipInput extends ObjectInputStream {
     requireComplete(data);
   }
 
-  /** The library's classes are not public. */
+  /**
+   * Checks recursively that no required field of a message is null. Uses reflection, because the
+   * gossip library's classes are not public.
+   */
   private static void requireComplete(@Nullable Object part)
       throws IOException, IllegalAccessException {
     if (part == null) {

@@ -17,7 +17,8 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which cluster a node belongs to, and which ones it stays away from. Thread-safe.
+ * Tracks the cluster that this node belongs to, and the former clusters that it must not rejoin by
+ * itself. Thread-safe.
  *
  * <p>A node that is removed keeps following its cluster, so that it can redirect clients. Only the
  * saved {@link NodeIdentity} changes, which takes effect at the next start or reset.
@@ -33,10 +34,10 @@ public final class Membership {
   private volatile @Nullable String cluster;
   private volatile List<String> former;
 
-  /** The former cluster that CLUSTER MEET has last asked it to rejoin. */
+  /** The former cluster that CLUSTER MEET most recently asked this node to rejoin. */
   private volatile @Nullable String invitation;
 
-  // Guarded by this:
+  // The following fields are guarded by this.
   private NodeIdentity saved;
   private boolean isJoining;
   private boolean isClosed;
@@ -52,12 +53,15 @@ public final class Membership {
     isJoining = identity.returns();
   }
 
-  /** The id of its cluster; null: it is looking for one. */
+  /** The ID of this node's cluster; null while it is looking for one. */
   public @Nullable String cluster() {
     return cluster;
   }
 
-  /** Whether it has been removed from a cluster. It then neither uses seeds nor acts as one. */
+  /**
+   * Whether this node has been removed from a cluster. Such a node neither uses seeds nor acts as
+   * one.
+   */
   public boolean isDetached() {
     return !former.isEmpty();
   }
@@ -66,7 +70,9 @@ public final class Membership {
     return !isDetached() && !settings.get(CLUSTER_SEEDS).isBlank();
   }
 
-  /** Whether it is on its way in, even if the cluster has removed it before. */
+  /**
+   * Whether this node is in the process of joining its cluster, possibly after an earlier removal.
+   */
   public synchronized boolean isJoining() {
     return isJoining;
   }
@@ -81,7 +87,10 @@ public final class Membership {
     LOG.info("Node {} belongs to cluster {}", id, other);
   }
 
-  /** Moves to the cluster that has replaced its own, also if that cannot be saved yet. */
+  /**
+   * Moves this node to the cluster that replaced its own in a recovery, even if the change cannot
+   * be saved yet.
+   */
   public synchronized void follow(String successor) throws IOException {
     cluster = successor;
     if (saved.cluster() != null) {
@@ -89,21 +98,27 @@ public final class Membership {
     }
   }
 
-  /** Records where this node runs, so that a copy of its directory can look for it there. */
+  /**
+   * Saves this node's address, so that a node started from a copy of its directory can check
+   * whether the original is still running.
+   */
   public synchronized void runsAt(String address) {
     try {
       save(new NodeIdentity(id, saved.cluster(), saved.returns(), saved.former(), address));
-    } catch (IOException e) { // the leader still refuses such a copy
+    } catch (IOException e) { // not fatal: the leader also rejects duplicates of a node
       LOG.warn("Cannot save where this node runs: {}", e.toString());
     }
   }
 
-  /** Called when a topology lists this node. For one that returns, that may be an old topology. */
+  /**
+   * Ends the joining state once a topology lists this node. A rejoining node stays in that state,
+   * because the topology may predate its removal.
+   */
   public synchronized void arrive() {
     isJoining &= saved.returns();
   }
 
-  /** Called while the leader lists this node. */
+  /** Saves this node's membership once the leader has confirmed that it is in the topology. */
   public synchronized void confirm() throws IOException {
     if (isJoining || !Objects.equals(saved.cluster(), cluster)) {
       save(new NodeIdentity(id, cluster, false, former, saved.address()));
@@ -116,14 +131,17 @@ public final class Membership {
     isJoining = false;
   }
 
-  /** Makes the node start alone next time, unless it plans to return. */
+  /** Makes the removed node start without a cluster next time, unless it plans to rejoin. */
   public synchronized void release(boolean wasAlone) throws IOException {
     if (!saved.returns()) {
       save(alone(id, wasAlone));
     }
   }
 
-  /** Saves the identity with which the node starts over. Nothing is saved after it. */
+  /**
+   * Saves the identity that the node has after CLUSTER RESET. Later changes to this object are not
+   * saved.
+   */
   public synchronized void reset(String nextId, boolean wasAlone) throws IOException {
     alone(nextId, wasAlone).save(disk, directory);
     isClosed = true;
@@ -148,7 +166,10 @@ public final class Membership {
     }
   }
 
-  /** Accepts gossip from a former cluster again; false if it is not one. */
+  /**
+   * Accepts gossip from a former cluster again. Returns false if the ID is not that of a former
+   * cluster.
+   */
   public boolean invite(String by) {
     boolean isFormer = isFormer(by);
     if (isFormer) {
@@ -172,8 +193,8 @@ public final class Membership {
   }
 
   /**
-   * The message without its label; null if it has none, or comes from a former cluster, which would
-   * merge.
+   * Strips the cluster label from a gossip message. Returns null if the label is missing, or names
+   * a former cluster, whose gossip would trigger a merge.
    */
   public byte @Nullable [] admit(byte[] labeled) {
     if (labeled.length == 0 || labeled[0] < 0 || labeled[0] >= labeled.length) {

@@ -28,10 +28,10 @@ public record NodeIdentity(
   private static final int BYTES_MAX = 4096;
 
   public NodeIdentity {
-    former = former == null ? List.of() : List.copyOf(former); // a file may omit it
+    former = former == null ? List.of() : List.copyOf(former); // node.json may omit this field
   }
 
-  /** Reads it from a directory, or saves a new one there. */
+  /** Reads the node's identity from a directory, or creates and saves a new identity there. */
   public static NodeIdentity loadOrCreate(Disk disk, Path directory, RandomGenerator random)
       throws IOException {
     NodeIdentity identity = load(disk, directory);
@@ -42,7 +42,7 @@ public record NodeIdentity(
     return identity;
   }
 
-  /** Reads it from a directory; null when none is there. */
+  /** Reads the node's identity from a directory; returns null if there is none. */
   static @Nullable NodeIdentity load(Disk disk, Path directory) throws IOException {
     return JsonFile.read(disk, directory.resolve(NAME), NodeIdentity.class, BYTES_MAX);
   }

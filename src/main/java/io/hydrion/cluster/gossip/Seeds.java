@@ -33,8 +33,8 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where a node looks for others: {@code host:port}, or {@code host:port@busport}, in a list.
- * Periodically resolves and probes them, and introduces this node to them.
+ * The seed addresses at which a node looks for its cluster, each {@code host:port} or {@code
+ * host:port@busport}. Periodically resolves and probes them, and introduces this node to them.
  */
 public final class Seeds {
   private static final Logger LOG = LogManager.getLogger(Seeds.class);
@@ -42,28 +42,34 @@ public final class Seeds {
   public static final int BUS_PORT_DISTANCE = 10_000;
   static final long PERIOD_MILLIS = 500;
 
-  /** A seed that has just started answers slowly. */
+  /**
+   * The timeout for probing a seed. It is generous because a seed that has just started answers
+   * slowly.
+   */
   private static final long ANSWER_MILLIS = 3000;
 
-  /** How many addresses are tried; a name may resolve to many. */
+  /** The maximum number of seed addresses to try; one hostname may resolve to many. */
   private static final int ADDRESSES_MAX = 1000;
 
-  /** Per period: each seed that is greeted tells all nodes about this one. */
+  /**
+   * The maximum number of seeds greeted per period, because each of them announces this node to all
+   * others.
+   */
   private static final int GREETINGS_MAX = 2;
 
   private static final int NAMED_MAX = 8;
 
   /**
-   * What a seed says about itself.
+   * A seed's reply to a probe.
    *
-   * @param seeds a hash of the addresses of its own seeds
+   * @param seeds a hash of that node's own seed addresses
    */
   private record Answer(MemberMetadata member, int seeds) {}
 
   /**
-   * The outcome of a look-up.
+   * The result of resolving the seeds' hostnames.
    *
-   * @param unresolved the seeds that have no address now
+   * @param unresolved the seeds that currently have no address
    */
   record Resolved(Set<String> addresses, List<String> unresolved) {}
 
@@ -77,20 +83,20 @@ public final class Seeds {
   private volatile Resolved resolved = new Resolved(Set.of(), List.of());
   private volatile @Nullable String problem;
 
-  /** By address. Changed only on the loop. */
+  /** The seeds that have answered, by address. Modified only on the agent's thread. */
   private final Map<String, MemberMetadata> reached = new ConcurrentHashMap<>();
 
-  // Confined to the loop:
+  // The following fields are confined to the agent's thread.
   private int greetings;
   private boolean hasLookedUp;
 
-  /** Who has last answered at each address. */
+  /** The ID of the node that last answered at each seed address. */
   private final Map<String, String> ids = new HashMap<>();
 
   /**
-   * @param loop the thread that uses this object
-   * @param own what this node says about itself
-   * @param topology the last one that it has known of its cluster
+   * @param loop the executor whose thread uses this object
+   * @param own supplies this node's gossip metadata
+   * @param topology supplies the last known topology of this node's cluster
    */
   public Seeds(
       ClusterBus bus,
@@ -115,7 +121,10 @@ public final class Seeds {
                 ClusterJson.write(new Answer(own.get(), resolved.addresses.hashCode()))));
   }
 
-  /** Looks the seeds up until the thread is interrupted. Name servers may be slow. */
+  /**
+   * Resolves the seeds periodically until the thread is interrupted. It needs its own thread,
+   * because DNS may be slow.
+   */
   public void watch() {
     while (!Thread.currentThread().isInterrupted()) {
       try {
@@ -186,7 +195,8 @@ public final class Seeds {
         && reached.size() == found.size()
         && !found.isEmpty()
         && reached.values().stream().allMatch(metadata -> metadata.cluster() != null)) {
-      asked = List.of(asked.get(random.nextInt(asked.size()))); // gossip may have lost this one
+      // Probe one random seed, in case gossip lost it.
+      asked = List.of(asked.get(random.nextInt(asked.size())));
     }
     for (String address : asked) {
       bus.ask(address, Kind.SEED, new byte[0], ANSWER_MILLIS)
@@ -213,8 +223,9 @@ public final class Seeds {
   }
 
   /**
-   * Whether a node of another cluster, or a new one with other seeds, has got a seed's address. A
-   * greeting would draw it into this cluster. A node that is alone goes where its seeds lead.
+   * Whether a seed's address now belongs to a node of another cluster, or to a new node with
+   * different seeds. Greeting that node would pull it into this cluster. Always false while this
+   * node is alone, so that it follows its seeds.
    */
   private boolean isStranger(Answer answer) {
     String own = membership.cluster();
@@ -224,24 +235,30 @@ public final class Seeds {
         && topology.get().nodes().size() > 1;
   }
 
-  /** Their bus addresses; null until they have been looked up for the first time. */
+  /** The seeds' bus addresses; null until they have been resolved for the first time. */
   public @Nullable Set<String> addresses() {
     return hasLookedUp ? resolved.addresses : null;
   }
 
-  /** The nodes that have answered. For any thread. */
+  /** The seed nodes that have answered. May be called from any thread. */
   public Collection<MemberMetadata> reached() {
     return reached.values();
   }
 
-  /** How many there are. A name without an address counts as one. */
+  /**
+   * The number of seeds, but at least {@code cluster-bootstrap-expect}. An unresolved hostname
+   * counts as one seed.
+   */
   private int count() {
     return Math.max(
         resolved.addresses.size() + resolved.unresolved.size(),
         settings.get(CLUSTER_BOOTSTRAP_EXPECT));
   }
 
-  /** Whether a cluster may be founded: a majority answers, and as many as are expected. */
+  /**
+   * Whether enough seeds answer to create a cluster: a majority, and at least {@code
+   * cluster-bootstrap-expect}.
+   */
   boolean areEnoughReached() {
     return reached.size() > count() / 2 && reached.size() >= settings.get(CLUSTER_BOOTSTRAP_EXPECT);
   }
@@ -255,14 +272,20 @@ public final class Seeds {
     return ids.values().stream().filter(nodes::contains).count() > count() / 2;
   }
 
-  /** Whether any node can have found that {@link #haveMajorityAmong} these nodes. */
+  /**
+   * Whether these nodes might include a majority of the seeds, assuming that unidentified nodes are
+   * seeds. If so, {@link #haveMajorityAmong} may be true on another node.
+   */
   public boolean mayHaveMajorityAmong(Set<String> nodes) {
     long known = ids.values().stream().filter(nodes::contains).count();
     long strangers = nodes.stream().filter(node -> !ids.containsValue(node)).count();
     return known + Math.min(strangers, count() - ids.size()) > count() / 2;
   }
 
-  /** Why no new cluster can form, as a sentence; null if enough seeds answer. For any thread. */
+  /**
+   * Why no new cluster can form, as a sentence; null if enough seeds answer. May be called from any
+   * thread.
+   */
   public @Nullable String problem() {
     return problem;
   }
@@ -283,7 +306,10 @@ public final class Seeds {
                 : "There is no answer from " + String.join(", ", silent) + ".");
   }
 
-  /** Whether their number is known, since they are listed or expected, and all have answered. */
+  /**
+   * Whether all seeds have answered, and their number is certain because they are listed
+   * individually or {@code cluster-bootstrap-expect} is set.
+   */
   boolean areAllListedReached() {
     int listed = split(settings.get(CLUSTER_SEEDS)).length;
     return ((listed > 1 && count() == listed) || settings.get(CLUSTER_BOOTSTRAP_EXPECT) > 0)

@@ -6,54 +6,66 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
-/** The event streams of this node, which move with the slots of their names. Thread-safe. */
+/**
+ * Gives slot migrations access to this node's event streams, which move with the hash slot of their
+ * name. Thread-safe.
+ */
 public interface MigratingStreams {
-  /** For a server that has none. */
+  /** The no-op implementation for a server without an event store. */
   MigratingStreams NONE = new MigratingStreams() {};
 
-  /** Takes records of events. */
+  /** Receives exported event records. */
   interface Sink {
     void accept(byte[] records) throws IOException;
   }
 
-  /** What is wrong with their files, as a node's problem; null if nothing is. Does not block. */
+  /**
+   * Describes a problem with the event store's files, for the node's status, or returns null. Does
+   * not block.
+   */
   default @Nullable String problem() {
     return null;
   }
 
-  /** Waits for the appends that have been admitted. */
+  /** Waits until all event appends accepted so far have completed. */
   default void awaitAppends() {}
 
-  /** Writes the records of some slots starting at a position, and returns the next position. */
+  /**
+   * Exports the event records of the given slots from a position in the event log, and returns the
+   * position to continue from.
+   */
   default long export(BitSet slots, long from, Sink to) throws IOException {
     return from;
   }
 
-  /** Appends what another node has exported. */
+  /** Appends event records that another node has exported. */
   default void receive(byte[] records) throws IOException {
     throw new IOException("this node has no event store");
   }
 
-  /** Answers {@link SlotMigrations#askStreams}; does not block. */
+  /**
+   * Handles another node's event store request, sent by {@link SlotMigrations#askStreams}. Does not
+   * block.
+   */
   default CompletableFuture<byte[]> answer(byte[] question) {
     return CompletableFuture.failedFuture(new IOException("this node has no event store"));
   }
 
-  /** Whether a slot has any stream; blocks. */
+  /** Whether the slot contains any event stream. Blocks. */
   default boolean hasAny(int slot) throws IOException {
     return false;
   }
 
-  /** The slots that have any stream; reads all events. */
+  /** Returns the slots that contain event streams. This reads all events. */
   default BitSet slots() throws IOException {
     return new BitSet();
   }
 
   /**
-   * Gives up the streams of some slots; blocks.
+   * Drops the event streams of the given slots. Blocks.
    *
-   * @param mayDrop is asked for each slot, while no streams can be received
-   * @throws IOException when it says no, or nothing can be written
+   * @param mayDrop checked for each slot while incoming event streams are locked out
+   * @throws IOException if {@code mayDrop} returns false, or writing fails
    */
   default void drop(BitSet slots, IntPredicate mayDrop) throws IOException {}
 }

@@ -13,7 +13,7 @@ import io.hydrion.execution.expiry.ActiveExpiry;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.Scheduler;
 
-/** The parts of this server that moves of slots need. */
+/** The server components that slot migrations need. */
 public record MigrationContext(
     Cluster cluster,
     MetadataQuorum quorum,

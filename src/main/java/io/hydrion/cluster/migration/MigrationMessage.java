@@ -17,45 +17,52 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
   private static final int HEADER = 1 + Long.BYTES;
   private static final int ID = 40;
 
-  /** In the order in which they are sent. */
+  /**
+   * The message types. Those of a slot migration come first, in the order in which they are sent.
+   */
   enum Kind {
-    /** Slots are about to come. The body has the id of the old node, and a bit for each slot. */
+    /**
+     * Starts a slot migration. The body contains the source node's ID and a bitmap of the slots.
+     */
     BEGIN(1),
 
-    /** A part of the commands that create and change the keys. */
+    /** A chunk of the commands that create and update the migrating keys. */
     COMMANDS(2),
 
-    /** Answered when the new node would not lose what it has received. */
+    /** Asks the migration target to reply once everything that it has received is durable. */
     SETTLE(3),
 
-    /** The slots belong to the new node. */
+    /** Tells the migration target that it now owns the slots. */
     TAKE(4),
 
-    /** They stay where they were. */
+    /** Aborts the migration; the slots stay on the source node. */
     DROP(5),
 
     /** A replica, whose id is the body, asks its primary to hand its role over. */
     CEDE(6),
 
-    /** The node whose id is the body has a newer topology. */
+    /** Tells a node to fetch a newer topology from the node whose ID is the body. */
     LEARN(7),
-    /** Records of the event streams in the slots. */
+    /** Records of the event streams in the migrating slots. */
     EVENTS(8),
-    /** A question for the event store, which answers it. */
+    /** A request to the receiving node's event store. */
     STREAM(9),
 
-    /** A primary that stops asks a replica to take over. The answer is empty, or says why not. */
+    /**
+     * A primary that is shutting down asks a replica to take over. The response is empty on
+     * success, or the reason for refusing.
+     */
     SUCCEED(10),
 
     /**
-     * The node whose id is the body asks for the stores of its topology. The answer is their
-     * revision.
+     * Asks a node to apply the named stores from the topology of the sender, whose ID is the body.
+     * The response is the revision of the stores.
      */
     STORES(11),
 
     /**
-     * Asks for keys outside database 0 in the slot that stands for the number of the move. The
-     * answer is empty, or the number of a database.
+     * Asks whether a slot still has keys outside database 0. The slot is passed in place of the
+     * migration number. The response is empty, or the number of such a database.
      */
     KEYS_LEFT(12);
 
@@ -88,7 +95,10 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
     return new MigrationMessage(kind, 0, id.getBytes(US_ASCII));
   }
 
-  /** The id of the node that it is from; not for messages about a move that has begun. */
+  /**
+   * The sender's node ID, read from the body. The messages that follow BEGIN in a migration do not
+   * contain it.
+   */
   String from() throws IOException {
     if (body.length < ID) {
       throw new IOException("a move from nowhere");
@@ -96,7 +106,7 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
     return new String(body, 0, ID, US_ASCII);
   }
 
-  /** The slots, of {@link Kind#BEGIN}. */
+  /** Returns the slots listed in a {@link Kind#BEGIN} message. */
   BitSet slots() throws IOException {
     int start = Math.min(ID, body.length);
     BitSet slots = BitSet.valueOf(ByteBuffer.wrap(body, start, body.length - start));
@@ -107,9 +117,9 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
   }
 
   /**
-   * The message as it is sent.
+   * Serializes the message.
    *
-   * @throws NoMemoryException when there is no memory for a long one
+   * @throws NoMemoryException if there is not enough memory for a large message
    */
   byte[] toBytes() {
     return Copies.make(body.length, () -> ByteBuffer.allocate(HEADER + body.length))

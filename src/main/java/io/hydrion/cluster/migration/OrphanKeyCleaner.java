@@ -10,13 +10,19 @@ import java.util.stream.IntStream;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
-/** Keys left on this node by moves, in slots that moved away or never arrived. */
+/**
+ * Removes keys that slot migrations have left on this node, in slots that moved away or whose
+ * import never completed.
+ */
 final class OrphanKeyCleaner {
   private static final Logger LOG = LogManager.getLogger(OrphanKeyCleaner.class);
 
   private OrphanKeyCleaner() {}
 
-  /** The slots that have such keys, or are still moving. */
+  /**
+   * Returns the slots that this node does not own but has keys in, because of a past or running
+   * migration.
+   */
   static BitSet find(MigrationContext server) {
     UnownedSlots copies = server.cluster().view().topology().copies(server.cluster().id());
     return withKeys(server, IntStream.concat(copies.incoming().stream(), copies.stale().stream()));
@@ -30,10 +36,11 @@ final class OrphanKeyCleaner {
   }
 
   /**
-   * Deletes keys, once the cluster has agreed that their slots will not be handed over to this
-   * node.
+   * Deletes the keys of the given slots, once the cluster has agreed that the slots will not be
+   * handed over to this node.
    *
-   * @param areCopies whether another node is known to have them; if not, they are quarantined
+   * @param areCopies whether another node is known to have the keys; if not, they are first saved
+   *     to a quarantine file
    */
   static void abandon(MigrationContext server, BitSet slots, boolean areCopies) {
     String error =
@@ -67,7 +74,10 @@ final class OrphanKeyCleaner {
     }
   }
 
-  /** Deletes the keys of those slots that the topology calls stale. */
+  /**
+   * Deletes the keys of the given slots, provided that the topology marks this node's copies as
+   * stale.
+   */
   static void remove(MigrationContext server, BitSet slots) {
     Cluster cluster = server.cluster();
     SlotRemoval removal = new SlotRemoval(server.context(), server.executor());

@@ -31,7 +31,10 @@ import org.jspecify.annotations.Nullable;
 public final class SlotExport {
   private static final Logger LOG = LogManager.getLogger(SlotExport.class);
 
-  /** How much is sent at once. The other node answers before it gets more. */
+  /**
+   * The chunk size of a migration, in bytes. The target acknowledges each chunk before the next is
+   * sent.
+   */
   private static final int PIECE = 256 * 1024;
 
   /** Commands pause once the target node lags by less than this. */
@@ -41,16 +44,19 @@ public final class SlotExport {
 
   private static final long SAVE_MILLIS = 500_000;
 
-  /** Clients wait meanwhile. */
+  /**
+   * The timeout for requests during the final slot handover. It is short because clients are paused
+   * meanwhile.
+   */
   private static final long TAKE_MILLIS = 1000;
 
   private static final long CATCH_UP_NANOS_MAX = 600_000_000_000L;
   private static final long WAIT_NANOS = 200_000;
 
-  /** Why a move begins again. */
+  /** The error that restarts a migration because the named stores have changed. */
   static final String STORES_CHANGED = "the stores have changed meanwhile";
 
-  /** The stage of a move. */
+  /** The stage of an outgoing slot migration. */
   public enum State {
     COPYING,
     CATCHING_UP,
@@ -72,16 +78,20 @@ public final class SlotExport {
   /** The stores that both nodes had when the move began. */
   private List<StoreDefinition> stores = List.of();
 
-  /** The position in the event store up to which the new node has the events. */
+  /** The position in the event log up to which the migration target has received the events. */
   private long eventPosition;
 
-  /** Whether the new node has received something that its log or its replicas may lack. */
+  /**
+   * Whether the migration target has received data that may not be in its append log or on its
+   * replicas yet.
+   */
   private boolean isUnsettled = true;
 
   /**
-   * @param number differs from those of other moves
-   * @param to the id of the new node
-   * @param isPinned whether an operator wants the slots there
+   * @param number a unique ID for this migration
+   * @param to the ID of the target node
+   * @param isPinned whether an operator requested the move, which exempts the slots from
+   *     rebalancing
    */
   SlotExport(MigrationContext server, long number, BitSet slots, String to, boolean isPinned) {
     this.server = server;
@@ -95,7 +105,7 @@ public final class SlotExport {
     return slots;
   }
 
-  /** The id of the new node. */
+  /** The ID of the migration's target node. */
   public String to() {
     return to;
   }
@@ -104,7 +114,7 @@ public final class SlotExport {
     return state;
   }
 
-  /** How many bytes of commands the new node has received. */
+  /** The number of bytes that the migration target has received. */
   public long sent() {
     return sent;
   }
@@ -114,13 +124,13 @@ public final class SlotExport {
   }
 
   /**
-   * Moves the slots.
+   * Runs the slot migration.
    *
    * @param isFirst whether this node has not handed over any slots since it started
-   * @throws IOException when they stay here
+   * @throws IOException if the migration fails and the slots stay here
    */
   void run(boolean isFirst) throws IOException {
-    if (!server.cluster().hasMajority()) { // it may have restarted without some of their keys
+    if (!server.cluster().hasMajority()) { // this node may have lost some of the keys in a restart
       throw new IOException("this node has no lease");
     }
     boolean worked = false;
@@ -133,7 +143,7 @@ public final class SlotExport {
       copy();
       worked = true;
     } catch (CancellationException e) {
-      worked = true; // perhaps: the other node will learn it from the topology
+      worked = true; // the outcome is unknown; the target will learn it from the topology
       throw new IOException(e.getMessage(), e);
     } finally {
       BacklogReader opened = tail;
@@ -154,7 +164,10 @@ public final class SlotExport {
     }
   }
 
-  /** Hands over no slots, so that clients do not wait while all nodes load the code for it. */
+  /**
+   * Commits an empty migration, so that all nodes load the handover code now rather than while
+   * clients are paused.
+   */
   private void warmUp() throws IOException {
     String id = server.cluster().id();
     String error =
@@ -165,7 +178,10 @@ public final class SlotExport {
     ask(MigrationMessage.of(Kind.LEARN, id), ANSWER_MILLIS);
   }
 
-  /** If the new node drops a store after this, it finds its slots incomplete. */
+  /**
+   * Checks that source and target have the same named stores. If the target drops a store later, it
+   * detects by itself that the imported slots are incomplete.
+   */
   private void compareStores() throws IOException {
     String revision = server.cluster().stores().awaitInStep();
     stores = server.context().keyspace().stores().definitions();
@@ -179,7 +195,7 @@ public final class SlotExport {
 
   private void copy() throws IOException {
     if (server.cluster().view().topology().slots(to).isEmpty()) {
-      server.snapshots().writeFunctions(sender); // a new node has none
+      server.snapshots().writeFunctions(sender); // a new node has no function libraries yet
     }
     sendEvents();
     server
@@ -201,7 +217,7 @@ public final class SlotExport {
     }
   }
 
-  /** Sends changes until hardly any are left. */
+  /** Sends changes to the migrating slots until the target has almost caught up. */
   private void catchUp(BacklogReader changes, SlotFilter filter) throws IOException {
     long began = server.context().clock().nanos();
     do {
@@ -212,7 +228,10 @@ public final class SlotExport {
     } while (changes.behind() > CLOSE_BYTES);
   }
 
-  /** Reads the given number of stream bytes, and sends the changes that affect the slots. */
+  /**
+   * Reads the given number of bytes from the replication stream, and sends the changes that affect
+   * the slots.
+   */
   private void send(BacklogReader changes, SlotFilter filter, long bytes) throws IOException {
     for (long left = bytes; left > 0; ) {
       if (isAborted) {
@@ -220,7 +239,7 @@ public final class SlotExport {
       }
       byte[] piece = changes.read();
       if (piece == null) {
-        LockSupport.parkNanos(WAIT_NANOS); // it is read from disk
+        LockSupport.parkNanos(WAIT_NANOS); // the backlog is being read from disk
       } else {
         filter.take(piece);
         left -= piece.length;
@@ -245,14 +264,17 @@ public final class SlotExport {
                 });
   }
 
-  // only this thread counts
+  // only the migration thread updates "sent"
   private void transfer(Kind kind, byte[] body) throws IOException {
     isUnsettled = true;
     ask(new MigrationMessage(kind, number, body), timeoutMillis());
     sent += body.length;
   }
 
-  /** As {@link #settle}. If the keys are in a file here, a node without a log saves them. */
+  /**
+   * Waits until the migrated data is durable on the target, like {@link #settle}. If the keys are
+   * on disk here, a target without an append log also saves an RDB snapshot.
+   */
   private void settleAndSave() throws IOException {
     boolean isOnDisk = server.context().journal().log() != null || server.rdbSaver().hasFile();
     if (isOnDisk && sent > 0) {
@@ -262,7 +284,7 @@ public final class SlotExport {
     settle();
   }
 
-  /** Waits until a crash of the new node would not lose what it has received. */
+  /** Waits until a crash of the migration target would not lose what it has received. */
   private void settle() throws IOException {
     if (isUnsettled) {
       ask(new MigrationMessage(Kind.SETTLE, number, new byte[0]), timeoutMillis());
@@ -285,8 +307,8 @@ public final class SlotExport {
       }
       send(changes, filter, changes.behind());
       if (isUnsettled) {
-        settle(); // the last changes were acknowledged to clients too
-      } else { // the new node tells whether it still has everything
+        settle(); // the final changes must be durable on the target too
+      } else { // an empty chunk verifies that the target still has all migrated data
         transfer(Kind.COMMANDS, new byte[0]);
       }
       String refusal = server.cluster().commitMigration(change);
@@ -306,7 +328,7 @@ public final class SlotExport {
         TimeUnit.NANOSECONDS.toMillis(took));
   }
 
-  /** Notifies the new node, so that it knows before its clients arrive. */
+  /** Tells the migration target that it owns the slots, before redirected clients arrive there. */
   private void take() {
     try {
       ask(new MigrationMessage(Kind.TAKE, number, new byte[0]), TAKE_MILLIS);
@@ -334,7 +356,7 @@ public final class SlotExport {
     }
   }
 
-  /** Sends what is written to it, piece by piece. */
+  /** An output that sends its bytes to the migration target in fixed-size chunks. */
   private final class Sender implements Disk.Output {
     private final byte[] buffer = new byte[PIECE];
     private int used;

@@ -17,8 +17,9 @@ import java.util.BitSet;
 import java.util.Set;
 
 /**
- * Forwards the commands in the replication stream that affect the given slots. Transactions become
- * single commands: nobody sees the slots before all have arrived. Belongs to one thread.
+ * Forwards the commands in the replication stream that affect the given slots. MULTI and EXEC are
+ * dropped, because no client sees the slots on the target before the migration completes. Belongs
+ * to one thread.
  */
 final class SlotFilter implements RecordedCommands.Target {
   private static final int KEPT_MAX = 1 << 20;
@@ -34,13 +35,16 @@ final class SlotFilter implements RecordedCommands.Target {
   private byte[] buffer = new byte[64 * 1024];
   private int end;
 
-  /** Where the next command begins. */
+  /** The buffer offset at which the next command begins. */
   private int next;
 
-  /** The database of the stream's commands. The stream names it first after a snapshot. */
+  /**
+   * The database currently selected in the replication stream, which always has a SELECT first
+   * after a snapshot.
+   */
   private long database;
 
-  /** That of the commands that have been passed on; negative: not known. */
+  /** The database currently selected in the forwarded commands; negative if unknown. */
   private long sentDatabase = -1;
 
   SlotFilter(ServerContext context, BitSet slots, Disk.Output out) {
@@ -54,9 +58,9 @@ final class SlotFilter implements RecordedCommands.Target {
   }
 
   /**
-   * Takes the next bytes of the stream.
+   * Processes the next bytes of the replication stream.
    *
-   * @throws IOException when they cannot be passed on, or when all keys have been deleted
+   * @throws IOException if they cannot be forwarded, or a database has been flushed
    */
   void take(byte[] bytes) throws IOException {
     if (buffer.length - end < bytes.length) {

@@ -28,12 +28,18 @@ import org.apache.logging.log4j.Logger;
 final class SlotImport {
   private static final Logger LOG = LogManager.getLogger(SlotImport.class);
 
-  /** The other node waits for each answer, so there is rarely more than one. */
+  /**
+   * The maximum number of queued migration messages. The source waits for each response, so there
+   * is rarely more than one.
+   */
   private static final int WAITING_MAX = 8;
 
   private static final long REPLICAS_MILLIS_MAX = 10_000;
 
-  /** Much longer than any snapshot takes, or any agreement on who has the slots. */
+  /**
+   * How long the source may be silent before the import is aborted. This is much longer than any
+   * snapshot or ownership change takes.
+   */
   private static final long SILENCE_MILLIS_MAX = 600_000;
 
   private final MigrationContext server;
@@ -44,13 +50,16 @@ final class SlotImport {
   private final ThreadPoolExecutor thread;
   private volatile long lastContactMillis;
 
-  /** Whether all keys of the slots here have come with this move. */
+  /**
+   * Whether leftover keys have been removed, so that all local keys in these slots come from this
+   * migration.
+   */
   private boolean hasBegun;
 
   private boolean isOver;
   private volatile boolean hasEnded;
 
-  /** Starts by removing any keys left by an earlier attempt. */
+  /** Creates the slot import, whose first step is to remove any keys left by an earlier attempt. */
   SlotImport(MigrationContext server, String from, BitSet slots) {
     this.server = server;
     this.from = from;
@@ -76,7 +85,7 @@ final class SlotImport {
               return made;
             });
     server.context().keyspace().hide(slots, true);
-    server.expiry().suspend(); // the other node decides when keys expire
+    server.expiry().suspend(); // the migration source decides when keys expire
   }
 
   private long now() {
@@ -91,7 +100,7 @@ final class SlotImport {
     return hasEnded;
   }
 
-  /** Handles a message from the other node, after all earlier ones. */
+  /** Handles a message from the migration source, after all earlier messages. */
   CompletableFuture<byte[]> answer(MigrationMessage message) {
     lastContactMillis = now();
     CompletableFuture<byte[]> answer = new CompletableFuture<>();
@@ -130,7 +139,8 @@ final class SlotImport {
       }
       case TAKE -> {
         end(true);
-        if (!server.cluster().owns(server.cluster().id(), slots)) { // a voter may know already
+        // A voter may have the new topology already.
+        if (!server.cluster().owns(server.cluster().id(), slots)) {
           server.cluster().learn(from).join();
         }
       }
@@ -172,9 +182,10 @@ final class SlotImport {
   }
 
   /**
-   * Waits until the append log and the replicas have what has arrived.
+   * Waits until the imported data is in the append log and on the replicas.
    *
-   * @param wasSaved whether the other node has these keys on disk, so that this one must too
+   * @param wasSaved whether the source has these keys on disk, in which case this node must persist
+   *     them too
    */
   private void settle(boolean wasSaved) throws IOException {
     AppendLog log = server.context().journal().log();
@@ -193,8 +204,8 @@ final class SlotImport {
   }
 
   /**
-   * Ends the move when the other node will not: it is silent, or has lost the slots. As long as it
-   * has them, it may just be handing them over.
+   * Ends the import if the source has been silent for too long or no longer owns the slots. While
+   * the source owns them, it may be in the middle of the handover.
    */
   void check() {
     boolean isSilent = now() - lastContactMillis > SILENCE_MILLIS_MAX;
@@ -223,7 +234,7 @@ final class SlotImport {
       applier.close();
       worker.retire();
       thread.shutdown();
-      hasEnded = true; // the slots may come again
+      hasEnded = true; // allows a new import of the same slots
     }
   }
 

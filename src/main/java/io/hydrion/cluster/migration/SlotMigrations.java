@@ -50,7 +50,7 @@ import org.jspecify.annotations.Nullable;
 public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseable {
   /*
    * Each node decides independently which slots to give away; all reach the same result because
-   * they share the topology. Only the two nodes involved know about a move, and the cluster log
+   * they share the topology. Only the two nodes involved know about a move, and the Raft log
    * records only slot ownership. A node sends a bounded number of slots to one node at a time, and
    * receives from only a few.
    */
@@ -70,29 +70,41 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   private static final long LEAVE_MILLIS_MAX = 600_000;
   private static final long WAIT_NANOS = 20_000_000;
 
-  /** More than a primary takes to hand over, or to give up. */
+  /**
+   * How long a replica waits for a planned failover. It exceeds the time in which the primary
+   * either hands over or gives up.
+   */
   private static final long TAKE_OVER_MILLIS = 15_000;
 
-  /** How long a primary that stops waits for a replica. Containers are killed after ten seconds. */
+  /**
+   * How long a primary that is shutting down waits for a replica to take over. It must stay below
+   * the ten seconds after which containers are killed.
+   */
   private static final long STOP_MILLIS = 6000;
 
   /** How long another node has to answer a question about stores. */
   private static final long STORES_MILLIS = 5000;
 
-  /** Refusals that pass: other moves end, and the topology reaches the other node. */
+  /**
+   * Temporary refusals by a migration target, which end once other migrations finish or the target
+   * gets the latest topology.
+   */
   private static final String BUSY = "too many slots are on their way";
 
   private static final String NOT_THE_OWNER = "the slots belong to another node";
 
-  /** For how long a move waits for that, and CLUSTER LEAVE for a move to begin. */
+  /**
+   * How long a migration retries temporary refusals, and how long CLUSTER LEAVE waits for a
+   * migration to start.
+   */
   private static final long BEGIN_MILLIS_MAX = 60_000;
 
   private static final long BUSY_NANOS = 100_000_000;
 
-  /** After how many failed moves in a row CLUSTER LEAVE gives up. */
+  /** The number of consecutive failed migrations after which CLUSTER LEAVE gives up. */
   private static final int LEAVE_FAILURES_MAX = 5;
 
-  /** For how long the status shows a failed move whose slots stay here. */
+  /** How long a failed migration is shown in the node's status while its slots remain here. */
   private static final long FAILURE_MILLIS = 600_000;
 
   private record Failure(
@@ -106,39 +118,48 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   private final AtomicLong done = new AtomicLong();
   private final AtomicLong failed = new AtomicLong();
 
-  /** Explicitly requested transfers. */
+  /** The queue of slot migrations that an operator has requested. */
   private final Queue<Placement.Transfer> requested = new ArrayDeque<>();
 
   private final AtomicInteger failuresInARow = new AtomicInteger();
   private volatile @Nullable Failure lastFailure;
 
-  /** When a move to another node last ended. */
+  /** The time at which the last outgoing slot migration ended. */
   private volatile long endedMillis;
 
   private volatile @Nullable SlotExport export;
   private @Nullable Thread thread;
   private boolean isClosed;
 
-  /** The slots whose {@link OrphanKeyCleaner} are being deleted. */
+  /** The slots whose orphaned keys {@link OrphanKeyCleaner} is currently deleting. */
   private BitSet sweeping = new BitSet();
 
   private volatile boolean isLeaving;
 
-  /** The clients that have paused the moves, and since when. Guarded by this. */
+  /**
+   * The clients that have paused slot migrations, each with the time when it did so. Guarded by
+   * this.
+   */
   private final Map<Session, Long> pausing = new HashMap<>();
 
   private volatile @Nullable String pauseProblem;
 
-  /** Held while this replica takes over. It must not save its keys for the last time meanwhile. */
+  /**
+   * Held while this replica takes over from its primary, so that a shutdown cannot make its final
+   * save meanwhile.
+   */
   private final Object takeOverLock = new Object();
 
-  /** Which primaries there are, and since when; moves wait until that has settled. */
+  /**
+   * The primaries and their weights as last seen. Rebalancing waits until this list has been stable
+   * for a while.
+   */
   private List<String> primaries = List.of();
 
   private long settledMillis;
   private long notBeforeMillis = Long.MIN_VALUE;
 
-  /** The epoch of the topology in which this node has nothing to give away. */
+  /** The last topology epoch in which this node was found to have no surplus slots. */
   private long idleEpoch = -1;
 
   public SlotMigrations(MigrationContext server) {
@@ -148,7 +169,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     problems = new NodeProblems(cluster, server.context(), server.replication());
   }
 
-  /** Begins to take slots, and to give them away. */
+  /** Starts accepting incoming slot migrations and planning outgoing ones. */
   public void start() {
     server.quorum().serve(cluster.id(), this);
     server.timers().every(CHECK_MILLIS, this::check);
@@ -159,12 +180,12 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     return server.context().clock().monotonicMillis();
   }
 
-  /** The slots that are leaving; null: none. */
+  /** The running outgoing slot migration, or null. */
   public @Nullable SlotExport export() {
     return export;
   }
 
-  /** How many moves to other nodes have succeeded. */
+  /** The number of outgoing slot migrations that have succeeded. */
   public long done() {
     return done.get();
   }
@@ -182,7 +203,9 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
         .sum();
   }
 
-  /** Why a slot cannot move key by key, as an error reply; null: it can. Blocks. */
+  /**
+   * Returns an error reply if the slot cannot be migrated key by key, or null if it can. Blocks.
+   */
   public @Nullable String refuseMoveByKeys(int slot) {
     try {
       return server.streams().hasAny(slot)
@@ -194,9 +217,9 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   /**
-   * Gives up the hidden copies of event streams whose slots belong to other nodes. Blocks.
+   * Drops the leftover copies of event streams whose slots belong to other nodes. Blocks.
    *
-   * @throws IOException when this node still has keys or streams of such slots
+   * @throws IOException if this node still has keys or event streams of such slots
    */
   public void dropHiddenCopies() throws IOException {
     Topology topology = cluster.view().topology();
@@ -205,13 +228,14 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     if (topology.copies(primary).stale().stream().anyMatch(this::hasKeys)) {
       throw new IOException("the keys of moved slots are still being removed; try again");
     }
-    if (export != null) { // it reads the backlog
+    if (export != null) { // a running migration still needs the replication backlog
       throw new IOException("slots are leaving; try again");
     }
     BitSet slots = new BitSet();
     for (int slot : server.streams().slots().stream().toArray()) {
       slots.set(slot, isElsewhere(topology, primary, slot));
-      if (!slots.get(slot) && topology.owner(slot) == null) { // hidden copies, or the only ones
+      // These event streams may be the only copy.
+      if (!slots.get(slot) && topology.owner(slot) == null) {
         throw new IOException("slot " + slot + " has event streams here, and no owner");
       }
     }
@@ -222,7 +246,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     } else if (arriving() > 0) {
       throw new IOException("slots are arriving; try again");
     }
-    // No earlier move can hand them over after this, and the view is up to date.
+    // Committing Abandon ensures that no earlier migration can still hand these slots to this node,
+    // and that our topology is current.
     String error =
         cluster.view().hasLeft()
             ? null
@@ -244,13 +269,18 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     return server.context().keyspace().slotSize(slot) > 0;
   }
 
-  /** Whether another primary has a slot, or has had it since this one. */
+  /**
+   * Whether another primary owns the slot, or has owned it more recently than the given primary.
+   */
   private static boolean isElsewhere(Topology topology, String primary, int slot) {
     Node owner = topology.owner(slot);
     return owner == null ? topology.copies(primary).stale().get(slot) : !owner.id().equals(primary);
   }
 
-  /** Why a slot cannot be taken from its owner yet, as an error reply; null: it can. Blocks. */
+  /**
+   * Returns an error reply if the slot cannot be reassigned yet because its owner may still have
+   * keys in it, otherwise null. Blocks.
+   */
   public @Nullable String refuseToLeaveKeys(Node owner, int slot) {
     byte[] question = new MigrationMessage(Kind.KEYS_LEFT, slot, Bytes.EMPTY).toBytes();
     try {
@@ -268,8 +298,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   /**
-   * Waits until all nodes that answer have this node's stores and catalog, or know that they lack
-   * some.
+   * Waits until every reachable node has applied this node's named stores and catalog, or knows
+   * that it is behind.
    */
   public void spreadDefinitions() {
     byte[] question = MigrationMessage.of(Kind.STORES, cluster.id()).toBytes();
@@ -284,10 +314,11 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     } catch (IOException e) {
       LOG.warn("This node has yet to apply a change of the stores");
     }
-    answers.exceptionally(failure -> null).join(); // the leader tells such a node
+    // An unreachable node catches up through the leader.
+    answers.exceptionally(failure -> null).join();
   }
 
-  /** Asks the event store of a node. */
+  /** Sends a request to the event store of the given node. */
   public CompletableFuture<byte[]> askStreams(String node, byte[] question, long timeoutMillis) {
     try {
       return server
@@ -324,7 +355,10 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
             .toList();
   }
 
-  /** The last failure, while its slots are here and their target is in the cluster; or null. */
+  /**
+   * Describes the last failed migration, if its slots are still here and its target is still in the
+   * cluster; otherwise returns null.
+   */
   private @Nullable String failedMove() {
     Failure last = lastFailure;
     Node to =
@@ -427,15 +461,18 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     }
   }
 
-  /** Answers a primary that stops: with the reason why this node has not taken over, if any. */
+  /**
+   * Handles a primary's request to take over. Returns the reason for a failure, or an empty
+   * response on success.
+   */
   private byte[] succeed() {
     String error = server.context().flags().diskError();
     return Bytes.utf8(error != null ? error : Objects.requireNonNullElse(takeOver(), ""));
   }
 
   /**
-   * Prepares a shutdown: a primary hands its role and all writes over to a replica in sync, if one
-   * is staying. Call {@link #cancelStop} if the server then keeps running.
+   * Prepares a shutdown: a primary hands its role and all writes over to an in-sync replica that is
+   * not shutting down itself. Call {@link #cancelStop} if the server then keeps running.
    */
   public void prepareStop() {
     synchronized (takeOverLock) {
@@ -458,8 +495,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   /**
-   * Makes a replica take over with all writes of its primary. Returns why it has not, or an empty
-   * text.
+   * Asks a replica to take over with all writes of its primary. Returns the reason for a failure,
+   * or an empty string on success.
    */
   private String askToTakeOver(Node replica, long timeoutMillis) {
     return server
@@ -510,13 +547,14 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       server
           .quorum()
           .ask(primary, message.toBytes(), TAKE_OVER_MILLIS)
-          .thenCompose(done -> cluster.learn(primary)) // unless it has already
+          // Fetch the new topology, in case it has not arrived yet.
+          .thenCompose(done -> cluster.learn(primary))
           .join();
       return null;
     } catch (CompletionException e) {
       Node now = cluster.view().self();
       if (now != null && now.primary() == null) {
-        return null; // its primary has failed meanwhile, and the voters have chosen this node
+        return null; // the primary failed meanwhile, and an automatic failover chose this node
       }
       LOG.warn("The primary has not handed over: {}", String.valueOf(e.getCause()));
       return "ERR Master is down or failed, please use CLUSTER FAILOVER FORCE";
@@ -615,12 +653,12 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   /**
-   * Lets no further slots leave this node for as long as a client is connected.
+   * Pauses outgoing slot migrations for as long as the given client stays connected.
    *
-   * @return false while the last move has not ended
+   * @return false while a migration is still running
    */
   public synchronized boolean pause(Session client) {
-    isPaused(); // forgets those that are gone
+    isPaused(); // drops the pauses of disconnected clients
     pausing.putIfAbsent(client, now());
     return thread == null;
   }
@@ -638,7 +676,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     }
   }
 
-  /** What to give away next; null: nothing now. */
+  /** Returns the next outgoing slot migration for rebalancing, or null if none is due. */
   private synchronized Placement.@Nullable Transfer plan() {
     Node self = cluster.view().self();
     boolean isLeaving = self != null && self.info().weight() == 0;
@@ -662,8 +700,9 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   /**
-   * Whether the leader may still make a new node a replica, which can take long during a failover.
-   * It gives a node that is to be a primary a replica first.
+   * Whether the leader may still make a new node a replica, in which case it must not get slots
+   * yet. That decision can take long during a failover. A node that is meant to be a primary gets a
+   * replica first.
    */
   private boolean awaitsRole(String node, Topology topology) {
     return !settings.get(CLUSTER_SEEDS).isBlank()
@@ -673,10 +712,9 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   /**
-   * Moves slots of this node to another one, where they then stay, as soon as earlier moves have
-   * ended.
+   * Queues a migration of this node's slots to another node, where they will be pinned.
    *
-   * @return the error reply; null when that is planned
+   * @return the error reply; null if the migration was queued
    */
   public synchronized @Nullable String request(BitSet slots, String to) {
     Node target = cluster.view().topology().node(to);
@@ -722,7 +760,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     }
   }
 
-  /** Moves slots; false when they are still here. */
+  /** Runs one slot migration. Returns false if it failed and the slots are still here. */
   private boolean run(Placement.Transfer move, boolean isPinned) {
     long until = now() + BEGIN_MILLIS_MAX;
     try {
@@ -746,7 +784,10 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     }
   }
 
-  /** Returns false if the other node is not ready yet, and there is time to wait for it. */
+  /**
+   * Attempts a slot migration. Returns false if the target is not ready yet and there is still time
+   * to retry.
+   */
   private boolean tryExport(Placement.Transfer move, boolean isPinned, long untilMillis)
       throws IOException {
     long number = server.context().random().nextLong();
@@ -787,7 +828,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
 
   private @Nullable String obstacle() {
     if (isPaused() && pauseProblem == null) {
-      endedMillis = now(); // a backup usually ends by itself
+      endedMillis = now(); // keep waiting while a backup has paused migrations
     }
     String failure = failuresInARow.get() >= LEAVE_FAILURES_MAX ? failedMove() : null;
     if (failure != null) {
@@ -798,7 +839,10 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
         : null;
   }
 
-  /** As {@link #leave()}, but it tries for the given time, and joins again at its next start. */
+  /**
+   * Leaves the cluster like {@link #leave()}, but gives up after the given time. The node rejoins
+   * at its next start.
+   */
   public @Nullable String leaveWithin(long millis) {
     long until = now() + millis;
     return leave(true, () -> now() < until ? null : "no other node has taken them in time");
@@ -849,15 +893,19 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       error = cluster.change(new TopologyChange.Forget(cluster.id()));
     }
     if (error == null) {
-      settings.update(CLUSTER_WEIGHT, Integer.toString(weight)); // it may be added again
+      // Restore the weight in case the node rejoins.
+      settings.update(CLUSTER_WEIGHT, Integer.toString(weight));
       return cluster.awaitRelease();
     } else if (weight > 0) {
-      cluster.setWeight(weight); // it stays
+      cluster.setWeight(weight); // leaving has failed, so restore the weight
     }
     return error;
   }
 
-  /** The replica that keeps this shard alive; null if the remaining nodes make fewer shards. */
+  /**
+   * Returns the replica that should take over when this primary leaves; null if the remaining nodes
+   * should form fewer cluster shards.
+   */
   private @Nullable Node successor() {
     Topology topology = cluster.view().topology();
     List<Node> alive = topology.nodes().stream().filter(node -> !node.hasFailed()).toList();
@@ -894,7 +942,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     }
     SlotExport leaving = export;
     if (leaving != null) {
-      leaving.abort(); // an interrupt would close the append log
+      // Do not interrupt the thread, which would close the append log's file channel.
+      leaving.abort();
     }
   }
 }

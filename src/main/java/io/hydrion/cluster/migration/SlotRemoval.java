@@ -22,7 +22,8 @@ public final class SlotRemoval {
   private static final int KEYS_PER_STEP = 64;
 
   /**
-   * A longer name may not fit a second time. Its key is in memory, where it is found by its place.
+   * The longest key name that is copied for deletion; a copy of a longer name might not fit in
+   * memory. Such keys are never on disk, so they are deleted by their memory location.
    */
   private static final int COPIED_MAX = Heap.UNCHECKED_MAX;
 
@@ -50,7 +51,10 @@ public final class SlotRemoval {
     }
   }
 
-  /** Returns the cursor for the next step, which must not search the emptied buckets again. */
+  /**
+   * Removes one batch of a slot's keys. Returns a cursor, so that the next batch does not rescan
+   * the emptied buckets.
+   */
   private long removeSome(int database, int slot, long cursor) {
     Shard shard = keyspace.shardOfSlot(slot);
     NameBatch keys = new NameBatch();
@@ -104,7 +108,7 @@ public final class SlotRemoval {
     return cursor;
   }
 
-  /** Ends the use; its counts are kept. */
+  /** Releases the worker. Its statistics remain in the server's totals. */
   public void close() {
     worker.retire();
   }

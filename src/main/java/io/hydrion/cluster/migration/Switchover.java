@@ -23,12 +23,18 @@ import org.jspecify.annotations.Nullable;
 final class Switchover {
   private static final Logger LOG = LogManager.getLogger(Switchover.class);
 
-  /** As in Redis. Clients wait meanwhile. */
+  /**
+   * How long a planned failover waits for the replica to catch up, as in Redis. Clients are paused
+   * meanwhile.
+   */
   private static final long REPLICA_MILLIS_MAX = 5000;
 
   private static final long TELL_MILLIS = 1000;
 
-  /** How long the commands that are already on their way here get for their redirection. */
+  /**
+   * How long to wait after a handover, so that commands already in flight to this node can still be
+   * redirected.
+   */
   private static final long REDIRECT_MILLIS = 100;
 
   private static final long WAIT_NANOS = 200_000;
@@ -40,10 +46,10 @@ final class Switchover {
   }
 
   /**
-   * Hands over.
+   * Hands the primary role over to a replica.
    *
-   * @param id of the replica
-   * @throws IOException when this node stays the primary
+   * @param id the replica's node ID
+   * @throws IOException if this node remains the primary
    */
   void transferRole(String id) throws IOException {
     Cluster cluster = server.cluster();
@@ -75,7 +81,7 @@ final class Switchover {
     }
   }
 
-  /** Notifies the new primary, so that it knows before its clients arrive. */
+  /** Tells the new primary about its role, before redirected clients arrive there. */
   private void notifySuccessor(String id) {
     try {
       server
@@ -96,7 +102,7 @@ final class Switchover {
                 .filter(node -> !node.hasFailed() && !node.id().equals(cluster.id()))
                 .map(node -> server.quorum().ask(node.id(), message, TELL_MILLIS))
                 .toArray(CompletableFuture<?>[]::new))
-        .exceptionally(failure -> null) // the leader tells such a node
+        .exceptionally(failure -> null) // an unreachable node catches up through the leader
         .join();
     Uninterruptibles.run(() -> Thread.sleep(REDIRECT_MILLIS));
   }

@@ -6,7 +6,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.apache.ratis.server.leader.LogAppender;
 
 /**
- * When each voter was last known to follow this leader. Leases rest on this. Thread-safe.
+ * Tracks when each Raft voter last acknowledged this leader, which is the basis for granting
+ * leases. Thread-safe.
  *
  * <p>Ratis's linearizable reads cannot take its place: once a majority has acknowledged a commit
  * index, further reads at that index succeed without asking anybody.
@@ -20,15 +21,16 @@ final class FollowerAcks {
 
   private final Map<String, LogAppender> senders = new ConcurrentHashMap<>();
 
-  /** Registers what sends the leader's messages to a voter. */
+  /** Registers the Ratis log appender that sends the leader's messages to a voter. */
   void addSender(LogAppender sender) {
     senders.put(sender.getFollowerId().toString(), sender);
   }
 
   /**
-   * Asks for a new acknowledgement from each voter whose last one is older than this. A voter that
-   * has entries to get acknowledges those instead. Ratis sends one message at a time and prefers a
-   * requested heartbeat, so on a slow network heartbeats would keep all entries out.
+   * Asks for a new acknowledgement from each voter whose last one is older than {@code
+   * ageNanosMax}. A voter with pending log entries acknowledges those instead. Ratis sends one
+   * message at a time and prefers a requested heartbeat, so on a slow network heartbeats would
+   * starve log replication.
    */
   void request(long term, long ageNanosMax, long nowNanos) {
     senders.forEach(
@@ -45,7 +47,9 @@ final class FollowerAcks {
     latest.remove(voter);
   }
 
-  /** Records that a voter was in this term when it got a message that was sent at this time. */
+  /**
+   * Records that a voter acknowledged, in the given Raft term, a message sent at {@code sentNanos}.
+   */
   void add(String voter, long term, long sentNanos) {
     latest.put(voter, new Acknowledgement(term, sentNanos));
   }

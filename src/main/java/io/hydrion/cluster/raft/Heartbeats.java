@@ -19,28 +19,35 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
-/** Finds the leader, and carries reports to it and its answers back. Confined to the loop. */
+/**
+ * Finds the leader, sends it this node's heartbeats, and delivers its replies. Confined to the
+ * agent's thread.
+ */
 public final class Heartbeats {
   private static final Logger LOG = LogManager.getLogger(Heartbeats.class);
 
-  /** How often a node asks for the offsets of all nodes. */
+  /** The interval at which a node asks the leader for the replication offsets of all nodes. */
   private static final long OFFSETS_NANOS = 1_000_000_000;
 
   /**
-   * How many such lists the leader sends in that time; in larger clusters, nodes ask less often.
+   * The maximum number of offset lists that the leader sends per second. In larger clusters, nodes
+   * ask less often.
    */
   private static final int OFFSET_LISTS_MAX = 50;
 
-  /** After this many reports without a verdict, a node doubts its voter's idea of the leader. */
+  /**
+   * After this many heartbeats without a leader's reply, a node stops trusting its Raft voter about
+   * who the leader is.
+   */
   private static final int MISSES_MAX = 3;
 
   /**
-   * A report.
+   * A heartbeat message.
    *
-   * @param hasVoter whether it has the log of a voter
+   * @param hasVoter whether the sender has a Raft log
    * @param diskProblem see {@link Voters#problem}
-   * @param refusesWrites whether it does so because of its disk
-   * @param problems all that the node has, for the status
+   * @param refusesWrites whether the sender rejects writes because of a disk error
+   * @param problems all of the sender's problems, for the cluster status
    */
   private record Request(
       String cluster,
@@ -52,7 +59,7 @@ public final class Heartbeats {
       List<String> problems) {}
 
   /**
-   * The response to a report.
+   * The response to a heartbeat.
    *
    * @param leader the id of the leader; null: unknown
    * @param address its bus address, which gossip may not have spread yet; null from the leader
@@ -63,7 +70,7 @@ public final class Heartbeats {
       @Nullable String leader, @Nullable String address, @Nullable Verdict verdict) {}
 
   /**
-   * What the leader tells a node.
+   * The leader's reply to a heartbeat.
    *
    * @param topology null: the node has the newest one
    * @param isReleased see {@link Leader#hasReleased}
@@ -96,11 +103,15 @@ public final class Heartbeats {
   private int misses;
   private @Nullable String lastAnswered;
 
-  /** The leader that this node's voter names, if it does not answer as one. */
+  /**
+   * The node that the local Raft voter considers the leader, if that node does not answer as the
+   * leader.
+   */
   private @Nullable String refuted;
 
   /**
-   * @param anybody the address of any node of this cluster, which may know the leader
+   * @param anybody supplies the address of some node of this cluster, to ask when the leader is
+   *     unknown
    */
   public Heartbeats(
       String id,
@@ -129,7 +140,10 @@ public final class Heartbeats {
     return voted != null && !voted.equals(refuted) ? voted : leader;
   }
 
-  /** A voter that has been removed without noticing never hears of another leader. */
+  /**
+   * Returns the leader according to this node's Raft voter. It may be stale, because a voter that
+   * was removed without noticing never hears of a new leader.
+   */
   private @Nullable String voted() {
     Voter current = voting.voter();
     return current == null ? null : current.leader();
@@ -144,7 +158,7 @@ public final class Heartbeats {
     return to.equals(leader) && toldAddress != null ? toldAddress : addresses.apply(to);
   }
 
-  /** The id of the leader that has given the latest verdict; null: there has been none. */
+  /** The ID of the leader that last answered a heartbeat; null if none has. */
   public @Nullable String lastAnswered() {
     return lastAnswered;
   }
@@ -158,7 +172,7 @@ public final class Heartbeats {
     return offsets.getOrDefault(node, 0L);
   }
 
-  /** Sends a report, unless one is on its way. */
+  /** Sends a heartbeat, unless one is already in flight. */
   public void send(
       Supplier<Heartbeat> report,
       boolean refusesWrites,
@@ -235,7 +249,7 @@ public final class Heartbeats {
     }
   }
 
-  /** Answers the report of another node. */
+  /** Handles another node's heartbeat. */
   public byte[] answer(byte[] json) throws IOException {
     Request question = ClusterJson.read(json, Request.class);
     if (!question.cluster.equals(membership.cluster())) {
@@ -246,7 +260,10 @@ public final class Heartbeats {
         leading == null ? referral() : new Response(id, null, judge(leading, question)));
   }
 
-  /** Keeps a rumor that has led to no verdict to itself, or nodes could pass it around for ever. */
+  /**
+   * Refers a heartbeat's sender to the leader. A supposed leader that has not answered is withheld,
+   * or nodes could pass that stale hint around forever.
+   */
   private Response referral() {
     String voted = voted();
     boolean isDoubtful = misses > MISSES_MAX && (voted == null || voted.equals(refuted));
@@ -257,7 +274,8 @@ public final class Heartbeats {
 
   private Verdict judge(Leader leading, Request question) {
     if (!topology.get().admits(question.report.info().versions())) {
-      return new Verdict(topology.get(), 0, false, null, null, false); // it counts as silent
+      // A node with an incompatible version counts as silent.
+      return new Verdict(topology.get(), 0, false, null, null, false);
     }
     leading.onProblems(
         question.report.id(),

@@ -23,8 +23,8 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The leader's role: appends the decisions of its {@link Controller} to the log. Used for one term,
- * by one thread.
+ * The leader's role: appends the decisions of its {@link Controller} to the Raft log. Used for one
+ * term, by one thread.
  */
 public final class Leader {
   private static final Logger LOG = LogManager.getLogger(Leader.class);
@@ -32,22 +32,28 @@ public final class Leader {
   /** How long a promotion waits for the old primary to stop serving. */
   private static final long PROMOTION_MILLIS = 5000;
 
-  /** How often in each lease the voters confirm the leader. */
+  /** How many times per lease period the Raft voters confirm the leader. */
   private static final int ACKNOWLEDGEMENTS = 10;
 
   private static final long RETRY_MILLIS = 20;
   private static final long STALL_NANOS = 500_000_000;
   private static final long VOTERS_SECONDS_MAX = 30;
 
-  /** Beyond this many, nodes show their problems only themselves. */
+  /**
+   * The limit on the node problems that the leader collects. Further problems are visible only on
+   * the affected nodes.
+   */
   private static final int PROBLEMS_MAX = 50;
 
-  /** Longer than any lease. */
+  /** The cap on the age of the voters' last confirmation. It is longer than any lease. */
   private static final long AGE_NANOS_MAX = TimeUnit.DAYS.toNanos(1);
 
   /** Starts and stops voters on other nodes. */
   interface Ballots {
-    /** Completed when a node can be added. */
+    /**
+     * Starts a Raft voter on the node. The future completes when that voter can be added to the
+     * group.
+     */
     CompletableFuture<Void> begin(String node);
 
     void end(String node);
@@ -64,17 +70,17 @@ public final class Leader {
   private final ScheduledExecutorService loop;
   private final Controller controller;
 
-  /** The voters whose disks fail, or who have no log. */
+  /** The voters that cannot vote, because their disk is failing or they have no Raft log. */
   private final Set<String> unable = new HashSet<>();
 
   /**
-   * Since when voters have reported that they have no log, as after a start from an old backup, or
-   * a late message that has ended an earlier vote. They have forgotten their promises, so they are
-   * removed before they may vote again.
+   * For each voter that reports a missing Raft log, the time of its first such report. The cause
+   * may be a start from an old backup, or a delayed message that stopped the voter. Such voters
+   * have forgotten their votes and entries, so they are removed before they may vote again.
    */
   private final Map<String, Long> withoutLogNanos = new HashMap<>();
 
-  /** What nodes report about themselves, by their ids. */
+  /** The problems that each node reports about itself, by node ID. */
   private final Map<String, List<String>> problems = new HashMap<>();
 
   private long progressNanos;
@@ -83,13 +89,14 @@ public final class Leader {
   private boolean isHandingOver;
   private boolean hasEnded;
 
-  /** Completes when it is to hand over, and no change is under way any more. */
+  /** Completes once a leadership transfer has been requested and no change is in progress. */
   private final CompletableFuture<Void> drained = new CompletableFuture<>();
 
   /**
-   * @param id this node's id
-   * @param timeoutMillis the length of leases by this node's settings, which it gives the cluster
-   * @param loop the thread
+   * @param id this node's ID
+   * @param timeoutMillis the lease duration from this node's settings, which it applies to the
+   *     whole cluster
+   * @param loop the executor whose thread uses this object
    */
   public Leader(
       String id,
@@ -117,7 +124,7 @@ public final class Leader {
     return TimeUnit.MILLISECONDS.toNanos(topology.get().longestLeaseMillis());
   }
 
-  /** Whether it still leads, in the same term. */
+  /** Whether this node is still the Raft leader in the same term. */
   public boolean leads(@Nullable Voter current) {
     return current == voter && voter.isLeader() && voter.term() == term;
   }
@@ -132,18 +139,21 @@ public final class Leader {
   long onHeartbeat(Heartbeat heartbeat) {
     long now = clock.nanos();
     long age = Math.min(voter.confirmationAgeNanos(term, now), AGE_NANOS_MAX);
-    // The next leader waits only as long as the topology says.
+    // Never grant a longer lease than the topology records, because the next leader waits only that
+    // long for leases to expire.
     boolean mayGrant = leads(voter) && controller.leaseNanos() <= longestLeaseNanos();
     return controller.onHeartbeat(
         heartbeat, topology.get(), now - (mayGrant ? age : AGE_NANOS_MAX), now);
   }
 
-  /** See {@link Controller#isRedundant}. */
+  /**
+   * Whether the cluster would survive the loss of any one node; see {@link Controller#isRedundant}.
+   */
   boolean isRedundant(String newcomer) {
     return controller.isRedundant(newcomer, topology.get(), voter.voters(), unable, clock.nanos());
   }
 
-  /** Records what a node says about itself. */
+  /** Records the disk state and the problems that a node reports in its heartbeat. */
   void onProblems(
       String node,
       boolean hasVoter,
@@ -199,8 +209,9 @@ public final class Leader {
   }
 
   /**
-   * Lets another voter lead; completes when it does, or cannot. The changes under way end first: a
-   * successor that lacks the last entry of the log would lose its election.
+   * Transfers leadership to another voter; the future completes when that has succeeded or failed.
+   * Pending changes finish first, because a successor without the last Raft log entry would lose
+   * its election.
    */
   public CompletableFuture<Void> handOver() {
     isHandingOver = true;
@@ -220,7 +231,8 @@ public final class Leader {
     if (!isChanging && !isChangingVoters) {
       progressNanos = now;
     } else if (now - progressNanos > STALL_NANOS) {
-      // Ratis checks a voter's progress when the voter acknowledges a new entry.
+      // Append a no-op to unblock the stalled change: Ratis rechecks a voter's progress when it
+      // acknowledges a new entry.
       progressNanos = now;
       voter.appendNothing();
     }
@@ -259,7 +271,7 @@ public final class Leader {
         : List.of();
   }
 
-  /** Puts changes in the log, one after the other. */
+  /** Appends topology changes to the Raft log, one after another. */
   private void change(List<TopologyChange> changes, int next) {
     if (next == changes.size() || hasEnded) {
       isChanging = false;
@@ -288,13 +300,14 @@ public final class Leader {
     return result;
   }
 
-  /** Appends a requested change to the log. */
+  /** Appends a requested topology change to the Raft log. */
   public CompletableFuture<Topology> propose(TopologyChange change) {
     return put(change, true, 0);
   }
 
   /**
-   * Puts a change in the log. A promotion waits until the old primary stops serving.
+   * Appends a topology change to the Raft log. A promotion waits until the old primary stops
+   * serving.
    *
    * @param insists whether the old primary is told to stop
    */
@@ -346,7 +359,7 @@ public final class Leader {
     withoutLogNanos.keySet().retainAll(voters);
     for (Map.Entry<String, Long> since : withoutLogNanos.entrySet()) {
       if (now - since.getValue()
-          > controller.leaseNanos()) { // one report may be older than its vote
+          > controller.leaseNanos()) { // a single heartbeat may predate the voter's start
         Set<String> rest = new HashSet<>(voters);
         rest.remove(since.getKey());
         return rest;
@@ -358,11 +371,12 @@ public final class Leader {
   private void changeVoters(long now) {
     Set<String> voters = voter.voters();
     Set<String> next = nextVoters(voters, now);
-    if (next.equals(voters) || (isChanging && !next.contains(id))) { // see handOver
+    // Finish pending changes before transferring leadership.
+    if (next.equals(voters) || (isChanging && !next.contains(id))) {
       return;
     }
     isChangingVoters = true;
-    if (!next.contains(id)) { // the next leader removes this voter
+    if (!next.contains(id)) { // transfer leadership, so that the next leader can remove this voter
       voter
           .transferLeadership(controller.nextLeader(next, now))
           .orTimeout(VOTERS_SECONDS_MAX, TimeUnit.SECONDS)

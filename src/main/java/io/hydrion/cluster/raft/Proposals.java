@@ -16,12 +16,15 @@ import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Carries changes to the leader, and the results back. Thread-safe. */
+/** Sends proposed topology changes to the leader and returns the results. Thread-safe. */
 public final class Proposals {
   private static final long PROPOSAL_MILLIS = 5000;
   private static final long RETRY_MILLIS = 50;
 
-  /** The outcome of a proposal. */
+  /**
+   * The outcome of a proposed topology change: the reason for its refusal, or the resulting
+   * topology.
+   */
   private record Outcome(@Nullable String refusal, @Nullable Topology topology) {}
 
   private final ClusterBus bus;
@@ -97,7 +100,7 @@ public final class Proposals {
     }
   }
 
-  /** Answers the proposal of another node. */
+  /** Handles a topology change that another node proposes. */
   public CompletableFuture<byte[]> answer(byte[] json) {
     CompletableFuture<Topology> result = new CompletableFuture<>();
     loop.execute(

@@ -38,13 +38,15 @@ public final class RaftEncryption {
   private final @Nullable EncryptionKeys keys;
 
   /**
-   * @param keys null to leave everything as it is
+   * @param keys the encryption keys; null disables encryption
    */
   public RaftEncryption(@Nullable EncryptionKeys keys) {
     this.keys = keys;
   }
 
-  /** With the keys of a disk, if it has any. */
+  /**
+   * Returns an instance that uses the disk's keys, or does nothing if the disk is not encrypted.
+   */
   public static RaftEncryption of(Disk disk) {
     return new RaftEncryption(disk instanceof EncryptedDisk encrypted ? encrypted.keys() : null);
   }
@@ -125,9 +127,10 @@ public final class RaftEncryption {
   // ---- the files of voters that are not running
 
   /**
-   * Counts the files below a directory that need another key than the first.
+   * Counts the Raft files under a directory that are encrypted with an older key than the current
+   * one.
    *
-   * @throws IOException when one cannot be decrypted
+   * @throws IOException if a file cannot be decrypted
    */
   public int countOld(Path directory) throws IOException {
     EncryptionKeys known = requireNonNull(keys);
@@ -143,7 +146,10 @@ public final class RaftEncryption {
     return count;
   }
 
-  /** Rewrites the files below a directory with the first key, each atomically. */
+  /**
+   * Re-encrypts the Raft files under a directory with the current key, replacing each file
+   * atomically.
+   */
   public void migrate(Path directory) throws IOException {
     EncryptionKeys known = requireNonNull(keys);
     Disk disk = new FileDisk();
@@ -160,7 +166,7 @@ public final class RaftEncryption {
           out.write(content, 0, content.length);
           out.sync();
         }
-        // Ratis does without a digest, but not with a wrong one.
+        // Delete the snapshot's MD5 file: Ratis tolerates a missing digest, but not a wrong one.
         disk.delete(MD5FileUtil.getDigestFileForFile(file.toFile()).toPath());
         disk.syncDirectory(parent);
       } else {
@@ -171,7 +177,7 @@ public final class RaftEncryption {
             out.write(convert(entry, renewal));
           }
         }
-        disk.truncate(copy, disk.size(copy)); // syncs it
+        disk.truncate(copy, disk.size(copy)); // truncating to the same size fsyncs the copy
       }
       disk.rename(copy, file);
       disk.syncDirectory(parent);

@@ -42,15 +42,12 @@ import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferExce
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Carries Ratis's messages over the {@link ClusterBus}, to peers that are known by the ids of
- * nodes.
- */
+/** Carries Ratis's messages over the {@link ClusterBus}. Peers are addressed by node ID. */
 final class RaftTransport implements RaftServerRpc {
   private static final int THREADS_MAX = 32;
 
   /**
-   * What the transport needs of its node.
+   * The dependencies of the Raft transport.
    *
    * @param addressOf the bus address of a node; null while it is unknown
    * @param mayLead whether the node may send requests, without which it neither leads nor stands
@@ -270,7 +267,7 @@ final class RaftTransport implements RaftServerRpc {
   }
 
   @Override
-  public void addRaftPeers(Collection<RaftPeer> peers) {} // they are known by their ids
+  public void addRaftPeers(Collection<RaftPeer> peers) {} // peers are looked up by node ID
 
   @Override
   public void handleException(RaftPeerId peer, Exception e, boolean reconnect) {}

@@ -13,10 +13,10 @@ import java.util.Properties;
 import java.util.UUID;
 
 /**
- * Keeps a voter from forgetting a term. On a full disk, Ratis replaces its file with the term and
- * the vote by an empty one, or goes on in a term that it has not saved. So the name of an empty
- * file, such as {@code term-7}, has the highest term in which the voter has spoken or led: renaming
- * needs no space. Thread-safe.
+ * Prevents a Raft voter from forgetting its term. On a full disk, Ratis may replace its term and
+ * vote file with an empty one, or continue in a term that it has not saved. So the highest term in
+ * which the voter has sent a message or led is also kept in the name of an empty file, such as
+ * {@code term-7}, because renaming needs no disk space. Thread-safe.
  */
 final class TermGuard {
   private static final String MARK = "term-";
@@ -27,14 +27,16 @@ final class TermGuard {
   private volatile long marked;
 
   /**
-   * @param directory the parent directory for the logs of all clusters
+   * @param directory the parent of the per-cluster Raft log directories
    */
   TermGuard(Path directory, UUID cluster) {
     this.directory = directory.resolve(cluster.toString());
     termFile = this.directory.resolve(cluster.toString()).resolve("current").resolve("raft-meta");
   }
 
-  /** Must succeed before the voter sends anything in a term. */
+  /**
+   * Durably records a Raft term. This must succeed before the voter sends any message in that term.
+   */
   void mark(long term) throws IOException {
     if (term > marked) {
       raise(term);
@@ -61,8 +63,8 @@ final class TermGuard {
   }
 
   /**
-   * Runs before the voter starts. If Ratis has lost its term, it gets the next one: its vote is
-   * unknown, but it cannot have voted in that.
+   * Runs before the voter starts. If Ratis has lost its term, sets the term to one above the
+   * highest recorded: the old vote is unknown, but the voter cannot have voted in that new term.
    */
   void repair() throws IOException {
     Properties saved = new Properties();

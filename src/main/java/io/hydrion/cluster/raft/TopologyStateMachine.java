@@ -31,8 +31,8 @@ import org.apache.ratis.util.MD5FileUtil;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Applies the log's changes to the topology, in its order. The reply to a change is empty, or the
- * reason why it is refused.
+ * Applies the changes in the Raft log to the topology, in order. The reply to a change is empty, or
+ * the reason for refusing it.
  */
 final class TopologyStateMachine extends BaseStateMachine {
   private final SimpleStateMachineStorage storage = new SimpleStateMachineStorage();
@@ -52,7 +52,7 @@ final class TopologyStateMachine extends BaseStateMachine {
     return topology;
   }
 
-  /** What has ended the writing of the log, or the loading of a snapshot; null: nothing. */
+  /** The error that stopped the writing of the Raft log or the loading of a snapshot, or null. */
   @Nullable Throwable diskError() {
     return diskError;
   }
@@ -62,7 +62,10 @@ final class TopologyStateMachine extends BaseStateMachine {
     diskError = cause;
   }
 
-  /** An only voter is elected without a message. */
+  /**
+   * Records the term on each leader change, because a sole voter is elected without sending any
+   * message.
+   */
   @Override
   public void notifyLeaderChanged(RaftGroupMemberId self, @Nullable RaftPeerId leader) {
     try {
@@ -110,7 +113,7 @@ final class TopologyStateMachine extends BaseStateMachine {
   }
 
   private void set(Topology next) {
-    listener.accept(next); // ends this voter if it is too new
+    listener.accept(next); // throws, stopping this voter, if the cluster version is too new
     topology = next;
   }
 
@@ -121,7 +124,8 @@ final class TopologyStateMachine extends BaseStateMachine {
     try {
       json = encryption.decrypt(entry.getStateMachineLogEntry().getLogData().toByteArray());
     } catch (IOException e) {
-      throw new UncheckedIOException(e); // ends this voter: the others do apply the change
+      // Stop this voter rather than skip a change that others apply.
+      throw new UncheckedIOException(e);
     }
     String refusal = "";
     try {
@@ -131,10 +135,11 @@ final class TopologyStateMachine extends BaseStateMachine {
     } catch (ChangeRefusedException e) {
       refusal = String.valueOf(e.getMessage());
     } catch (IOException e) {
-      if (ClusterJson.isUnknownChange(e)) { // newer voters apply it, so this one must not skip it
+      // Newer builds apply this change, so it must not be skipped.
+      if (ClusterJson.isUnknownChange(e)) {
         throw new UncheckedIOException("The log has a change of a newer build", e);
       }
-      refusal = "ERR " + e.getMessage(); // all nodes refuse it
+      refusal = "ERR " + e.getMessage(); // every voter refuses a malformed change in the same way
     }
     updateLastAppliedTermIndex(entry.getTerm(), entry.getIndex());
     return CompletableFuture.completedFuture(Message.valueOf(refusal));

@@ -45,14 +45,14 @@ import org.apache.ratis.util.SizeInBytes;
 import org.apache.ratis.util.TimeDuration;
 import org.jspecify.annotations.Nullable;
 
-/** One of the few nodes that agree on the topology, by Raft. Thread-safe. */
+/** A member of the Raft group that agrees on the cluster topology. Thread-safe. */
 public final class Voter implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(Voter.class);
 
   private static final SizeInBytes SEGMENT = SizeInBytes.valueOf("1MB");
   private static final SizeInBytes BUFFER = SizeInBytes.valueOf("256KB");
 
-  /** After how many changes a snapshot replaces them. */
+  /** The number of Raft log entries after which a snapshot is taken. */
   private static final long CHANGES_MAX = 1000;
 
   private static final long TRANSFER_MILLIS = 2000;
@@ -66,24 +66,27 @@ public final class Voter implements AutoCloseable {
   private final ClientId client = ClientId.randomId();
   private final AtomicLong calls = new AtomicLong();
 
-  /** The calls that Ratis has neither committed nor failed; it bounds their number. */
+  /**
+   * The call IDs of proposals that Ratis has neither committed nor failed. Ratis limits their
+   * number.
+   */
   private final NavigableSet<Long> proposals = new ConcurrentSkipListSet<>();
 
   /** How a node becomes a voter. */
   public enum Start {
-    /** It is the first one. */
+    /** The node creates a new Raft group as its first voter. */
     FOUND,
-    /** It waits until the leader adds it. */
+    /** The node waits for the leader to add it to the Raft group. */
     JOIN,
-    /** It was one before it restarted. */
+    /** The node was a voter before it restarted, and resumes from its Raft log. */
     CONTINUE
   }
 
   /**
    * Prepares a voter; {@link #start} must follow.
    *
-   * @param directory the parent directory for the logs of all clusters
-   * @param timeoutMillis how long a leader may be silent, at least; up to twice as long
+   * @param directory the parent directory for the Raft logs of all clusters
+   * @param timeoutMillis the minimum election timeout; the maximum is twice that
    * @param listener gets each topology
    */
   Voter(
@@ -102,7 +105,7 @@ public final class Voter implements AutoCloseable {
     machine = new TopologyStateMachine(link.encryption(), terms, listener);
     Path files = directory.resolve(cluster.toString());
     if (start != Start.CONTINUE) {
-      delete(directory, cluster); // left by a removed voter
+      delete(directory, cluster); // a removed voter may have left its Raft log behind
     }
     server =
         RaftServer.newBuilder()
@@ -118,20 +121,21 @@ public final class Voter implements AutoCloseable {
             .build();
   }
 
-  /** Begins to vote; after a failure, it is closed. */
+  /** Starts the Raft server. If that fails, this voter is closed. */
   void start() throws IOException {
     try {
       terms.repair();
       server.start();
     } catch (IOException | RuntimeException e) {
-      close(); // unlocks the files for the next attempt
+      close(); // releases the Raft storage lock for the next attempt
       throw e;
     }
   }
 
   /** Fails if a directory has no space for a voter to extend its log. */
   static void requireSpace(Path directory) throws IOException {
-    // Some file systems report no space, and root may use more than they report.
+    // Confirm with a test write: some file systems always report zero free space, and root may use
+    // more than is reported.
     if (directory.toFile().getUsableSpace() < BUFFER.getSize()) {
       Path probe = directory.resolve("voter-probe.tmp");
       try {
@@ -142,14 +146,14 @@ public final class Voter implements AutoCloseable {
     }
   }
 
-  /** The error after which Ratis no longer writes or applies the log; null: none. */
+  /** The error that stopped Ratis from writing or applying the Raft log, or null. */
   @Nullable Throwable diskError() {
     return machine.diskError();
   }
 
   /**
-   * Whether its term is in its files. Ratis neither reports nor repeats a failed write of it, and a
-   * candidate then never asks for votes again.
+   * Whether the voter's current term is saved on disk. Ratis neither reports nor retries a failed
+   * write of the term, and a candidate then never requests votes again.
    */
   boolean hasSavedTerm() {
     long term = term();
@@ -189,7 +193,7 @@ public final class Voter implements AutoCloseable {
     RaftServerConfigKeys.Snapshot.setAutoTriggerThreshold(properties, CHANGES_MAX);
     RaftServerConfigKeys.Snapshot.setRetentionFileNum(properties, 2);
     RaftServerConfigKeys.LeaderElection.setMemberMajorityAdd(
-        properties, true); // the second voter is one
+        properties, true); // Ratis counts going from one voter to two as adding a majority
     RaftServerConfigKeys.Rpc.setTimeoutMin(properties, millis(timeoutMillis));
     RaftServerConfigKeys.Rpc.setTimeoutMax(properties, millis(2 * timeoutMillis));
     RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, millis(timeoutMillis / 4));
@@ -210,7 +214,7 @@ public final class Voter implements AutoCloseable {
     return nodes.stream().map(node -> RaftPeer.newBuilder().setId(node).build()).toList();
   }
 
-  /** The id of the cluster that it votes in. */
+  /** The ID of this voter's cluster. */
   String cluster() {
     return group.getUuid().toString();
   }
@@ -219,12 +223,12 @@ public final class Voter implements AutoCloseable {
     try {
       return server.getDivision(group).getInfo();
     } catch (IOException e) {
-      LOG.debug("No state of the voter", e); // it is starting or ending
+      LOG.debug("No state of the voter", e); // the Raft server is starting or stopping
       return null;
     }
   }
 
-  /** Whether it leads, and has applied all earlier changes. */
+  /** Whether this voter is the Raft leader and has applied all earlier entries. */
   public boolean isLeader() {
     DivisionInfo info = info();
     return info != null && info.isLeader() && info.isLeaderReady();
@@ -248,13 +252,16 @@ public final class Voter implements AutoCloseable {
     return voters == null ? Set.of() : ids(voters.getAllPeers());
   }
 
-  /** The index in the log at which the voters last changed; -1 before this one is added. */
+  /** The Raft log index of the last membership change; -1 before this voter has been added. */
   long votersIndex() {
     RaftConfiguration voters = configuration();
     return voters == null ? -1 : voters.getLogEntryIndex();
   }
 
-  /** False once it has found out that it was removed: Ratis then shuts it down. */
+  /**
+   * Whether the Raft server is running. Ratis shuts it down when it learns that this voter was
+   * removed.
+   */
   boolean isAlive() {
     DivisionInfo info = info();
     return info != null && info.isAlive();
@@ -276,9 +283,10 @@ public final class Voter implements AutoCloseable {
   }
 
   /**
-   * Proposes a change, on the leader.
+   * Proposes a topology change; call this only on the leader.
    *
-   * @return fails with a {@link ChangeRefusedException} or an IOException
+   * @return the resulting topology; the future fails with a {@link ChangeRefusedException} or an
+   *     IOException
    */
   CompletableFuture<Topology> propose(TopologyChange change) {
     Message message;
@@ -306,7 +314,10 @@ public final class Voter implements AutoCloseable {
     return acknowledgements;
   }
 
-  /** See {@link FollowerAcks#ageNanos}. While voters change, both sets need a majority. */
+  /**
+   * The time since a majority last confirmed this leader; see {@link FollowerAcks#ageNanos}. During
+   * a membership change, both the old and the new voter set need a majority.
+   */
   long confirmationAgeNanos(long term, long nowNanos) {
     RaftConfiguration voters = configuration();
     return voters == null
@@ -319,7 +330,7 @@ public final class Voter implements AutoCloseable {
             .orElse(FollowerAcks.NEVER);
   }
 
-  /** The number of the oldest proposal that has no outcome yet; 0: none. */
+  /** The call ID of the oldest pending Raft proposal, or 0 if there is none. */
   long oldestProposal() {
     return Objects.requireNonNullElse(proposals.ceiling(0L), 0L);
   }

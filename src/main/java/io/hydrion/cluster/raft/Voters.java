@@ -29,31 +29,34 @@ import org.jspecify.annotations.Nullable;
 public final class Voters {
   private static final Logger LOG = LogManager.getLogger(Voters.class);
 
-  /** A voter loads many classes when it starts. */
+  /** The timeout for starting a voter. It is long because Ratis loads many classes. */
   private static final long VOTER_MILLIS = 20_000;
 
   private static final long POLL_MILLIS = 10;
 
   private static final long CHECK_NANOS = 1_000_000_000;
 
-  /** After this many checks, a term that is not saved is no longer put down to a slow disk. */
+  /**
+   * After this many checks, an unsaved Raft term is treated as a failure rather than as a slow
+   * disk.
+   */
   private static final int UNSAVED_CHECKS_MAX = 5;
 
-  /** The longest back-off between restarts, in checks. */
+  /** The maximum backoff between voter restarts, as a number of once-a-second checks. */
   private static final int BACKOFF_MAX = 16;
 
   /**
    * Tells a node to start or stop voting.
    *
-   * @param index the leader's {@link Voter#votersIndex}, which exposes a ballot that comes late
+   * @param index the leader's {@link Voter#votersIndex}, used to detect an outdated message
    */
   private record Ballot(String cluster, boolean votes, long index) {}
 
   /**
-   * The voters, as far as this node's voter knows.
+   * The Raft membership as this node's voter knows it.
    *
-   * @param ids empty if this node does not vote
-   * @param index grows with each change of them
+   * @param ids the voters; empty if this node does not vote
+   * @param index increases with each membership change
    */
   public record Configuration(Set<String> ids, long index) {}
 
@@ -66,7 +69,10 @@ public final class Voters {
   private final Supplier<@Nullable String> cluster;
   private final LongSupplier leaseMillis;
 
-  /** Gets each topology with the id of its cluster, which this node may have left. */
+  /**
+   * Receives each committed topology with the ID of its cluster, which this node may have left
+   * since.
+   */
   private final BiConsumer<String, Topology> listener;
 
   private volatile @Nullable Voter voter;
@@ -106,7 +112,10 @@ public final class Voters {
     checkedNanos = clock.nanos();
   }
 
-  /** Sets what tells whether the node is fit to lead. While it is not, others elect a leader. */
+  /**
+   * Sets the check for whether this node is fit to be the Raft leader. While it is not, the other
+   * voters elect a leader.
+   */
   public void setMayLead(BooleanSupplier value) {
     mayLead = value;
   }
@@ -118,13 +127,16 @@ public final class Voters {
     return current != null && oldest != 0 && current.voters().size() > 1 ? oldest : 0;
   }
 
-  /** The voter of this cluster; null when this node has none. */
+  /** This node's Raft voter for its current cluster, or null if it does not vote. */
   public @Nullable Voter voter() {
     Voter current = voter;
     return current != null && current.cluster().equals(cluster.get()) ? current : null;
   }
 
-  /** A voter that cannot continue from its files is a {@link #problem}, and is tried again. */
+  /**
+   * Starts this node's voter. If it cannot resume from its files, that is reported as a {@link
+   * #problem} and retried later.
+   */
   public synchronized void start(String of, Voter.Start start) throws IOException {
     if (voter == null && !isClosed) {
       open(of, start);
@@ -160,7 +172,7 @@ public final class Voters {
       }
       damage = rootCause(e);
     }
-    voter = next; // even a closed one, so that no new one replaces its log
+    voter = next; // keep even a failed voter, so that a new one cannot overwrite its Raft log
     unsavedChecks = 0;
   }
 
@@ -169,7 +181,7 @@ public final class Voters {
     return voter() == null ? null : problem;
   }
 
-  /** Runs {@link #check} in the background, once a second if it is called that often. */
+  /** Runs the voter's health {@link #check} in the background, at most once a second. */
   public void watch(long nowNanos) {
     if (voter != null
         && nowNanos - checkedNanos >= CHECK_NANOS
@@ -250,8 +262,8 @@ public final class Voters {
   }
 
   /**
-   * Becomes the only voter of a cluster that continues from a topology. The log of the old cluster
-   * stays until {@link #end}, and is used again if this fails.
+   * Makes this node the only voter of a replacement cluster that starts from the given topology.
+   * The Raft log of the old cluster stays until {@link #end}, and is used again if this fails.
    *
    * @return the first topology of the new cluster
    */
@@ -333,7 +345,7 @@ public final class Voters {
     }
   }
 
-  /** How the leader of a cluster starts and stops the voters of other nodes. */
+  /** Returns the callbacks with which the leader starts and stops voters on other nodes. */
   public Leader.Ballots ballots(Voter leader) {
     return new Leader.Ballots() {
       @Override

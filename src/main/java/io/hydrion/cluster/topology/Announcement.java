@@ -32,11 +32,15 @@ public final class Announcement {
 
   private final Settings settings;
 
-  /** Found at the start, because that may need DNS and {@link #info} runs on event loops. */
+  /**
+   * This node's reachable address. It is determined at startup, because that may need DNS and
+   * {@link #info} runs on event loops.
+   */
   private final String ownHost;
 
   /**
-   * @param seeds their addresses; asked once, and only without {@code cluster-announce-ip}
+   * @param seeds supplies the seeds' IP addresses; called once, and only if {@code
+   *     cluster-announce-ip} is not set
    */
   public Announcement(Settings settings, Supplier<List<InetAddress>> seeds) {
     this.settings = settings;
@@ -44,7 +48,7 @@ public final class Announcement {
     ownHost = Addresses.reachable(settings.get(BIND), isGiven ? List.of() : seeds.get());
   }
 
-  /** What the settings say now. */
+  /** Builds the node details to announce from the current settings. */
   public NodeInfo info() {
     int plainPort = portOr(CLUSTER_ANNOUNCE_PORT, settings, settings.get(PORT));
     int tlsPort = portOr(CLUSTER_ANNOUNCE_TLS_PORT, settings, settings.get(TLS_PORT));
@@ -70,7 +74,7 @@ public final class Announcement {
         : info;
   }
 
-  /** The port on which this node listens for others. */
+  /** Returns the port on which this node's cluster bus listens. */
   public static int busPort(Settings settings) {
     boolean followsTls =
         settings.get(TLS_PORT) != 0 && (settings.get(TLS_CLUSTER) || settings.get(PORT) == 0);

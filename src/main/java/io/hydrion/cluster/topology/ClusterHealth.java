@@ -10,7 +10,8 @@ import java.util.stream.Stream;
  *
  * @param leader empty: unknown
  * @param quorumTolerance how many more voters may fail; negative: there is no majority
- * @param shardTolerance by primary, how many more nodes of its shard may fail; negative: it is down
+ * @param shardTolerance by primary, how many more nodes of its cluster shard may fail; negative: it
+ *     is down
  * @param problems what is wrong, and what an operator can do, in sentences
  */
 public record ClusterHealth(
@@ -21,18 +22,21 @@ public record ClusterHealth(
     List<String> problems) {
   private static final int PROBLEM_LENGTH_MAX = 600;
 
-  /** For a node that does not hear from a leader. */
+  /** The health reported by a node that cannot reach a leader. */
   public static final ClusterHealth NO_LEADER =
       withoutLeader(
           "This node does not reach a leader, which needs a majority of the voters. They may be"
               + " serving beyond a broken network: ask another node. Start those that are down."
               + " If they are lost for good, read docs/operate/disasters.md.");
 
-  /** For nodes in one process, which need no leader. */
+  /** The health of an in-process cluster, which needs no leader. */
   public static final ClusterHealth LOCAL =
       new ClusterHealth("", List.of(), 0, Map.of(), List.of());
 
-  /** Reports show these texts, which another node has sent, as they are. */
+  /**
+   * Sanitizes the strings, because they come from another node and are shown verbatim in status
+   * reports.
+   */
   public ClusterHealth {
     leader = Printable.host(leader);
     voters = voters.stream().map(Printable::host).toList();
@@ -43,14 +47,14 @@ public record ClusterHealth(
     return new ClusterHealth("", List.of(), -1, Map.of(), List.of(problem));
   }
 
-  /** With one more problem, which only this node knows of. */
+  /** Returns a copy with an additional problem that only this node knows about. */
   public ClusterHealth with(String problem) {
     List<String> all = Stream.concat(Stream.of(problem), problems.stream()).toList();
     return new ClusterHealth(leader, voters, quorumTolerance, shardTolerance, all);
   }
 
   /**
-   * With the problems that a node reports about itself, unless they are named already.
+   * Returns a copy with a node's self-reported problems added, without duplicates.
    *
    * @param own see {@link MetadataQuorum.Service#problems}
    */
@@ -63,7 +67,7 @@ public record ClusterHealth(
     return new ClusterHealth(leader, voters, quorumTolerance, shardTolerance, all);
   }
 
-  /** A node's own problem with its disk. */
+  /** Formats the status message for a node's disk problem. */
   public static String diskProblem(String effect, String error) {
     return effect
         + " because of its disk. Free space or repair it, and it goes on by itself. The error is "
@@ -81,7 +85,7 @@ public record ClusterHealth(
             || voters.stream().filter(alive::contains).count() > voters.size() / 2 + 1);
   }
 
-  /** How many more nodes may fail in the weakest shard. */
+  /** The number of further node failures that the weakest cluster shard can tolerate. */
   public int leastShardTolerance() {
     return shardTolerance.values().stream().mapToInt(count -> count).min().orElse(0);
   }

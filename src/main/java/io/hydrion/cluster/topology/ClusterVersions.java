@@ -5,7 +5,7 @@ package io.hydrion.cluster.topology;
  * says which messages, changes and fields all nodes understand; see {@link Topology#version}.
  */
 public record ClusterVersions(int oldest, int newest) {
-  /** What a cluster has until it is upgraded. */
+  /** The version of a cluster that has never been upgraded. */
   public static final int FIRST = 1;
 
   public static final ClusterVersions OF_THIS_BUILD = new ClusterVersions(FIRST, FIRST);
@@ -24,16 +24,14 @@ public record ClusterVersions(int oldest, int newest) {
     return oldest <= other.newest && other.oldest <= newest;
   }
 
-  /** Such as {@code cluster versions 1 to 2}. */
+  /** Describes the range for messages, for example {@code cluster versions 1 to 2}. */
   public String describe() {
     return oldest == newest
         ? "cluster version " + oldest
         : "cluster versions " + oldest + " to " + newest;
   }
 
-  /**
-   * Tells an operator why a node with these versions cannot work with something, and what helps.
-   */
+  /** Returns a message for operators that explains a cluster version mismatch and how to fix it. */
   public String mismatch(String what, ClusterVersions theirs) {
     return "%s needs %s, but this node needs %s. Upgrade the older one, one release at a time."
         .formatted(what, theirs.describe(), describe());

@@ -23,7 +23,7 @@ public enum Endpoint {
     };
   }
 
-  /** The host that clients are told; empty: the one that they know. */
+  /** The host to report to clients. An empty string tells them to keep their current host. */
   public String host(NodeInfo node) {
     return switch (this) {
       case IP -> node.host();
@@ -32,7 +32,7 @@ public enum Endpoint {
     };
   }
 
-  /** The host and port in a redirection. */
+  /** Returns the node's {@code host:port} for a MOVED or ASK redirect. */
   public String address(NodeInfo node, boolean isEncrypted) {
     return host(node) + ":" + node.clientPort(isEncrypted);
   }

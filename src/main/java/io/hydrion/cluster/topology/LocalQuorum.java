@@ -50,7 +50,7 @@ public final class LocalQuorum implements MetadataQuorum {
         : service.answer(question).orTimeout(timeoutMillis, TimeUnit.MILLISECONDS);
   }
 
-  /** Does nothing: all nodes that can be met are here already. */
+  /** Does nothing, because all nodes of an in-process cluster already know each other. */
   @Override
   public CompletableFuture<Void> meet(String host, int port, int busPort) {
     return CompletableFuture.completedFuture(null);
@@ -72,7 +72,10 @@ public final class LocalQuorum implements MetadataQuorum {
     return service == null ? 0 : service.offset();
   }
 
-  /** No leader finds out which replicas are in sync. */
+  /**
+   * Asks the replica directly, because an in-process cluster has no leader that tracks in-sync
+   * replicas.
+   */
   @Override
   public boolean isSynced(Node replica) {
     Service service = services.get(replica.id());
@@ -91,13 +94,13 @@ public final class LocalQuorum implements MetadataQuorum {
     return health;
   }
 
-  /** Empty: the nodes call each other directly. */
+  /** Returns no connections, because in-process nodes call each other directly. */
   @Override
   public List<Link> links() {
     return List.of();
   }
 
-  /** Changes nothing: this quorum cannot be lost. */
+  /** Only returns the nodes' offsets, because an in-process quorum cannot lose its majority. */
   @Override
   public Map<String, Long> recover() {
     return topology.nodes().stream()
@@ -105,7 +108,7 @@ public final class LocalQuorum implements MetadataQuorum {
         .collect(Collectors.toMap(Node::id, node -> offset(node.id())));
   }
 
-  /** Does nothing: every node joins when it starts. */
+  /** Does nothing, because every in-process node joins when it starts. */
   @Override
   public void planReturn(boolean returns) {}
 
@@ -114,7 +117,7 @@ public final class LocalQuorum implements MetadataQuorum {
     return CompletableFuture.completedFuture(null);
   }
 
-  /** Only renames the node: it has no other cluster to go to. */
+  /** Only changes the node's ID, because an in-process node has no other cluster to go to. */
   @Override
   public void reset(String id, String nextId) {
     Service service = services.remove(id);

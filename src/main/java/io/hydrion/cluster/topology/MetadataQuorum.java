@@ -7,8 +7,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /**
- * Totally orders the changes from all nodes, holds the topology, and carries messages from node to
- * node. Thread-safe.
+ * Totally orders the topology changes from all nodes, holds the topology, and carries messages from
+ * node to node. Thread-safe.
  */
 public interface MetadataQuorum extends AutoCloseable {
   /** The newest topology that this node knows. */
@@ -31,7 +31,7 @@ public interface MetadataQuorum extends AutoCloseable {
    */
   CompletableFuture<Void> meet(String host, int port, int busPort);
 
-  /** Completed with the topology that another node has, or with a newer one. */
+  /** Fetches another node's topology. The future completes with that topology or a newer one. */
   CompletableFuture<Topology> learn(String node);
 
   /** Handles requests from other nodes; must not block. */
@@ -41,12 +41,12 @@ public interface MetadataQuorum extends AutoCloseable {
     /** The replication offset of this node. */
     long offset();
 
-    /** Whether this node, as a replica, has received the data of its shard. */
+    /** Whether this node, as a replica, has received the data of its primary. */
     boolean isSynced();
 
     /**
-     * What is wrong with this node, and what ends it; all nodes show it. Each text continues a
-     * sentence that begins with the node's address.
+     * Describes this node's problems and their remedies, which all nodes show in the cluster
+     * status. Each text continues a sentence that begins with the node's address.
      */
     List<String> problems();
 
@@ -58,9 +58,10 @@ public interface MetadataQuorum extends AutoCloseable {
   void serve(String self, Service service);
 
   /**
-   * Asks another node.
+   * Sends a request to another node.
    *
-   * @return fails with an {@link IOException} when it cannot answer, or not in time
+   * @return the response; the future fails with an {@link IOException} if the node cannot answer or
+   *     times out
    */
   CompletableFuture<byte[]> ask(String node, byte[] question, long timeoutMillis);
 
@@ -71,21 +72,22 @@ public interface MetadataQuorum extends AutoCloseable {
   boolean hasMajority();
 
   /**
-   * Whether that confirmation has only just run out, or the node has just started: one may be near.
+   * Whether a lease may arrive soon, because the last one has only just expired or the node has
+   * just started.
    */
   default boolean isInGracePeriod() {
     return false;
   }
 
   /**
-   * Whether the cluster has not been able to lose a node since this one started. Whoever replaces
-   * hosts one by one must wait for that.
+   * Whether the cluster has not yet been able to survive a node failure since this node started. A
+   * rolling replacement of hosts must wait until this is false.
    */
   default boolean awaitsRedundancy() {
     return false;
   }
 
-  /** Why it has no such confirmation, as a clause. */
+  /** Explains why this node has no lease, as a clause to embed in a message. */
   default String leaseProblem() {
     return "it has no lease";
   }
@@ -114,7 +116,7 @@ public interface MetadataQuorum extends AutoCloseable {
 
   List<Link> links();
 
-  /** What the leader has said about the cluster, about a second ago. */
+  /** The cluster's health as the leader last reported it, about a second ago. */
   ClusterHealth health();
 
   /**
@@ -126,10 +128,13 @@ public interface MetadataQuorum extends AutoCloseable {
    */
   Map<String, Long> recover() throws IOException;
 
-  /** Sets whether this node, which is about to leave, joins again at its next start. */
+  /** Sets whether this node, which is about to leave the cluster, rejoins at its next start. */
   void planReturn(boolean returns) throws IOException;
 
-  /** Completes when the cluster no longer needs this node, which it has removed. */
+  /**
+   * Returns a future that completes when this node has been removed and the cluster no longer needs
+   * its vote.
+   */
   CompletableFuture<Void> released();
 
   /**

@@ -13,8 +13,9 @@ import org.jspecify.annotations.Nullable;
  * @param hasFailed whether the cluster has agreed that it does not answer, or that it may not serve
  *     its slots after a restart
  * @param configEpoch the epoch of its latest claim to its slots
- * @param departureOffset for a replica that is no longer in sync: the offset that its shard had
- *     then. A primary that restarts with less has lost writes that this node may have.
+ * @param departureOffset for a replica that is no longer in sync: its primary's replication offset
+ *     when it fell out of sync. A primary that restarts with less has lost writes that this node
+ *     may have.
  */
 public record Node(
     String id,
@@ -36,7 +37,10 @@ public record Node(
     return primary == null;
   }
 
-  /** Where messages for this node go, and reach no other. */
+  /**
+   * This node's bus address with an ID prefix, so that no other node at that address accepts the
+   * messages.
+   */
   public String busAddress() {
     return info.busAddress(id);
   }
@@ -53,7 +57,10 @@ public record Node(
     return new Node(id, info, of, inSync, hasFailed, configEpoch, 0);
   }
 
-  /** A node of a shard as a replica that is not in sync with a primary that has this offset. */
+  /**
+   * Returns a copy of this node as an out-of-sync replica of the given primary, whose replication
+   * offset is {@code offset}.
+   */
   Node outOfSync(String of, long offset) {
     long departure = isInSync || isPrimary() ? offset : Math.min(departureOffset, offset);
     return new Node(id, info, of, false, hasFailed, configEpoch, departure);

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
  * The details that a node announces about itself, which may change.
  *
  * @param host an IP address that clients can reach
- * @param port where other nodes speak RESP to it: one of the next two
+ * @param port where other nodes speak RESP to it: either {@code plainPort} or {@code tlsPort}
  * @param plainPort for clients without TLS; 0: none
  * @param tlsPort for clients with TLS; 0: none
  * @param busPort for other nodes
@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param weight its capacity, which determines its share of the slots; 0: it gets none
  *     automatically
  * @param refusesFailover whether, as a replica, it takes over only when an operator says so
- * @param versions those of its build
+ * @param versions the cluster versions that its build supports
  * @param group its part in a replication group; null in a sharded cluster
  */
 public record NodeInfo(
@@ -33,7 +33,7 @@ public record NodeInfo(
     ClusterVersions versions,
     @Nullable GroupMember group) {
   /**
-   * What only the nodes of a replication group announce.
+   * The details that only the nodes of a replication group announce.
    *
    * @param isWitness whether it only votes, and never has data
    * @param sentinelPort 0: none
@@ -41,10 +41,16 @@ public record NodeInfo(
    */
   public record GroupMember(boolean isWitness, int sentinelPort, boolean isAnnounced) {}
 
-  /** Enough to tell a node from one that had its address before. Gossip repeats it often. */
+  /**
+   * The length of the node ID prefix in a bus address. It is enough to distinguish nodes that reuse
+   * an address, and short because gossip sends it often.
+   */
   private static final int ID_PREFIX = 8;
 
-  /** CLUSTER NODES and redirections show the names as they are. A lone port is a plain one. */
+  /**
+   * Sanitizes the host names, which CLUSTER NODES and redirects show verbatim. If only {@code port}
+   * is given, it is taken as the plaintext port.
+   */
   public NodeInfo {
     Objects.requireNonNull(versions);
     host = Printable.host(host);
@@ -54,7 +60,7 @@ public record NodeInfo(
     }
   }
 
-  /** A node of this build. */
+  /** Creates the details of a node that supports this build's cluster versions. */
   public NodeInfo(
       String host,
       int port,
@@ -79,7 +85,7 @@ public record NodeInfo(
         null);
   }
 
-  /** A node without TLS that may take over. */
+  /** Creates the details of a node without TLS that is eligible for automatic failover. */
   public NodeInfo(String host, int port, int busPort, String hostname, String zone, int weight) {
     this(host, port, port, 0, busPort, hostname, zone, weight, false);
   }
@@ -138,18 +144,23 @@ public record NodeInfo(
     return (group == null) == (other.group == null);
   }
 
-  /** The port that a client is told: that of its own kind, if there is one. */
+  /**
+   * The port to report to a client: the TLS or plaintext port that matches its connection, if the
+   * node has one.
+   */
   public int clientPort(boolean isEncrypted) {
     int same = isEncrypted ? tlsPort : plainPort;
     return same == 0 ? port : same;
   }
 
-  /** Where other nodes reach it, as {@code host:port}. */
+  /** The node's cluster bus address, as {@code host:port}. */
   public String busAddress() {
     return host + ':' + busPort;
   }
 
-  /** As {@link #busAddress()}, for messages that only the node with this id may get. */
+  /**
+   * The bus address with an ID prefix, for messages that only the node with this ID may receive.
+   */
   public String busAddress(String id) {
     return addressOf(id, busAddress());
   }
@@ -159,12 +170,12 @@ public record NodeInfo(
     return id.substring(0, Math.min(id.length(), ID_PREFIX)) + '@' + busAddress;
   }
 
-  /** What fails together with it: its zone, or else its host. */
+  /** The node's failure domain: its zone, or its host if no zone is set. */
   public String failureDomain() {
     return zone.isEmpty() ? host : zone;
   }
 
-  /** As {@code host:port}. */
+  /** The node's RESP address, as {@code host:port}. */
   public String address() {
     return host + ':' + port;
   }

@@ -5,9 +5,12 @@ import static io.hydrion.config.Directives.TLS_PORT;
 import io.hydrion.config.Settings;
 import io.hydrion.util.io.Addresses;
 
-/** Where the clients of {@code sentinel-port} are told to connect to a node. */
+/** The address of a node as reported to clients of {@code sentinel-port}. */
 public record SentinelAddress(String host, int port) {
-  /** A Sentinel that speaks TLS names the ports for TLS. */
+  /**
+   * Returns the address that Sentinel reports for a node. If Sentinel uses TLS, that is the node's
+   * TLS port.
+   */
   public static SentinelAddress of(Node node, Settings settings) {
     NodeInfo info = node.info();
     boolean isNamed = Endpoint.of(settings) == Endpoint.HOSTNAME && !info.hostname().isEmpty();
@@ -15,12 +18,12 @@ public record SentinelAddress(String host, int port) {
         isNamed ? info.hostname() : info.host(), info.clientPort(settings.get(TLS_PORT) != 0));
   }
 
-  /** As {@code host:port}, with an IPv6 address in brackets. */
+  /** Formats the address as {@code host:port}, with an IPv6 address in brackets. */
   public String name() {
     return Addresses.text(host, port);
   }
 
-  /** As {@code host port}, the form that events have. */
+  /** Formats the address as {@code host port}, as used in Sentinel events. */
   public String words() {
     return host + " " + port;
   }

@@ -13,13 +13,18 @@ import java.util.Set;
  * @param revision a token that each change replaces; empty if there has been none
  */
 public record SharedCatalog(List<CatalogEntry> entries, String revision) {
-  /** The id of an entry follows. An empty value removes it. */
+  /**
+   * The key prefix of catalog entries in the topology's shared map, followed by the entry's ID. An
+   * empty value removes the entry.
+   */
   static final String ENTRY = "catalog ";
 
   private static final String REVISION = "revision of the catalog";
 
   /**
-   * @throws IllegalArgumentException when an entry is invalid
+   * Parses the catalog from the topology's shared map.
+   *
+   * @throws IllegalArgumentException if an entry is invalid
    */
   public static SharedCatalog of(Map<String, String> shared) {
     return new SharedCatalog(
@@ -30,12 +35,15 @@ public record SharedCatalog(List<CatalogEntry> entries, String revision) {
         revision(shared));
   }
 
-  /** The revision alone, which is quick to find. */
+  /** Returns the catalog's revision without parsing its entries. */
   public static String revision(Map<String, String> shared) {
     return shared.getOrDefault(REVISION, "");
   }
 
-  /** The change that replaces the entries, unless they have changed since this revision. */
+  /**
+   * Returns a topology change that replaces the catalog entries. It is refused if they have changed
+   * since this revision.
+   */
   public TopologyChange.Share change(List<CatalogEntry> next, String nextRevision) {
     Map<String, String> values = new HashMap<>();
     entries.forEach(entry -> values.put(ENTRY + entry.id(), ""));

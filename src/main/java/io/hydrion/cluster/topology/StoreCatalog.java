@@ -18,7 +18,10 @@ public final class StoreCatalog {
   /** How many dropped stores are remembered. */
   public static final int TOMBSTONES_MAX = 1000;
 
-  /** A number follows. The value is a definition, or empty once that store has been dropped. */
+  /**
+   * The key prefix of stores in the topology's shared map, followed by the database number. The
+   * value is the store's definition, or empty once it has been dropped.
+   */
   private static final String STORE = "store ";
 
   private static final String TOMBSTONES = "dropped stores";
@@ -48,12 +51,15 @@ public final class StoreCatalog {
     tombstones = ids != null ? List.of(ids.split(" ", -1)) : List.of();
   }
 
-  /** A token that each change replaces; empty if there has been none. */
+  /** A token that is replaced on every change to the stores; empty if there has been no change. */
   public String revision() {
     return revision;
   }
 
-  /** In the order of their numbers. The default store is among them once it has been altered. */
+  /**
+   * Returns all stores, ordered by database number. The default store is included only once it has
+   * been altered.
+   */
   public Collection<StoreDefinition> all() {
     return Collections.unmodifiableCollection(byNumber.values());
   }
@@ -66,17 +72,17 @@ public final class StoreCatalog {
     return byName.get(name);
   }
 
-  /** No store has ever had this number, or a higher one. */
+  /** Returns a database number above all numbers that stores have ever used. */
   public int unusedNumber() {
     return unusedNumber;
   }
 
-  /** Whether STORE.DROP has ended this very store, not just one with its name or number. */
+  /** Whether this exact store has been dropped, judged by its ID rather than its name or number. */
   public boolean hasDropped(StoreDefinition store) {
     return tombstones.contains(Long.toString(store.id()));
   }
 
-  /** Whether another store has the name or the number of this one. */
+  /** Whether a different store already has the given store's name or database number. */
   public boolean conflictsWith(StoreDefinition store) {
     StoreDefinition named = find(store.name());
     return named == null ? at(store.number()) != null : named.number() != store.number();
@@ -87,12 +93,12 @@ public final class StoreCatalog {
     return tombstones.size() >= TOMBSTONES_MAX;
   }
 
-  /** The entries that create a store, or change its options. */
+  /** Returns the shared topology entries that create a store or change its options. */
   public Map<String, String> put(StoreDefinition store) {
     return Map.of(STORE + store.number(), store.text());
   }
 
-  /** The entries that drop a store. */
+  /** Returns the shared topology entries that drop a store and record its tombstone. */
   public Map<String, String> drop(StoreDefinition store) {
     List<String> ids =
         new ArrayList<>(tombstones.subList(isFullOfTombstones() ? 1 : 0, tombstones.size()));
@@ -100,7 +106,10 @@ public final class StoreCatalog {
     return Map.of(STORE + store.number(), "", TOMBSTONES, String.join(" ", ids));
   }
 
-  /** The change that sets such entries, unless the stores have changed since this catalog. */
+  /**
+   * Returns a topology change that sets the given store entries. It is refused if the stores have
+   * changed since this revision.
+   */
   public TopologyChange change(Map<String, String> entries, String nextRevision) {
     Map<String, String> values = new HashMap<>(entries);
     values.put(REVISION, nextRevision);

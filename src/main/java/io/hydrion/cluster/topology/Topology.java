@@ -17,32 +17,41 @@ import org.jspecify.annotations.Nullable;
 
 /** The nodes of a cluster, and which of them serves each slot. Immutable. */
 public final class Topology {
-  /** No nodes, and no slots served. */
+  /** The topology with no nodes and no assigned slots. */
   public static final Topology EMPTY =
       new Topology(
           0, Map.of(), Map.of(), new BitSet(), Map.of(), List.of(), null, Map.of(), Map.of());
 
-  /** The entry of {@link #shared} that has the {@link #version}. */
+  /** The key under which the {@link #shared} map stores the cluster {@link #version}. */
   private static final String VERSION = "version";
 
-  /** The entries that have {@link #leaseMillis} and {@link #longestLeaseMillis}. */
+  /**
+   * The keys under which the shared map stores {@link #leaseMillis} and {@link
+   * #longestLeaseMillis}.
+   */
   private static final String LEASE = "lease";
 
   private static final String LONGEST_LEASE = "longest lease";
 
-  /** How many nodes that have left are remembered. */
+  /** The maximum number of removed nodes that the topology remembers. */
   private static final int LEFT_MAX = 1000;
 
   /** How many characters the shared users, settings and definitions may have. */
   private static final int SHARED_MAX = 1 << 20;
 
-  /** How far a recovery moves the epoch: beyond what the lost nodes may have agreed on. */
+  /**
+   * The amount by which a recovery advances the epoch, to exceed any epoch that the lost nodes may
+   * have committed.
+   */
   private static final long RECOVERY_EPOCHS = 1_000_000;
 
   private final long epoch;
   private final Map<String, Node> nodes;
 
-  /** By owner; no set is empty. Changes work on these, as cold code is slow to visit every slot. */
+  /**
+   * Each owner's slots, by node ID; no set is empty. Changes operate on these bit sets, because
+   * looping over every slot is slow before JIT compilation.
+   */
   private final Map<String, BitSet> slots;
 
   private final @Nullable String[] owners = new String[Slots.COUNT];
@@ -53,7 +62,7 @@ public final class Topology {
   private final Map<String, UnownedSlots> copies;
   private final Map<String, String> shared;
 
-  /** Parsed when it is first needed. */
+  /** The named stores, parsed lazily from the shared map. */
   private volatile @Nullable StoreCatalog stores;
 
   private Topology(
@@ -129,14 +138,14 @@ public final class Topology {
         shared);
   }
 
-  /** Grows with each change. */
+  /** The topology's epoch, which increases with each change. */
   public long epoch() {
     return epoch;
   }
 
   /**
-   * The cluster version. Nodes use nothing that a later one has added, so that older builds can
-   * take part. It never falls.
+   * The cluster version, which never decreases. Nodes use no features of later versions, so that
+   * older builds can take part.
    */
   public int version() {
     String version = shared.get(VERSION);
@@ -144,8 +153,8 @@ public final class Topology {
   }
 
   /**
-   * How long a lease lasts, whatever a node's own settings say. The leader sets it to its {@code
-   * cluster-node-timeout}; 0 until the first one has.
+   * The cluster-wide lease duration, regardless of a node's own settings. The leader sets it to its
+   * {@code cluster-node-timeout}; it is 0 until a leader has done so.
    */
   public long leaseMillis() {
     return Long.parseLong(shared.getOrDefault(LEASE, "0"));
@@ -156,7 +165,10 @@ public final class Topology {
     return Long.parseLong(shared.getOrDefault(LONGEST_LEASE, "0"));
   }
 
-  /** The newest version that all nodes have. While one has failed, its build is not known. */
+  /**
+   * The newest cluster version that all nodes support. A failed node's build is unknown, so it
+   * counts as supporting only the current version.
+   */
   public int commonVersion() {
     return nodes.values().stream()
         .mapToInt(node -> node.hasFailed() ? version() : node.info().versions().newest())
@@ -164,17 +176,22 @@ public final class Topology {
         .orElse(version());
   }
 
-  /** Whether a node with these versions can take part. The first one sets the version. */
+  /**
+   * Whether a node that supports these cluster versions can join. The first node determines the
+   * cluster's version.
+   */
   public boolean admits(ClusterVersions versions) {
     return epoch == 0 || versions.contains(version());
   }
 
-  /** Whether a node has the {@code cluster-shards} of the nodes that are here. */
+  /** Whether a node's {@code cluster-shards} setting matches that of the existing nodes. */
   public boolean hasModeOf(NodeInfo info) {
     return nodes.values().stream().allMatch(node -> node.info().hasModeOf(info));
   }
 
-  /** Whether the nodes form a replication group, whose one shard has all slots for good. */
+  /**
+   * Whether the nodes form a replication group, in which a single primary always owns all slots.
+   */
   public boolean isReplicationGroup() {
     return nodes.values().stream().anyMatch(node -> node.info().group() != null);
   }
@@ -194,7 +211,7 @@ public final class Topology {
     return id == null ? null : nodes.get(id);
   }
 
-  /** Where a slot is being moved to; null: it stays. */
+  /** The node to which a slot is being migrated key by key, or null. */
   public @Nullable Node target(int slot) {
     String id = moves.get(slot);
     return id == null ? null : nodes.get(id);
@@ -210,12 +227,12 @@ public final class Topology {
     return left;
   }
 
-  /** The {@link io.hydrion.config.ClusterFile} of all nodes; null: there is none. */
+  /** The content of the shared {@link io.hydrion.config.ClusterFile}, or null if there is none. */
   public @Nullable String file() {
     return file;
   }
 
-  /** The keys that primaries may have beyond their slots, by the id of the primary. */
+  /** For each primary's ID, the slots that it does not own but may hold keys in. */
   public Map<String, UnownedSlots> copies() {
     return copies;
   }
@@ -224,7 +241,10 @@ public final class Topology {
     return copies.getOrDefault(id, UnownedSlots.NONE);
   }
 
-  /** The users and settings of all nodes, see {@code SharedState}, and a few numbers. */
+  /**
+   * The cluster-wide key-value entries: users and settings (see {@code SharedState}), store and
+   * index definitions, the cluster version and lease durations.
+   */
   public Map<String, String> shared() {
     return shared;
   }
@@ -276,7 +296,7 @@ public final class Topology {
     return copy(slots);
   }
 
-  /** The slots that have another owner than in an earlier topology, or another target. */
+  /** The slots whose owner or migration target differs from that in an earlier topology. */
   public BitSet slotsMovedSince(Topology old) {
     BitSet moved = new BitSet();
     Stream.concat(nodes().stream(), old.nodes().stream())
@@ -300,7 +320,10 @@ public final class Topology {
     return nodes.values().stream().filter(node -> id.equals(node.primary())).toList();
   }
 
-  /** Whether a replica's primary works, and would be as able to fail over without it. */
+  /**
+   * Whether a replica is surplus: its primary is healthy, and could fail over equally well without
+   * it.
+   */
   public boolean isSpare(Node replica) {
     Node primary = replica.primary() == null ? null : nodes.get(replica.primary());
     return primary != null
@@ -364,7 +387,8 @@ public final class Topology {
       switch (change) {
         case TopologyChange.Join join -> join(join.id(), join.info());
         case TopologyChange.Forget forget -> {
-          if (!left.contains(forget.id())) { // tools tell every node, and some have not heard yet
+          // Ignore repeats: tools send CLUSTER FORGET to every node.
+          if (!left.contains(forget.id())) {
             forget(known(forget.id()));
           }
         }

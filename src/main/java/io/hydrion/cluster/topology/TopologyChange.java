@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A change of the {@link Topology}, proposed by any node and applied by all in the same order. */
 public sealed interface TopologyChange {
-  /** The change as a sentence, for the log. */
+  /** Describes the topology change in a sentence, for the server log. */
   default String describe() {
     return switch (this) {
       case Join c -> "Node " + c.id + " has joined, or has new details";
@@ -64,7 +64,9 @@ public sealed interface TopologyChange {
    */
   record Prune(String id) implements TopologyChange {}
 
-  /** Raises the {@link Topology#version}, provided that all nodes have that one. */
+  /**
+   * Raises the cluster's {@link Topology#version}, provided that all nodes support the new version.
+   */
   record Upgrade(int version) implements TopologyChange {}
 
   /** Sets {@link Topology#leaseMillis}, and raises {@link Topology#longestLeaseMillis} to it. */
@@ -76,7 +78,10 @@ public sealed interface TopologyChange {
     }
   }
 
-  /** Lowers {@link Topology#longestLeaseMillis}, unless leases no longer have this length. */
+  /**
+   * Lowers {@link Topology#longestLeaseMillis} to the current lease duration once all longer leases
+   * have expired. Ignored if the duration has changed again.
+   */
   record LongerLeasesExpired(long millis) implements TopologyChange {}
 
   /**
@@ -137,14 +142,15 @@ public sealed interface TopologyChange {
    */
   record SwitchOver(String primary, String replica, long offset) implements TopologyChange {}
 
-  /** Replaces the file shared by all nodes, see {@link Topology#file}. */
+  /** Replaces the cluster configuration file shared by all nodes; see {@link Topology#file}. */
   record Configure(String file) implements TopologyChange {}
 
   /** A primary begins to receive the keys of slots, see {@link UnownedSlots}. */
   record Receive(BitSet slots, String id) implements TopologyChange {}
 
   /**
-   * A primary gives up those of the slots that it is still receiving: they cannot be handed over.
+   * A primary abandons its unfinished import of the given slots, which then can no longer be handed
+   * over to it.
    */
   record Abandon(BitSet slots, String id) implements TopologyChange {}
 
@@ -154,7 +160,10 @@ public sealed interface TopologyChange {
    * @param expected the values that entries must have, or the change is refused; empty for none
    */
   record Share(Map<String, String> values, Map<String, String> expected) implements TopologyChange {
-    /** The refusal when an entry is not as expected. */
+    /**
+     * The error when a shared entry does not have the expected value, because another node has
+     * changed it.
+     */
     public static final String CONFLICT = "ERR Another node has changed the same user, try again";
   }
 
@@ -162,8 +171,8 @@ public sealed interface TopologyChange {
   record Place(Map<String, BitSet> slots) implements TopologyChange {}
 
   /**
-   * The first change of a cluster that replaces another. It leaves out {@link Topology#shared},
-   * which may be too large for one change.
+   * Restores the topology, as the first change of the replacement cluster in a recovery. It leaves
+   * out {@link Topology#shared}, which may be too large for one change.
    */
   record Restore(Topology base) implements TopologyChange {
     public Restore {

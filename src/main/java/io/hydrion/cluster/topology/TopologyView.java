@@ -9,7 +9,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** What a topology means for one of its nodes. Immutable. */
+/** A cluster topology from the perspective of one of its nodes. Immutable. */
 public final class TopologyView {
   private final Topology topology;
   private final @Nullable Node self;
@@ -53,7 +53,7 @@ public final class TopologyView {
     return topology;
   }
 
-  /** The node itself; null when the cluster does not know it. */
+  /** This node's entry in the topology, or null if it is not listed. */
   public @Nullable Node self() {
     return self;
   }
@@ -68,22 +68,24 @@ public final class TopologyView {
     return replicasInSync;
   }
 
-  /** Whether the node runs all commands on a slot: it owns it, and the slot stays. */
+  /**
+   * Whether this node runs all commands on a slot: it owns the slot, which is not being migrated.
+   */
   public boolean serves(int slot) {
     return served.get(slot);
   }
 
-  /** Whether there are slots whose commands have to wait. */
+  /** Whether commands on any slot are paused for a handover. */
   public boolean isHolding() {
     return !held.isEmpty();
   }
 
-  /** Whether commands on a slot have to wait. */
+  /** Whether commands on the given slot are paused for a handover. */
   public boolean isHeld(int slot) {
     return slot >= 0 && held.get(slot) && isSelf(topology.owner(slot));
   }
 
-  /** Whether the node served slots that it no longer serves. */
+  /** Whether this node has stopped serving any slot that it served in the earlier view. */
   public boolean lacksSlotsOf(TopologyView before) {
     BitSet lost = (BitSet) before.served.clone();
     lost.andNot(served);

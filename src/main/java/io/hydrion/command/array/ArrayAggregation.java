@@ -59,7 +59,10 @@ public final class ArrayAggregation {
   private Operation operation = Operation.SUM;
   private long count;
 
-  /** The result so far if it is an integer of 64 bits, as long as {@link #number} is null. */
+  /**
+   * The running result of the aggregation while it is a 64-bit integer. Valid only while {@link
+   * #number} is null.
+   */
   private long integer;
 
   private @Nullable LongDouble number;
@@ -172,8 +175,8 @@ public final class ArrayAggregation {
   }
 
   /**
-   * Redis stores a decimal fraction as a double if that has the same text and its lowest two bits
-   * are 0, and computes with that.
+   * Returns a number with the precision that Redis would compute with. Redis stores a decimal
+   * fraction as a double if the double prints as the same text and its lowest two bits are 0.
    */
   private LongDouble asStored(LongDouble value, ByteBuffer a, int off, int len) {
     if (len > text.length || !value.finite()) {

@@ -165,14 +165,14 @@ public final class ArrayCommands {
     }
   }
 
-  /** What is wrong with the value of LIMIT; null when nothing is. */
+  /** Returns the error for an invalid LIMIT argument, or null if it is valid. */
   static @Nullable String limitError(Request request, int i) {
     return !request.isLong(i)
         ? Errors.NOT_INTEGER
         : request.longAt(i) <= 0 ? "ERR LIMIT must be positive" : null;
   }
 
-  // ---- changes
+  // ---- commands that modify arrays
 
   private static void set(Request request, RespWriter out) {
     ArrayIndex.check(request, 2);
@@ -196,12 +196,15 @@ public final class ArrayCommands {
     out.integer(added);
   }
 
-  /** Sets an element to an argument; true when it is new. */
+  /** Stores argument {@code i} at an array index. Returns true if the index was empty. */
   static boolean put(Request request, ArrayValue array, long index, int i) {
     return array.put(index, request.buffer(i), request.offset(i), request.length(i));
   }
 
-  /** Elements that have been set are kept and logged even if there is no memory for the rest. */
+  /**
+   * Records the change for the elements set so far. They are kept and propagated even if memory
+   * runs out before the rest are set.
+   */
   static void signalSet(Request request, Entry entry, ArrayValue array, String event, int done) {
     if (done > 0) {
       request.db().changedElements(entry, array, event, done);
@@ -256,7 +259,10 @@ public final class ArrayCommands {
 
   // ---- ARINFO
 
-  /** All blocks contain only the elements that exist: in Redis's terms, they are sparse slices. */
+  /**
+   * Implements ARINFO. Hydrion's array blocks store only existing elements, so all are reported as
+   * what Redis calls sparse slices.
+   */
   private static void info(Request request, RespWriter out) {
     boolean isFull = request.argc() == 3 && request.is(2, "full");
     if (request.argc() > 2 && !isFull) {

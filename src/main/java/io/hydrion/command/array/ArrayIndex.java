@@ -4,13 +4,13 @@ import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.util.Bytes;
 
-/** Indexes of arrays as arguments: unsigned numbers, of which the highest is no index. */
+/** Parses array index arguments, which are unsigned 64-bit numbers other than the maximum value. */
 final class ArrayIndex {
   static final String INVALID = "ERR invalid array index";
 
   private ArrayIndex() {}
 
-  /** Checks that an argument is an index; if not, the error has been written. */
+  /** Throws a {@link CommandError} unless the argument is a valid array index. */
   static void check(Request request, int i) {
     if (isUnsigned(request, i) && get(request, i) != -1) {
       return;
@@ -18,7 +18,9 @@ final class ArrayIndex {
     throw new CommandError(INVALID);
   }
 
-  /** As above, for every n-th of the arguments from one to the last. */
+  /**
+   * Checks that every {@code step}-th argument, starting at {@code first}, is a valid array index.
+   */
   static void checkAll(Request request, int first, int step) {
     for (int i = first; i < request.argc(); i += step) {
       check(request, i);
@@ -30,7 +32,7 @@ final class ArrayIndex {
     return Bytes.isUnsigned(request.bytes(i), request.offset(i), length(request, i));
   }
 
-  /** The number of an argument that {@link #isUnsigned}. */
+  /** Parses an argument for which {@link #isUnsigned} is true. */
   static long get(Request request, int i) {
     return Bytes.parseUnsigned(request.bytes(i), request.offset(i), length(request, i));
   }

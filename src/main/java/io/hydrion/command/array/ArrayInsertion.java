@@ -157,7 +157,7 @@ public final class ArrayInsertion {
     }
     ring.setNextIndex(kept);
     db.storeDraft(entry, draft, entry.expireAt());
-    db.values().array(entry); // points at the new record
+    db.values().array(entry); // repoints the array view at the new record
     return true;
   }
 
@@ -185,7 +185,10 @@ public final class ArrayInsertion {
     replyLast(array, Math.min(request.longAt(2), array.size()), newestFirst, out);
   }
 
-  /** Missing elements count too, as in Redis: those before the last index are returned. */
+  /**
+   * Replies with the {@code n} positions that end at the last inserted index. As in Redis, empty
+   * positions count, and are returned as nil.
+   */
   private static void replyLast(ArrayValue array, long n, boolean newestFirst, RespWriter out) {
     long span = array.span();
     long newest = (array.nextIndex() == 0 ? span : array.nextIndex()) - 1;

@@ -9,7 +9,10 @@ final class ArrayRange {
   private final long end;
   private final boolean forward;
 
-  /** Both ends are included; the first may be the higher one. */
+  /**
+   * Creates an inclusive index range. If {@code start} is greater than {@code end}, iteration runs
+   * backwards.
+   */
   ArrayRange(ArrayValue array, long start, long end) {
     this.array = array;
     this.start = start;
@@ -17,12 +20,12 @@ final class ArrayRange {
     forward = Long.compareUnsigned(start, end) <= 0;
   }
 
-  /** Selects the first element; false when there is none. */
+  /** Moves to the first element in the range; returns false if there is none. */
   boolean first() {
     return array.seek(start, forward) && isInside();
   }
 
-  /** Selects the next element; false when there is none. */
+  /** Moves to the next element in the range; returns false if there is none. */
   boolean next() {
     return array.step(forward) && isInside();
   }
@@ -32,7 +35,7 @@ final class ArrayRange {
     return forward ? order <= 0 : order >= 0;
   }
 
-  /** The number of elements, at most the given one. */
+  /** Counts the elements in the range, stopping at {@code most}. */
   long count(long most) {
     long n = 0;
     for (boolean more = first(); more && n < most; more = next()) {

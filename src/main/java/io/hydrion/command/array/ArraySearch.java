@@ -40,12 +40,12 @@ public final class ArraySearch {
   private static final int STATES_MAX = 1 << 16;
 
   /**
-   * A search for a text that compares more bytes than this without a match fails: some
-   * milliseconds.
+   * A substring search fails once it has compared this many bytes without a match, which takes a
+   * few milliseconds.
    */
   private static final long COMPARED_MAX = 10_000_000;
 
-  /** Whether an element meets one of the conditions. */
+  /** One ARGREP predicate on an element's bytes. */
   @FunctionalInterface
   private interface Condition {
     boolean accepts(ByteBuffer a, int off, int len);
@@ -113,7 +113,10 @@ public final class ArraySearch {
     return isSign(i, '-') ? 0 : isSign(i, '+') ? last : ArrayIndex.get(request, i);
   }
 
-  /** Conditions and options may come in any order, so conditions are compiled at the end. */
+  /**
+   * Parses ARGREP's arguments and returns an error, or null. Predicates are compiled last, because
+   * options such as NOCASE may follow them.
+   */
   private @Nullable String parse() {
     List<Integer> kinds = new ArrayList<>();
     for (int i = 4; i < request.argc(); i++) {
@@ -179,7 +182,7 @@ public final class ArraySearch {
     return (a, off, len) -> regex.isIn(request.memory().scratchCopy(a, off, len), 0, len);
   }
 
-  // ---- elements
+  // ---- matching elements
 
   private boolean accepts(ByteBuffer a, int off, int len) {
     for (Condition condition : conditions) {
@@ -190,7 +193,7 @@ public final class ArraySearch {
     return needsAll;
   }
 
-  /** How many bytes of a text are found at a position. */
+  /** Returns how many leading bytes of {@code wanted} match the buffer at a position. */
   private int common(ByteBuffer a, int at, byte[] wanted) {
     int i = 0;
     while (i < wanted.length

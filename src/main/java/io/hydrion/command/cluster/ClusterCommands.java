@@ -46,14 +46,17 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** CLUSTER, and what clients of a cluster say about their connection. */
+/** The CLUSTER command, and the connection commands ASKING, READONLY and READWRITE. */
 public final class ClusterCommands {
 
   private static final int CHANGES_CLUSTER = ADMIN | STALE | NO_ASYNC_LOADING;
   private static final int WORD_MAX = 128;
   private static final int CALL_BYTES_MAX = 4096;
 
-  /** What CLUSTER CALL may run. None leaves state in its connection, which others use next. */
+  /**
+   * The commands that CLUSTER CALL may run. None leaves state on the pooled connection, which other
+   * clients use next.
+   */
   private static final List<String> CALLABLE =
       List.of(
           "cluster|failover",
@@ -101,8 +104,8 @@ public final class ClusterCommands {
   }
 
   /**
-   * For the commands about slots, and those by which client libraries detect a cluster. A
-   * replication group refuses them as a standalone server does.
+   * Wraps the handler of a command that concerns slots, or by which client libraries detect a
+   * cluster. A replication group rejects these commands as a standalone server does.
    */
   private CommandHandler onShardedNode(Action action) {
     CommandHandler handler = onNode(action);
@@ -114,7 +117,7 @@ public final class ClusterCommands {
     };
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(
         connection("ASKING", FAST, "Lets the next command use a slot that is still being moved.")
@@ -434,7 +437,7 @@ public final class ClusterCommands {
         .run(onShardedNode(this::setSlot));
   }
 
-  // ---- what this node has
+  // ---- queries about this node
 
   private void countFailureReports(Cluster cluster, Request request, RespWriter out) {
     Node node = knownNode(cluster, request, 2);
@@ -498,7 +501,10 @@ public final class ClusterCommands {
 
   // ---- arguments
 
-  /** The other node checks the user's permissions, as for any forwarded command. */
+  /**
+   * Implements CLUSTER CALL. The remote node checks the user's ACL permissions, as for any
+   * forwarded command.
+   */
   private static void call(Cluster cluster, Request request, RespWriter out) {
     CommandSpec command = request.worker().context().commands().find(request.text(3, WORD_MAX));
     if (command != null && !command.subcommands().isEmpty() && request.argc() > 4) {
@@ -520,7 +526,7 @@ public final class ClusterCommands {
     return node;
   }
 
-  /** The slots that a command names one by one. */
+  /** Parses a command's arguments as individual slot numbers. */
   private static BitSet slots(Request request) {
     BitSet slots = new BitSet(Slots.COUNT);
     for (int i = 2; i < request.argc(); i++) {
@@ -541,7 +547,7 @@ public final class ClusterCommands {
     slots.set(slot);
   }
 
-  /** The slots of the ranges that a command names. */
+  /** Parses a command's arguments as slot ranges, each a start and an end. */
   private static BitSet ranges(Request request) {
     return ranges(request, 2, request.argc());
   }
@@ -573,7 +579,7 @@ public final class ClusterCommands {
     return slots;
   }
 
-  // ---- changes
+  // ---- topology changes
 
   private static void change(
       Cluster cluster, Request request, RespWriter out, TopologyChange change) {
@@ -625,8 +631,9 @@ public final class ClusterCommands {
   }
 
   /**
-   * Makes a change that closes those of some slots that are open, unless the other node would be
-   * left with keys in a database other than 0. redis-cli --cluster fix does not see these.
+   * Commits a change that ends key-by-key migrations of the given slots. It is refused if the other
+   * node would be left with keys outside database 0, which {@code redis-cli --cluster fix} does not
+   * see.
    */
   private void endMoves(
       Cluster cluster, Request request, RespWriter out, BitSet slots, TopologyChange change) {
@@ -685,7 +692,7 @@ public final class ClusterCommands {
     Node self = cluster.view().self();
     if (topology.node(id) == null) {
       if (cluster.hasForgotten(id)) {
-        out.ok(); // tools tell every node
+        out.ok(); // already forgotten: tools send CLUSTER FORGET to every node
       } else {
         out.error("ERR Unknown node " + request.textOfC(2));
       }
@@ -755,8 +762,9 @@ public final class ClusterCommands {
   }
 
   /**
-   * A node that has restarted without a majority does not know its role. And after the TAKEOVER of
-   * one replica, the others may be promoted before the operator gets to them.
+   * Whether CLUSTER FAILOVER TAKEOVER is accepted here. Besides replicas, this includes a node that
+   * restarted without a majority and does not know its role, and a replica that was promoted
+   * automatically after the operator's TAKEOVER on another node.
    */
   private static boolean mayTakeOver(TopologyView view) {
     Node self = view.self();
@@ -774,7 +782,7 @@ public final class ClusterCommands {
   }
 
   private SlotMigrations moves() {
-    return requireNonNull(migrations.get()); // each node has them
+    return requireNonNull(migrations.get()); // never null on a cluster node
   }
 
   private void reset(Cluster cluster, Request request, RespWriter out) {
@@ -807,7 +815,10 @@ public final class ClusterCommands {
   }
 
   /**
-   * @param hasOnlyCopy whether it is a replica with keys, whose primary may be gone
+   * Performs CLUSTER RESET.
+   *
+   * @param hasOnlyCopy whether this node is a replica with keys whose primary may be gone, so that
+   *     the keys must be quarantined first
    */
   private @Nullable String reset(
       Cluster cluster, TopologyView view, boolean isHard, boolean hasOnlyCopy) {
@@ -825,7 +836,7 @@ public final class ClusterCommands {
       Request request, @Nullable String error, boolean wasPrimary, RespWriter out) {
     if (error != null) {
       throw new CommandError(error);
-    } else if (!wasPrimary) { // its keys were its primary's
+    } else if (!wasPrimary) { // a replica that is reset drops its copy of the data
       Database db = request.db();
       int selected = db.index();
       for (int i = 0; i < request.keyspace().databases(); i++) {
@@ -868,7 +879,10 @@ public final class ClusterCommands {
     }
   }
 
-  /** Begins to move a slot; both nodes are told, and the second one changes nothing. */
+  /**
+   * Implements CLUSTER SETSLOT MIGRATING and IMPORTING. Tools send it to both nodes, and the second
+   * call changes nothing.
+   */
   private void move(Cluster cluster, Request request, int slot, RespWriter out) {
     boolean leaves = request.is(3, "migrating");
     Node owner = cluster.view().topology().owner(slot);
@@ -896,7 +910,10 @@ public final class ClusterCommands {
     }
   }
 
-  /** Ends the move of a slot; all nodes may be told, and only the first one changes anything. */
+  /**
+   * Implements CLUSTER SETSLOT NODE, which ends a slot migration. Tools may send it to all nodes,
+   * and only the first call changes anything.
+   */
   private void give(Cluster cluster, Request request, int slot, RespWriter out) {
     Node to = knownNode(cluster, request, 4);
     Node owner = cluster.view().topology().owner(slot);
@@ -915,11 +932,12 @@ public final class ClusterCommands {
         && !to.equals(owner)
         && !cluster.view().isSelf(owner)
         && !cluster.view().isSelf(to)) {
-      Offload.replyOk(
-          request, out, () -> cluster.confirmOwner(slot, to.id())); // it may still have keys
+      // The old owner may still have keys.
+      Offload.replyOk(request, out, () -> cluster.confirmOwner(slot, to.id()));
     } else {
       TopologyChange assign = new TopologyChange.Assign(only(slot), to.id(), true);
-      // Tools move the keys of database 0, and then tell the new owner first.
+      // Tools migrate only database 0 and send SETSLOT to the new owner first, so ask the old owner
+      // about keys in other databases.
       Node source =
           owner == null
                   || owner.hasFailed()

@@ -24,7 +24,7 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** The cluster as the subcommands of CLUSTER show it. */
+/** Formats the replies of CLUSTER INFO, NODES, SLOTS, SHARDS and similar subcommands. */
 final class ClusterReport {
   private final Settings settings;
   private final Replication replication;
@@ -39,7 +39,7 @@ final class ClusterReport {
     return self == null ? 0 : self.configEpoch();
   }
 
-  // ---- texts
+  // ---- text replies
 
   void info(Cluster cluster, Request request, RespWriter out) {
     TopologyView view = cluster.view();
@@ -85,7 +85,7 @@ final class ClusterReport {
         ids(topology, node -> node.info().weight() == 0 && topology.hasSlots(node.id())));
     List<String> problems = health.problems();
     for (int i = 0; i < problems.size(); i++) {
-      // Clients split these lines at their colon, of which they expect one.
+      // Remove colons, because clients expect exactly one per line of CLUSTER INFO.
       line(text, "cluster_problem_" + i, problems.get(i).replace(":", " "));
     }
     out.verbatim("txt", Bytes.of(text.toString()));
@@ -95,12 +95,18 @@ final class ClusterReport {
     return topology.nodes().stream().filter(which).map(Node::id).collect(Collectors.joining(","));
   }
 
-  /** The problems of {@link #info}, a line each, with their colons. */
+  /**
+   * Replies to CLUSTER PROBLEMS with one problem per line. Unlike CLUSTER INFO, it keeps the colons
+   * in the text.
+   */
   static void problems(Cluster cluster, Request request, RespWriter out) {
     out.verbatim("txt", Bytes.utf8(String.join("\n", cluster.quorum().health().problems())));
   }
 
-  /** The moves of slots to and from this node, in the form of {@link #info}. */
+  /**
+   * Replies to CLUSTER MOVES with this node's incoming and outgoing slot migrations, as {@code
+   * name:value} lines.
+   */
   static void moves(SlotMigrations moves, RespWriter out) {
     SlotExport leaving = moves.export();
     StringBuilder text = new StringBuilder();
@@ -190,7 +196,7 @@ final class ClusterReport {
     }
   }
 
-  /** The first and last slot of each range. */
+  /** Splits a set of slots into contiguous ranges, each as its first and last slot. */
   private static List<int[]> ranges(BitSet slots) {
     List<int[]> ranges = new ArrayList<>();
     for (int first = slots.nextSetBit(0); first >= 0; ) {
@@ -201,7 +207,7 @@ final class ClusterReport {
     return ranges;
   }
 
-  // ---- structures
+  // ---- structured replies
 
   void slots(Cluster cluster, Request request, RespWriter out) {
     Topology topology = cluster.view().topology();
@@ -324,7 +330,10 @@ final class ClusterReport {
     zone(info, out);
   }
 
-  /** A replica that is not in sync may not become the primary, and clients should not read it. */
+  /**
+   * Returns a node's health for CLUSTER SHARDS. An out-of-sync replica is "loading", because it
+   * cannot be promoted and clients should not read from it.
+   */
   private static String health(Cluster cluster, Node node) {
     boolean isWhole = node.isPrimary() || cluster.quorum().isSynced(node);
     return node.hasFailed() ? "fail" : isWhole ? "online" : "loading";
@@ -360,7 +369,7 @@ final class ClusterReport {
     out.bulk(shardId(cluster.view().topology(), cluster.view().self(), cluster.id()));
   }
 
-  /** What a primary and its replicas have in common: the lowest of their ids. */
+  /** Returns the ID of a cluster shard: the lowest node ID among its primary and replicas. */
   private static String shardId(Topology topology, @Nullable Node node, String id) {
     if (node == null) {
       return id;

@@ -57,7 +57,7 @@ public final class SentinelCommands {
     name = settings.get(SENTINEL_PRIMARY_NAME);
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     CommandDefinition container =
         CommandDefinition.row("SENTINEL", -2, "sentinel", "2.8.4", NOSCRIPT)
@@ -148,7 +148,10 @@ public final class SentinelCommands {
     return request.length(2) == name.length() && request.text(2).equals(name);
   }
 
-  /** The group that a command names. */
+  /**
+   * Returns the replication group's topology view, after checking the command's master name
+   * argument.
+   */
   private TopologyView named(Request request) {
     if (!hasOwnName(request)) {
       throw new CommandError("ERR No such master with that name");
@@ -228,8 +231,8 @@ public final class SentinelCommands {
   }
 
   /**
-   * The fields of all kinds of nodes. Those about Sentinel's own pings are left out: there are
-   * none.
+   * Returns the Sentinel reply fields common to all node roles. The fields about Sentinel's pings
+   * are omitted, because Hydrion sends none.
    */
   private Map<String, Object> describe(
       Node node, String title, SentinelAddress address, String flags) {

@@ -20,9 +20,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
-/** CLUSTER CONFIG on a server outside a cluster, whose {@link ClusterFile} has only itself. */
+/**
+ * CLUSTER CONFIG on a server outside a cluster, whose {@link ClusterFile} lists only this server.
+ */
 final class SingleNodeFile {
-  /** Where it is kept without {@code cluster-file}. */
+  /**
+   * The default name of the cluster configuration file, used when {@code cluster-file} is not set.
+   */
   private static final String NAME = "hydrion-nodes.json";
 
   private SingleNodeFile() {}
@@ -51,7 +55,10 @@ final class SingleNodeFile {
   }
 
   /**
-   * @param host the name that the server looks for when it starts; null: it looks for none
+   * Checks that a cluster file lists only this server.
+   *
+   * @param host the node name that the server looks up in the file at startup, or null if it does
+   *     not
    */
   private static void check(ClusterFile file, @Nullable String host) {
     if (file.members().size() > 1) {

@@ -30,7 +30,7 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
-/** ACL: users, and what they may do. */
+/** The ACL command, which manages users and their permissions. */
 public final class AclCommands {
   private static final Logger LOG = LogManager.getLogger(AclCommands.class);
   private static final int OPEN = NOSCRIPT | LOADING | STALE;
@@ -45,10 +45,13 @@ public final class AclCommands {
           + " via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a"
           + " Redis configuration file set) in order to store users in the Redis configuration.";
 
-  /** Users may take a quarter of the memory limit, or this many bytes if that is more. */
+  /** ACL users may occupy a quarter of the memory limit, or this many bytes if that is more. */
   private static final long USERS_BYTES_MIN = 4 << 20;
 
-  /** Beyond that, a request of this many bytes may still change a user, as to revoke its rights. */
+  /**
+   * When ACL users exceed their memory quota, a request up to this size may still change an
+   * existing user, for example to revoke permissions.
+   */
   private static final int SMALL_CHANGE_BYTES = 1024;
 
   private final ServerContext serverContext;
@@ -63,7 +66,7 @@ public final class AclCommands {
     return serverContext.users();
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     CommandDefinition acl =
         row("ACL", -2, "server", "6.0.0", 0)
@@ -144,7 +147,7 @@ public final class AclCommands {
     all.forEach(text -> out.bulk(text));
   }
 
-  // ---- describing
+  // ---- read-only ACL subcommands
 
   private static void categories(Request request, RespWriter out) {
     if (request.argc() > 3) {
@@ -224,7 +227,8 @@ public final class AclCommands {
       return;
     }
     AclRules rules = user.rules();
-    boolean hasDatabases = rules.limitDatabases(); // Redis has no such field
+    // Redis has no databases field, so send it only if needed.
+    boolean hasDatabases = rules.limitDatabases();
     out.map(hasDatabases ? 7 : 6);
     out.bulk("flags");
     out.set(rules.flags().size());
@@ -296,7 +300,7 @@ public final class AclCommands {
     out.integer(entry.updatedMillis());
   }
 
-  // ---- changing
+  // ---- ACL subcommands that change users
 
   private void set(Request request, RespWriter out) {
     redactNames(request);

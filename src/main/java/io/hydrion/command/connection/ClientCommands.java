@@ -46,7 +46,7 @@ public final class ClientCommands {
   static final String BAD_NAME =
       "ERR Client names cannot contain spaces, newlines or special characters.";
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(client());
   }
@@ -63,7 +63,7 @@ public final class ClientCommands {
     return container;
   }
 
-  /** Subcommands about the connection that sends them. */
+  /** Adds the CLIENT subcommands that concern the calling connection. */
   private void own(CommandDefinition container) {
     container
         .sub("ACKS", 3, "8.0.0", NOSCRIPT | LOADING | STALE, "mode=<DEFAULT | ASYNC | IN-SYNC>")
@@ -135,7 +135,7 @@ public final class ClientCommands {
         .run(ClientCommands::setName);
   }
 
-  /** Subcommands about all connections. */
+  /** Adds the CLIENT subcommands that concern other connections. */
   private void others(CommandDefinition container) {
     container
         .sub("KILL", -3, "2.4.0", ADMIN | NOSCRIPT | LOADING | STALE)
@@ -366,13 +366,13 @@ public final class ClientCommands {
       ClientFilter filter = newFilter(request, false);
       String error = filter.parse(2);
       if (error != null) {
-        out.error(isById ? "ERR Invalid client ID" : error); // as in Redis
+        out.error(isById ? "ERR Invalid client ID" : error); // matches Redis's error text
         return;
       }
       sessions = context.sessions().sorted().stream().filter(filter::matches).toList();
     }
-    // An ID may be named any number of times, and clients may have long names. The text is built,
-    // copied and sent.
+    // Reserve memory, since the reply can be large: IDs may repeat and client names may be long.
+    // The factor covers building, copying and sending the text.
     request
         .budget()
         .reserve(4 * sessions.stream().mapToLong(each -> LINE_BYTES + each.labels().bytes()).sum());

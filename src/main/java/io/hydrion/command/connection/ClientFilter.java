@@ -36,26 +36,26 @@ final class ClientFilter {
 
   private static final String NOT = "not-";
 
-  /** All flags of Valkey, including those that no client has here. */
+  /** All CLIENT LIST flags that Valkey knows, including those that Hydrion never sets. */
   private static final String FLAGS = "OSMPxbtRBdcuAUreTIiEN";
 
   private final Request request;
   private final int databases;
 
-  /** What clients are tested for, by the name of the filter: a later one replaces an earlier. */
+  /** The client predicates by filter name. A repeated filter replaces the earlier one. */
   private final Map<String, Predicate<Session>> tests = new HashMap<>();
 
   private final Set<Long> wantedIds = new HashSet<>();
   private final Set<Long> excludedIds = new HashSet<>();
 
-  /** The position after the filter that is being parsed. */
+  /** The index of the argument after the filter that is being parsed. */
   private int next;
 
   private String error = "";
 
   /**
-   * @param databases how many there are
-   * @param skipsSelf whether the client that asks is left out, unless SKIPME says otherwise
+   * @param databases the number of databases
+   * @param skipsSelf whether the calling client is excluded, unless SKIPME says otherwise
    */
   ClientFilter(Request request, int databases, boolean skipsSelf) {
     this.request = request;
@@ -99,7 +99,7 @@ final class ClientFilter {
     return null;
   }
 
-  /** The test that an option with its value stands for; null when there is an error. */
+  /** Returns the client predicate for a filter and its value, or null after a parse error. */
   private @Nullable Predicate<Session> test(String option, int i, boolean isNot) {
     String value = request.text(i);
     return switch (option) {
@@ -145,7 +145,7 @@ final class ClientFilter {
     };
   }
 
-  /** One ID or more, besides those of earlier filters. */
+  /** Parses one or more client IDs, adding them to those of earlier ID filters. */
   private @Nullable Predicate<Session> ids(int i, Set<Long> ids) {
     for (next = i; next == i || (next < request.argc() && request.isLong(next)); next++) {
       if (!request.isLong(next) || request.longAt(next) < 1) {
@@ -156,7 +156,10 @@ final class ClientFilter {
     return session -> ids.contains(session.id());
   }
 
-  /** A client without such a text never matches. */
+  /**
+   * Returns a predicate that compares a client attribute, such as its name. A client without that
+   * attribute never matches.
+   */
   private static Predicate<Session> text(String wanted, Function<Session, String> of) {
     return session -> !wanted.isEmpty() && wanted.equals(of.apply(session));
   }
@@ -171,7 +174,7 @@ final class ClientFilter {
         : session -> session.database() == wanted;
   }
 
-  /** Requires all the given letters. */
+  /** Returns a predicate for clients that have all of the given flag or capability letters. */
   private @Nullable Predicate<Session> letters(
       int i, String known, String what, boolean isNot, Function<Session, String> of) {
     String wanted = request.textOfC(i);
@@ -195,7 +198,7 @@ final class ClientFilter {
         : wrong("ERR " + option + " should be greater than 0");
   }
 
-  /** The type that an argument names; null when it names none. */
+  /** Parses a client type argument; returns null if the type is unknown. */
   private static @Nullable Kind kind(Request request, int i) {
     return switch (Bytes.lower(request.text(i))) {
       case "normal" -> Kind.NORMAL;

@@ -58,7 +58,7 @@ public final class ConnectionCommands {
   private static final String WRONG_PASSWORD =
       "WRONGPASS invalid username-password pair or user is disabled.";
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(
         row(
@@ -165,7 +165,9 @@ public final class ConnectionCommands {
     }
   }
 
-  /** Begins a {@link NodeLogin}. */
+  /**
+   * Starts another node's challenge-response login ({@link NodeLogin}) by replying with a nonce.
+   */
   private void challenge(Request request, RespWriter out) {
     String address = request.text(2);
     Cluster own = cluster.get();
@@ -184,14 +186,18 @@ public final class ConnectionCommands {
     return request.worker().context().users();
   }
 
-  /** Makes a user the client's if the argument is its password, or the proof of a login. */
+  /**
+   * Logs the client in as the named user if the argument is that user's password, or a valid proof
+   * for a {@link NodeLogin}.
+   */
   private static boolean authenticate(
       Request request, String name, int password, @Nullable NodeLogin login) {
     Session session = request.session();
     Logins logins = request.worker().context().logins();
     if (session.isInTransaction()
         && !session.isInProcess()
-        && logins.delayMillis(session.ip(), name.equals(Users.NODE)) > 0) { // it cannot wait
+        // A transaction cannot wait out the login delay.
+        && logins.delayMillis(session.ip(), name.equals(Users.NODE)) > 0) {
       logins.countDelayed();
       throw new CommandError(
           "RATELIMIT too many failed logins from this address, retry outside a transaction");
@@ -212,7 +218,10 @@ public final class ConnectionCommands {
     return user != null;
   }
 
-  /** A transaction has been charged to the user who began it. */
+  /**
+   * Whether a login would switch to a different, rate-limited user. That is not allowed in a
+   * transaction, which has been charged to the user who began it.
+   */
   private static boolean isOtherLimitedUser(Request request, User user) {
     User current = request.session().account();
     return request.worker().context().rateLimiter().limits(user)

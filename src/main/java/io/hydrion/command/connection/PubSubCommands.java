@@ -27,7 +27,7 @@ public final class PubSubCommands {
     this.currentCluster = currentCluster;
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(
         row(
@@ -154,7 +154,8 @@ public final class PubSubCommands {
   }
 
   private void publish(Request request, PubSub.Kind kind, RespWriter out) {
-    request.budget().reserve(2L * request.byteCount()); // the message, in both protocols
+    // For the message encoded in both RESP2 and RESP3.
+    request.budget().reserve(2L * request.byteCount());
     byte[] channel = request.copy(1);
     ByteBuffer message = request.message(2);
     Cluster cluster = currentCluster.get();

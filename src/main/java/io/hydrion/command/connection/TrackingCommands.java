@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The subcommands of CLIENT for client-side caching. */
 final class TrackingCommands {
-  /** What an argument takes besides its bytes while prefixes are checked. */
+  /** The memory overhead per argument while tracking prefixes are validated. */
   private static final int ARGUMENT_BYTES = 64;
 
   private static final String TURN_OFF_FIRST =
@@ -42,7 +42,7 @@ final class TrackingCommands {
     this.context = context;
   }
 
-  /** Adds the rows to that of CLIENT. */
+  /** Adds the client-side caching subcommands to the definition of CLIENT. */
   void addTo(CommandDefinition client) {
     client
         .sub("CACHING", 3, "6.0.0", NOSCRIPT | LOADING | STALE, "mode=<YES | NO>")
@@ -130,7 +130,10 @@ final class TrackingCommands {
     out.ok();
   }
 
-  /** A limited user must not write into the connections of others, nor learn which there are. */
+  /**
+   * Looks up the client named by REDIRECT. A restricted user may only name its own connections, so
+   * that it can neither write to nor discover those of other users.
+   */
   private Session target(Session session, long id) {
     Session target = context.sessions().find(id);
     if (target == null
@@ -190,9 +193,13 @@ final class TrackingCommands {
     }
   }
 
-  /** The first of some prefixes that begins with another, or that the other begins with. */
+  /**
+   * Returns a tracking prefix from the set that overlaps with {@code prefix}, meaning that one
+   * starts with the other; or null.
+   */
   private static byte @Nullable [] overlap(NavigableSet<byte[]> all, byte[] prefix) {
-    // Only the empty one can overlap with others of the set.
+    // Within the set, only the empty prefix can overlap with others, so it is enough to check it
+    // and the two neighbors.
     for (byte[] other :
         Arrays.asList(all.floor(Bytes.EMPTY), all.floor(prefix), all.ceiling(prefix))) {
       if (other != null

@@ -18,7 +18,7 @@ public final class TransactionCommands {
     this.transactions = transactions;
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(
         row(

@@ -10,7 +10,7 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.function.LongConsumer;
 
-/** The members that a search has found, with their scores and distances. */
+/** The members that a geospatial search has found, with their scores and distances. */
 final class GeoHits {
   /*
    * Parallel arrays, so that a hit needs no object; the members are concatenated in one array. With
@@ -36,9 +36,9 @@ final class GeoHits {
   private int[] order = {};
 
   /**
-   * @param most how many to keep
-   * @param farthest whether to keep the farthest instead of the nearest
-   * @param memory reserves so many more bytes, or throws
+   * @param most the maximum number of hits to keep
+   * @param farthest whether to keep the farthest hits instead of the nearest
+   * @param memory reserves the given number of additional bytes, or throws
    */
   GeoHits(long most, boolean farthest, LongConsumer memory) {
     this.memory = memory;
@@ -46,7 +46,7 @@ final class GeoHits {
     this.farthest = farthest;
   }
 
-  /** How many there are. */
+  /** The number of hits kept. */
   int count() {
     return count;
   }
@@ -82,7 +82,7 @@ final class GeoHits {
   private void put(int i, ByteBuffer a, int off, int len, double score, double distance) {
     int at = used;
     if (i < count - 1 && lengths[i] >= len) {
-      at = offsets[i]; // replaces the worst one
+      at = offsets[i]; // reuse the bytes of the worst hit, which is being replaced
     } else {
       if (used > members.length - len) {
         growMembers(len);
@@ -116,9 +116,9 @@ final class GeoHits {
     turns = Arrays.copyOf(turns, size);
   }
 
-  // ---- the heap
+  // ---- the binary heap of hits
 
-  /** Whether an entry is dropped before another. */
+  /** Whether hit {@code i} ranks below hit {@code j}, and so would be dropped first. */
   private boolean isWorse(int i, int j) {
     if (distances[i] != distances[j]) {
       return isBetter(distances[j], distances[i]);

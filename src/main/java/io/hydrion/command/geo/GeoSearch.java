@@ -24,19 +24,19 @@ import org.jspecify.annotations.Nullable;
  * with the hits.
  */
 final class GeoSearch {
-  /** The command whose arguments are parsed. */
+  /** The geo search command variants, which differ in their argument syntax. */
   enum Form {
     /** GEORADIUS: a circle around a point, and STORE or STOREDIST. */
     POINT,
-    /** GEORADIUS_RO. */
+    /** GEORADIUS_RO: a circle around a point, without the STORE options. */
     POINT_ONLY_READ,
     /** GEORADIUSBYMEMBER: a circle around a member, and STORE or STOREDIST. */
     MEMBER,
-    /** GEORADIUSBYMEMBER_RO. */
+    /** GEORADIUSBYMEMBER_RO: a circle around a member, without the STORE options. */
     MEMBER_ONLY_READ,
-    /** GEOSEARCH. */
+    /** GEOSEARCH, which returns the hits. */
     SEARCH,
-    /** GEOSEARCHSTORE. */
+    /** GEOSEARCHSTORE, which stores the hits in a key. */
     SEARCH_STORE
   }
 
@@ -76,7 +76,7 @@ final class GeoSearch {
     this.form = form;
   }
 
-  /** Runs a command of a form. */
+  /** Parses and runs the given variant of a geo search command. */
   static void run(Request request, RespWriter out, Form form) {
     GeoSearch search = new GeoSearch(request, out, form);
     Entry entry = request.key(form == Form.SEARCH_STORE ? 2 : 1);
@@ -144,7 +144,7 @@ final class GeoSearch {
     return true;
   }
 
-  /** Parses an option with its arguments; returns how many there are. */
+  /** Parses one option, and returns the number of arguments that follow its keyword. */
   private int parseOption(int i, int rest) {
     if (request.is(i, "count") && rest >= 1) {
       count = request.integer(i + 1);
@@ -258,7 +258,7 @@ final class GeoSearch {
     return 1 + vertices.length;
   }
 
-  /** The number at an argument, or NaN. */
+  /** Parses an argument as a double; returns NaN if it is invalid. */
   static double number(Request request, int i) {
     return DoubleText.parse(request.bytes(i), request.offset(i), request.length(i));
   }
@@ -274,7 +274,7 @@ final class GeoSearch {
     }
   }
 
-  /** A number with six decimals. */
+  /** Formats a number with six decimal places. */
   private static String six(double x) {
     if (Double.isInfinite(x)) {
       return x < 0 ? "-inf" : "inf";
@@ -283,7 +283,7 @@ final class GeoSearch {
     return Math.copySign(1, x) < 0 ? "-" + digits : digits;
   }
 
-  /** The length in meters of the unit at an argument. */
+  /** Parses a distance unit argument, and returns the unit's length in meters. */
   static double unit(Request request, int i) {
     if (request.is(i, "m")) {
       return 1;

@@ -34,7 +34,7 @@ final class FieldOptions {
     }
   }
 
-  /** How a time is given. */
+  /** The form of an expiry time: relative or absolute, in seconds or milliseconds. */
   enum Unit {
     EX("ex"),
     PX("px"),
@@ -60,7 +60,7 @@ final class FieldOptions {
 
   private FieldOptions() {}
 
-  /** The time at an argument, in ms since the epoch. */
+  /** Parses an expiry time argument, and returns it in milliseconds since the epoch. */
   static long time(Request request, int i, Unit unit) {
     long time = request.integer(i);
     if (time < 0) {
@@ -88,7 +88,8 @@ final class FieldOptions {
   }
 
   /**
-   * The position of the first of the fields that end the command, after the word and their number.
+   * Validates {@code FIELDS numfields} at argument {@code i}, and returns the index of the first
+   * field.
    */
   static int fields(Request request, int i, String notPositive) {
     if (i + 1 >= request.argc()) {
@@ -115,7 +116,7 @@ final class FieldOptions {
 
   /** The options of HSETEX, between the key and the fields. */
   static final class OfSet {
-    /** How many of the options are about the key. */
+    /** The number of key-level conditions (NX or XX) among the options. */
     private int keyConditions;
 
     boolean onlyNewKey;
@@ -125,7 +126,7 @@ final class FieldOptions {
     boolean keeps;
     long at = Partition.NEVER;
 
-    /** The position of the time; 0: none. */
+    /** The argument index of the expiry time, or 0 if there is none. */
     int timeAt;
 
     int first;
@@ -188,10 +189,13 @@ final class FieldOptions {
       first = i + 2;
     }
 
-    /** Logs the command with a time since the epoch, and without what Redis does not know. */
+    /**
+     * Propagates HSETEX with an absolute PXAT time, and without NX and XX, which Redis does not
+     * support here.
+     */
     void logTo(Request request) {
       if (timeAt == 0 && keyConditions == 0) {
-        return; // it is logged as it is
+        return; // the command is propagated unchanged
       }
       Effects effect =
           request.effect(request.argc() - keyConditions).name(request).argument(request, 1);

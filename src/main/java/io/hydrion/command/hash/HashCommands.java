@@ -161,7 +161,7 @@ public final class HashCommands {
     request.db().expiredFields(entry, hash);
   }
 
-  /** Looks up the field at an argument; expired fields are not found. */
+  /** Looks up the hash field named by argument {@code i}, treating an expired field as missing. */
   static boolean findLive(Request request, HashValue hash, int i) {
     return hash.findLive(request.buffer(i), request.offset(i), request.length(i));
   }
@@ -179,7 +179,10 @@ public final class HashCommands {
     }
   }
 
-  /** Replies with the value of the field at an argument, or nil; returns whether it exists. */
+  /**
+   * Replies with the value of the field named by argument {@code i}, or nil. Returns whether the
+   * field exists.
+   */
   static boolean replyValue(Request request, RespWriter out, HashValue hash, int i) {
     if (!findLive(request, hash, i)) {
       out.nil();
@@ -286,7 +289,7 @@ public final class HashCommands {
     out.bulk(text);
   }
 
-  /** Expired fields count until they are removed, as in Redis. */
+  /** Implements HLEN. As in Redis, expired fields are counted until they are removed. */
   private static void length(Request request, RespWriter out) {
     Entry entry = request.key(1);
     if (!request.db().read(entry)) {
@@ -359,13 +362,16 @@ public final class HashCommands {
         request.db().changesField(i);
         written++;
       }
-    } finally { // memory may run out half-way
+    } finally { // record the fields already set, even if memory runs out
       request.db().changedFields(entry, hash, written, "hset", null);
     }
     return added;
   }
 
-  /** Sets the field at an argument to the value at another; returns whether the field is new. */
+  /**
+   * Sets a hash field, given the argument indexes of its name and value. Returns whether the field
+   * is new.
+   */
   static boolean put(Request request, HashValue hash, int field, int value, long expireAt) {
     return hash.put(
         request.buffer(field),

@@ -116,7 +116,7 @@ public final class HashExpiryCommands {
               .summary("Returns the remaining time to live of hash fields in seconds.")
               .run((request, out) -> replyTimes(request, out, request.now(), 1000)));
 
-  /** The replies for a field. */
+  /** The per-field reply codes of HEXPIRE and related commands. */
   private static final int FIELD_MISSING = -2;
 
   private static final int NO_EXPIRY = -1;
@@ -156,7 +156,7 @@ public final class HashExpiryCommands {
         deleted += result == DELETED ? 1 : 0;
         out.integer(result);
       }
-    } finally { // memory may run out half-way
+    } finally { // record the fields already changed, even if memory runs out
       String event = deleted > 0 ? "hdel" : "hexpire";
       request.db().changedFields(entry, hash, updated.count + deleted, event, null);
       if (updated.count > 0) {
@@ -166,7 +166,7 @@ public final class HashExpiryCommands {
     }
   }
 
-  /** The fields that a command has changed, for logging only these. */
+  /** Collects the hash fields that a command has changed, so that only those are propagated. */
   private static final class ChangedFields {
     private final Request request;
     private final @Nullable IntArrayList arguments;
@@ -186,13 +186,14 @@ public final class HashExpiryCommands {
     }
 
     /**
-     * Begins an effect on the key; the given number of arguments, including the key, must follow.
+     * Starts the command to propagate for this key. {@code more} is the number of its arguments
+     * before FIELDS, including the key.
      */
     Effects effect(String name, int more) {
       return request.effect(1 + more + 2 + count).word(name).argument(request, 1);
     }
 
-    /** Completes an effect with the fields. */
+    /** Appends {@code FIELDS}, the count and the changed fields to the propagated command. */
     void name(Effects effect) {
       effect.word("FIELDS").number(count);
       for (int k = 0; arguments != null && k < count; k++) {
@@ -206,7 +207,10 @@ public final class HashExpiryCommands {
     request.effect(3).word("HDEL").argument(request, 1).argument(request, field);
   }
 
-  /** Starts the reply for all fields; null when there is no hash and the reply is complete. */
+  /**
+   * Starts the array reply with one entry per field, and returns the hash. If the key is missing,
+   * completes the reply and returns null.
+   */
   private static @Nullable HashValue open(
       Request request, RespWriter out, Entry entry, boolean found, int first) {
     out.array(request.argc() - first);
@@ -219,7 +223,7 @@ public final class HashExpiryCommands {
     return null;
   }
 
-  /** Sets when the field at an argument expires, and returns the reply. */
+  /** Sets the expiry time of the field named by argument {@code i}, and returns its reply code. */
   private static int setExpiry(
       Request request, HashValue hash, int i, long at, FieldOptions.Condition condition) {
     if (!HashCommands.findLive(request, hash, i)) {
@@ -239,6 +243,8 @@ public final class HashExpiryCommands {
   }
 
   /**
+   * Replies with the TTL or expiry time of each field.
+   *
    * @param base the time to subtract, in ms since the epoch
    * @param unit the unit of the reply, in ms; fractions are rounded up
    */
@@ -259,7 +265,10 @@ public final class HashExpiryCommands {
     }
   }
 
-  /** As HashCommands.findLive, but does not remove an expired field. */
+  /**
+   * Whether the field exists and has not expired. Unlike {@link HashCommands#findLive}, this does
+   * not remove an expired field.
+   */
   private static boolean isLive(Request request, HashValue hash, int i) {
     return hash.find(request.buffer(i), request.offset(i), request.length(i)) && hash.isLive();
   }
@@ -286,7 +295,7 @@ public final class HashExpiryCommands {
           out.integer(DONE);
         }
       }
-    } finally { // memory may run out half-way
+    } finally { // record the fields already changed, even if memory runs out
       request.db().changedFields(entry, hash, persisted.count, "hpersist", null);
       if (persisted.count > 0) {
         persisted.name(persisted.effect("HPERSIST", 1));
@@ -321,7 +330,10 @@ public final class HashExpiryCommands {
     }
   }
 
-  /** As {@link #open}, for replies with values. */
+  /**
+   * Starts the array reply for the fields' values, and returns the hash. If the key is missing,
+   * replies with nils and returns null.
+   */
   private static @Nullable HashValue openValues(
       Request request, RespWriter out, Entry entry, boolean found, int first) {
     out.array(request.argc() - first);
@@ -332,7 +344,7 @@ public final class HashExpiryCommands {
         boolean isThere = hash.find(request.buffer(i), request.offset(i), request.length(i));
         bytes += RespWriter.bulkBytes(isThere ? hash.valueLength() : 0);
       }
-      out.expect(bytes); // too much if a field is named twice, but its client is charged for that
+      out.expect(bytes); // may overestimate if a field is repeated, but only this client is charged
       return hash;
     }
     for (int i = first; i < request.argc(); i++) {
@@ -371,7 +383,7 @@ public final class HashExpiryCommands {
           updated.add(i);
         }
       }
-    } finally { // memory may run out half-way
+    } finally { // record the fields already changed, even if memory runs out
       String event = deleted > 0 ? "hdel" : persists ? "hpersist" : "hexpire";
       request.db().changedFields(entry, hash, updated.count + deleted, event, null);
       if (updated.count > 0) {
@@ -416,7 +428,7 @@ public final class HashExpiryCommands {
         }
         written++;
       }
-    } finally { // memory may run out half-way
+    } finally { // record the fields already set, even if memory runs out
       request.db().changedFields(entry, hash, written, "hset", also);
     }
     if (!deletes) {

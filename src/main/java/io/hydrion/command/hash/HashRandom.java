@@ -12,18 +12,20 @@ import it.unimi.dsi.fastutil.longs.LongOpenHashSet;
 import java.nio.ByteBuffer;
 import java.util.random.RandomGenerator;
 
-/** HRANDFIELD. */
+/** Implements HRANDFIELD, which returns random fields of a hash. */
 final class HashRandom {
   /**
-   * A smaller part of a hash than one nth is drawn at random; a larger one is selected in a pass
-   * over all fields.
+   * If fewer than {@code 1/DRAWN_PART} of a hash's fields are requested, they are drawn at random.
+   * Otherwise they are selected in one pass over all fields.
    */
   private static final int DRAWN_PART = 3;
 
-  /** In hashes smaller than this, a pass over all fields is as fast as drawing. */
+  /**
+   * In hashes with fewer fields than this, one pass over all fields is as fast as random sampling.
+   */
   private static final int DRAWN_FROM = 64;
 
-  /** The memory for remembering a drawn field, in bytes. */
+  /** The bytes needed to remember one randomly drawn field, to avoid duplicates. */
   private static final int DRAWN_BYTES = 32;
 
   private HashRandom() {}
@@ -74,8 +76,8 @@ final class HashRandom {
   }
 
   /**
-   * Returns fields that may repeat. Stops when the client has been closed for the size of its
-   * reply.
+   * Replies with random fields that may repeat. Stops if the client is disconnected because the
+   * reply is too large.
    */
   private static void repeated(
       Request request, RespWriter out, HashValue hash, long count, boolean values) {

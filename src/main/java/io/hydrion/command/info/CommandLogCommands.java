@@ -14,7 +14,7 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandTrait;
 import java.util.List;
 
-/** COMMANDLOG, and SLOWLOG for the one of its logs that Redis has too. */
+/** The COMMANDLOG command, and SLOWLOG, which is Redis's interface to the log of slow commands. */
 public final class CommandLogCommands {
   private static final int SLOWLOG_DEFAULT = 10;
 
@@ -24,7 +24,7 @@ public final class CommandLogCommands {
     this.telemetry = telemetry;
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(commandlog(), slowlog());
   }
@@ -87,7 +87,7 @@ public final class CommandLogCommands {
     return telemetry.log(kind);
   }
 
-  /** The log that an argument names; null if none, after an error. */
+  /** Returns the command log that an argument names, or throws if there is no such log. */
   private CommandLog log(Request request, int i) {
     for (Kind kind : Kind.values()) {
       if (request.is(i, kind.label())) {

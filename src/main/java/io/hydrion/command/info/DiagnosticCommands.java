@@ -30,7 +30,7 @@ public final class DiagnosticCommands {
     this.sources = sources;
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(
         latency(),
@@ -223,7 +223,10 @@ public final class DiagnosticCommands {
     out.integer(forgotten);
   }
 
-  /** Replies at once; the memory goes back within seconds. */
+  /**
+   * Implements MEMORY PURGE. It replies immediately, and free memory is returned to the OS within
+   * seconds.
+   */
   private void memoryPurge(Request request, RespWriter out) {
     sources.reclaimer().purge();
     out.ok();

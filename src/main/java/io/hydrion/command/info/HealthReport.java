@@ -35,10 +35,13 @@ import java.util.stream.Stream;
 /** The reply of INFO.WARNINGS: what is wrong with this server now, and what to do about it. */
 final class HealthReport {
 
-  /** A replica acknowledges once a second. */
+  /**
+   * How long a replica may be silent before a warning is shown. Replicas normally acknowledge once
+   * a second.
+   */
   private static final long SILENT_MILLIS = 10_000;
 
-  /** How long a full sync after a divergence is reported. */
+  /** How long a warning is shown after diverged data forced a full sync. */
   private static final long RESYNCED_MILLIS = 3_600_000;
 
   private final List<HealthWarning> found = new ArrayList<>();
@@ -46,9 +49,9 @@ final class HealthReport {
   private final ServerContext context;
 
   /**
-   * Looks for problems.
+   * Runs all health checks.
    *
-   * @param isVisible the databases whose stores may be named
+   * @param isVisible selects the databases whose stores may be named in warnings
    */
   HealthReport(InfoSources sources, MetricHistory history, IntPredicate isVisible) {
     this.sources = sources;
@@ -214,7 +217,10 @@ final class HealthReport {
     }
   }
 
-  /** A server that is nearly full refuses commands only at times, or only large ones. */
+  /**
+   * Warns about OOM errors in the last minute. The history is needed because a nearly full server
+   * rejects commands only intermittently, or only large ones.
+   */
   private void refusals(MetricHistory history) {
     long count = history.oomErrors(context.clock().millis() - 60_000);
     if (count > 0) {

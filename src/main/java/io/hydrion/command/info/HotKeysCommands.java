@@ -29,7 +29,7 @@ public final class HotKeysCommands {
     this.telemetry = telemetry;
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     CommandDefinition container =
         row("HOTKEYS", -2, "server", "8.6.0", 0)
@@ -79,7 +79,8 @@ public final class HotKeysCommands {
     int net = 0;
     for (int i = 4; i < Math.min(rest, request.argc()); i++) {
       cpu += request.is(i, "cpu") ? 1 : 0;
-      net += request.is(i, "net") ? 1 : 0; // others are ignored: newer clients may name them
+      // Ignore unknown metrics, which newer clients may request.
+      net += request.is(i, "net") ? 1 : 0;
     }
     if (cpu > 1 || net > 1) {
       out.error("ERR METRICS " + (cpu > 1 ? "CPU" : "NET") + " defined more than once!");
@@ -125,7 +126,7 @@ public final class HotKeysCommands {
     return telemetry.hotKeys();
   }
 
-  /** Checks an argument that must be a number from 1 on, and replies with an error if it is not. */
+  /** Throws the given error unless the argument is an integer from 1 to {@code most}. */
   private static void requireWithin(Request request, int i, long most, String error) {
     boolean within = request.isLong(i) && request.longAt(i) >= 1 && request.longAt(i) <= most;
     if (!within) {

@@ -27,7 +27,7 @@ public final class InfoCommands {
     this.sources = sources;
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(
         row("INFO", -1, "server", "1.0.0", LOADING | STALE, "[section [section ...]]")
@@ -86,7 +86,7 @@ public final class InfoCommands {
     out.verbatim("txt", Bytes.of(info.text.toString()));
   }
 
-  /** The reply, with one character per byte. */
+  /** Builds the text of an INFO reply, with one character per byte. */
   private static final class InfoText implements MetricSink {
     final StringBuilder text = new StringBuilder(8192);
 

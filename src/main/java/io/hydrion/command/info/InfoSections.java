@@ -103,7 +103,7 @@ public final class InfoSections {
     totals = context.telemetry().counters().totals();
   }
 
-  /** Reports everything that INFO everything shows. */
+  /** Reports all metrics that {@code INFO everything} shows, plus the cluster's health. */
   public static void reportAll(InfoSources sources, IntPredicate isVisible, MetricSink out) {
     InfoSections sections = new InfoSections(sources, isVisible, out);
     sections.report(List.of("all"));
@@ -160,7 +160,10 @@ public final class InfoSections {
         .info(out);
   }
 
-  /** Only for Prometheus: INFO's section on the cluster is that of Redis. */
+  /**
+   * Reports the cluster health metrics, for Prometheus only. INFO's cluster section stays the same
+   * as in Redis.
+   */
   private void clusterHealth() {
     Cluster cluster = sources.cluster().get();
     if (cluster != null) {
@@ -284,7 +287,8 @@ public final class InfoSections {
       String serialField, Metric expiry, @Nullable X509Certificate certificate) {
     if (certificate == null) {
       out.field(serialField, "none");
-      out.field(expiry.field(), 0); // as a sample, this would set off alerts
+      // INFO only: a Prometheus sample of 0 would trigger expiry alerts.
+      out.field(expiry.field(), 0);
       return;
     }
     String serial = Bytes.upper(certificate.getSerialNumber().toString(16));
@@ -488,7 +492,7 @@ public final class InfoSections {
     out.put(Metric.AOF_LAST_COW_SIZE, rewrites.bytesBeforeChanges());
   }
 
-  /** The sizes of the log, which are 0 until it has been started. */
+  /** Reports the append log's sizes, which are 0 until it has been started. */
   private void logSizes(@Nullable AppendLog log) {
     out.put(Metric.AOF_CURRENT_SIZE, log == null ? 0 : log.directory().size());
     out.put(Metric.AOF_BASE_SIZE, log == null ? 0 : log.directory().baseSize());
@@ -591,7 +595,7 @@ public final class InfoSections {
     out.status(Metric.AUDIT_LAST_WRITE_STATUS, audit.isWritable());
   }
 
-  /** Figures for finding faults, which only INFO debug shows. */
+  /** Reports the troubleshooting metrics that only {@code INFO debug} shows. */
   private void debug() {
     AppendLog log = sources.persistence().durability().log();
     out.field("eventloop_duration_aof_sum", log == null ? 0 : log.writingNanos() / 1000);
@@ -708,7 +712,7 @@ public final class InfoSections {
     }
   }
 
-  /** How many values there are of each size, by type. */
+  /** Reports the distribution of value sizes for each type. */
   private void keySizes() {
     for (int db = 0; db < context.keyspace().databases(); db++) {
       if (!isVisible.test(db)) {

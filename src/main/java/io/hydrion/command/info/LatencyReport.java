@@ -73,7 +73,9 @@ final class LatencyReport {
     };
   }
 
-  /** The events that have had a delay in the last minutes. */
+  /**
+   * Returns a warning for each latency monitor event that has had a spike in the last five minutes.
+   */
   static List<HealthWarning> warnings(ServerContext context) {
     List<HealthWarning> found = new ArrayList<>();
     long now = context.clock().millis() / 1000;

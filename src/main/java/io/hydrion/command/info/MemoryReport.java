@@ -25,14 +25,14 @@ import java.util.function.IntPredicate;
 
 /** The replies of MEMORY STATS, DOCTOR and MALLOC-STATS. */
 public final class MemoryReport {
-  /** Below this size, ratios are meaningless. */
+  /** Below this amount of memory, the ratios that MEMORY DOCTOR checks are meaningless. */
   private static final long SMALL_BYTES = 5 << 20;
 
   private static final long BIG_BUFFER_BYTES = 200 * 1024;
 
   private static final long NOTABLE_BYTES = 32 << 20;
 
-  /** What the JVM itself may take without being worth a remark. */
+  /** The JVM overhead that MEMORY DOCTOR tolerates without a warning. */
   private static final long PROCESS_BYTES = 384 << 20;
 
   private static final long RECENT_MILLIS = 300_000;
@@ -67,10 +67,11 @@ public final class MemoryReport {
       out.bulk("db." + db);
       out.map(2);
       number(out, "overhead.hashtable.main", keyspace.indexBytes(db));
-      number(out, "overhead.hashtable.expires", 0); // counted with the other table
+      number(out, "overhead.hashtable.expires", 0); // included in overhead.hashtable.main
     }
     number(out, "overhead.db.hashtable.lut", keyspace.indexBytes());
-    number(out, "overhead.db.hashtable.rehashing", 0); // our tables grow page by page
+    // Our hash tables grow page by page, without a second table.
+    number(out, "overhead.db.hashtable.rehashing", 0);
     number(out, "overhead.total", memory.overhead());
     number(out, "db.dict.rehashing.count", 0);
     number(out, "keys.count", memory.keys());
@@ -142,7 +143,7 @@ public final class MemoryReport {
                   ? "Defragmentation is under way."
                   : "A snapshot may hold old values, or a script may hold up defragmentation."));
     }
-    // In an embedded server, the process is the host's.
+    // Skip the RSS check in an embedded server, where the process belongs to the host application.
     if (HeapTrimmer.isRunning() && memory.rss() > 2 * memory.resident() + PROCESS_BYTES) {
       findings.add(
           warning(

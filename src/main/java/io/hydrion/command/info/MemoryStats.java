@@ -7,16 +7,16 @@ import io.hydrion.util.io.ProcessStats;
 import java.util.Locale;
 
 /**
- * Memory use at one moment, in bytes.
+ * A snapshot of memory use, in bytes.
  *
- * @param used all parts of the budget
- * @param peak the most that {@code used} has been
- * @param clients clients and their buffers
- * @param tables the tables that lead to the records
- * @param others all parts but the keys
- * @param active {@code used} with the free space in slabs
- * @param resident the same with the empty slabs
- * @param rss what the process has taken from the system
+ * @param used the total over all parts of the memory budget
+ * @param peak the highest value of {@code used} so far
+ * @param clients the memory of clients and their buffers
+ * @param tables the hash tables that index the keys
+ * @param others everything except the keys
+ * @param active {@code used} plus the free space in partly used slabs
+ * @param resident {@code active} plus the empty slabs
+ * @param rss the resident set size of the process
  */
 record MemoryStats(
     long used,
@@ -28,7 +28,7 @@ record MemoryStats(
     long resident,
     long rss,
     long keys) {
-  /** What an empty server takes, which is no fragmentation. */
+  /** The RSS of an empty server, which is not counted as fragmentation. */
   private static final long EMPTY_PROCESS = 128L << 20;
 
   static MemoryStats of(InfoSources sources) {
@@ -41,7 +41,8 @@ record MemoryStats(
     budget.refresh();
     long used = budget.used();
     long others = Math.max(0, used - budget.bytes(Part.KEYS));
-    long objects = keyspace.slabs().objectBytes() - budget.bytes(Part.INDEXES); // among the others
+    // Indexes are already counted in "others".
+    long objects = keyspace.slabs().objectBytes() - budget.bytes(Part.INDEXES);
     return new MemoryStats(
         used,
         Math.max(used, sources.metrics().peakMemory()),
@@ -54,7 +55,7 @@ record MemoryStats(
         keys);
   }
 
-  /** Everything except data: tables and buffers. */
+  /** The memory used for everything except data: hash tables and buffers. */
   long overhead() {
     return tables + others;
   }
@@ -95,7 +96,7 @@ record MemoryStats(
     return ratio(a, b) * 100;
   }
 
-  /** A human-readable number of bytes: two decimals and a letter. */
+  /** Formats a byte count with two decimals and a unit letter, such as {@code 1.50M}. */
   static String human(long bytes) {
     if (bytes < 1024) {
       return bytes + "B";
@@ -109,7 +110,7 @@ record MemoryStats(
     return String.format(Locale.ROOT, "%.2f%c", value, "KMGTP".charAt(unit));
   }
 
-  /** A power of two such as 512 or 4K; 0 for a negative exponent. */
+  /** Formats 2 to the given power, such as 512 or 4K. Returns "0" for a negative exponent. */
   static String powerOfTwo(int exponent) {
     if (exponent < 10) {
       return exponent < 0 ? "0" : Integer.toString(1 << exponent);

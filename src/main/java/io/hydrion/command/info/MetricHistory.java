@@ -16,22 +16,30 @@ import java.util.Deque;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** The main figures of the last hour, for INFO.HISTORY (decision 165). Thread-safe. */
+/** Samples of the main metrics over the last hour, for INFO.HISTORY. Thread-safe. */
 public final class MetricHistory {
   public static final int PERIOD_MILLIS = 2000;
 
   private static final int SAMPLES_MAX = 3_600_000 / PERIOD_MILLIS;
 
-  /** Stands for a figure that a sample does not have. */
+  /** Marks a metric that is missing from a sample. */
   private static final long NONE = -1;
 
-  /** The figures of a sample. In lower case, a constant is the name in the reply. */
+  /**
+   * The metrics in a sample. Each constant's lower-case name is its name in the INFO.HISTORY reply.
+   */
   private enum Column {
     TIME,
     MILLIS,
-    /** All but those of {@link #MONITORING}, which are not in the latencies either. */
+    /**
+     * The number of commands, excluding {@link #MONITORING} commands, which the latency percentiles
+     * also exclude.
+     */
     COMMANDS,
-    /** The commands with {@link CommandTrait#MONITORING}, whoever has sent them. */
+    /**
+     * The number of monitoring commands, such as INFO, from any client; see {@link
+     * CommandTrait#MONITORING}.
+     */
     MONITORING,
     HITS,
     MISSES,
@@ -56,7 +64,7 @@ public final class MetricHistory {
     LAG_BYTES
   }
 
-  /** A number for each column. */
+  /** One point of the metrics history, with a value for each {@link Column}. */
   private static final class Sample {
     private final long[] values = new long[Column.values().length];
 
@@ -72,7 +80,7 @@ public final class MetricHistory {
   private final InfoSources sources;
   private final Deque<Sample> samples = new ArrayDeque<>();
 
-  /** What the counters were at the last sample. */
+  /** The values of the cumulative counters at the previous sample. */
   private final Sample counters = new Sample();
 
   private LatencyHistogram latencies = LatencyHistogram.EMPTY;
@@ -101,7 +109,7 @@ public final class MetricHistory {
     memory(sample, context.budget());
     sample.set(Column.LAG_BYTES, lag());
     while (!samples.isEmpty() && samples.getLast().get(Column.TIME) >= now) {
-      samples.removeLast(); // the clock has been set back
+      samples.removeLast(); // drop future samples after the clock was set back
     }
     if (samples.size() == SAMPLES_MAX) {
       samples.removeFirst();
@@ -109,13 +117,16 @@ public final class MetricHistory {
     samples.addLast(sample);
   }
 
-  /** Forgets what has happened so far. */
+  /** Discards the metrics history, so that the next sample covers only new activity. */
   public synchronized void clear() {
     sample();
     samples.clear();
   }
 
-  /** Notes by how much a counter has grown. One that has shrunk has been reset. */
+  /**
+   * Records a counter's increase since the last sample. A decrease means that the counter was
+   * reset.
+   */
   private void count(Sample sample, Column column, long total) {
     long before = counters.get(column);
     sample.set(column, total < before ? total : total - before);
@@ -176,12 +187,12 @@ public final class MetricHistory {
     return samples.stream().filter(sample -> sample.get(Column.TIME) > millis).toList();
   }
 
-  /** The OOM errors in the samples that are later than a time. */
+  /** Returns the number of OOM errors in the samples after the given time. */
   long oomErrors(long sinceMillis) {
     return after(sinceMillis).stream().mapToLong(sample -> sample.get(Column.OOM_ERRORS)).sum();
   }
 
-  /** Writes the samples that are later than a time, by column. */
+  /** Writes the samples after the given time, as one array per metric. */
   public void writeTo(RespWriter out, long sinceMillis) {
     List<Sample> shown = after(sinceMillis);
     out.map(Column.values().length);

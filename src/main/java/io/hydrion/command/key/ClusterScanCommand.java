@@ -34,7 +34,7 @@ public final class ClusterScanCommand {
   private static final int CURSOR_LENGTH_MAX = 128;
   private static final String START_AND_END = "0";
 
-  /** The most slots that one call looks at. */
+  /** The maximum number of slots that one CLUSTERSCAN call examines. */
   private static final int SLOTS_MAX = 1024;
 
   /** For each slot, a number whose digits hash to it. Computed at the first use. */
@@ -62,7 +62,7 @@ public final class ClusterScanCommand {
     this.currentCluster = currentCluster;
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(
         CommandDefinition.row("CLUSTERSCAN", -2, "cluster", "9.1.0", CommandFlags.READONLY)
@@ -102,7 +102,7 @@ public final class ClusterScanCommand {
     filter.found().writeTo(out);
   }
 
-  /** Continues at the request's cursor, and returns the next one. */
+  /** Continues CLUSTERSCAN at the request's cursor, and returns the next cursor. */
   private static String scan(
       Request request, Cluster cluster, ScanOptions options, KeyFilter filter) {
     Matcher cursor = CURSOR.matcher(request.length(1) > CURSOR_LENGTH_MAX ? "" : request.text(1));
@@ -127,7 +127,8 @@ public final class ClusterScanCommand {
     if (filter.isFull()) {
       throw new CommandError(NoMemoryException.WORK_ERROR);
     } else if (end == slot || endOfLocalSlots(cluster.view(), keyspace, slot, end) != end) {
-      throw new CommandError(KeyWalk.MOVING); // keys may have left before the scan reached them
+      // Keys may have migrated away before the scan reached them.
+      throw new CommandError(KeyWalk.MOVING);
     }
     return next == 0
         ? startOf(end, last)

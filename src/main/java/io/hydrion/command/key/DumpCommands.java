@@ -50,14 +50,15 @@ public final class DumpCommands {
               .summary("Creates a key from a value serialized by DUMP.")
               .run(DumpCommands::restore),
           restores("RESTORE-ASKING", "server", "3.0.0", WRITE | DENYOOM | ASKING)
-              .trait(CommandTrait.BINDS_CONNECTION) // or MIGRATE would get its own key back
+              // Never forwarded, or the key would return to MIGRATE's source.
+              .trait(CommandTrait.BINDS_CONNECTION)
               .summary("Works like RESTORE while a cluster moves keys.")
               .syscmd()
               .run(DumpCommands::restore));
 
   /*
-   * A payload: the value's type and the value as in an RDB file, the RDB version (2 bytes), the
-   * CRC-64 of everything before it (8).
+   * A DUMP payload consists of the value's type and the value as in an RDB file, the RDB version (2
+   * bytes), the CRC-64 of everything before it (8).
    */
   private static final int FOOT_BYTES = 10;
 
@@ -91,7 +92,10 @@ public final class DumpCommands {
     out.bulk(payload.array(), 0, payload.size());
   }
 
-  /** The payload of a key that has just been looked up, with its links to other keys. */
+  /**
+   * Serializes a key that has just been looked up as a DUMP payload, including its links to other
+   * keys, such as time series rules.
+   */
   static RdbOutput payload(Request request, Entry entry) {
     return payload(request, entry, true);
   }
@@ -117,7 +121,7 @@ public final class DumpCommands {
     return Bytes.getLong(payload.array(), payload.size() - 8);
   }
 
-  /** The options of RESTORE; {@code error} is null when they are valid. */
+  /** The parsed options of RESTORE; {@code error} is empty if they are valid. */
   private static final class Options {
     boolean replaces;
     boolean isAbsolute;

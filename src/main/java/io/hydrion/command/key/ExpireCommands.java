@@ -84,7 +84,7 @@ public final class ExpireCommands {
   private static final int GT = 4;
   private static final int LT = 8;
 
-  /** The latest possible expiry; the next value means never. */
+  /** The latest possible expiry time. The next higher value means that the key never expires. */
   private static final long LAST = Partition.NEVER - 1;
 
   private static final long KEY_MISSING = -2;
@@ -97,6 +97,8 @@ public final class ExpireCommands {
   }
 
   /**
+   * Implements EXPIRE and its variants.
+   *
    * @param unit the unit of the argument, in ms
    * @param base the time to which the argument is added, in ms since the epoch
    */
@@ -127,7 +129,7 @@ public final class ExpireCommands {
     out.integer(1);
   }
 
-  /** The options as bits. */
+  /** Parses the NX, XX, GT and LT options into a bit mask. */
   private static int options(Request request) {
     int options = 0;
     for (int i = 3; i < request.argc(); i++) {
@@ -152,7 +154,10 @@ public final class ExpireCommands {
     return options;
   }
 
-  /** For comparisons, a key without an expiry expires later than any other. */
+  /**
+   * Whether NX, XX, GT or LT allow the new expiry time. A key without a TTL counts as expiring
+   * later than any other.
+   */
   private static boolean allows(int options, Entry entry, long at) {
     if (options == 0) {
       return true;

@@ -30,7 +30,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Commands for keys of any type: existence, names, other databases. */
+/** Commands for keys of any type, such as DEL, EXISTS, RENAME, COPY and MOVE. */
 public final class GenericCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
@@ -129,7 +129,8 @@ public final class GenericCommands {
     boolean isFree = !db.write(copy) || replace;
     if (isFree) {
       if (from == to) {
-        reread(db, source); // the other lookup may have removed an expired key
+        // Looking up the destination may have expired a key and moved the source.
+        reread(db, source);
       }
       ValueType old = Database.typeOf(copy);
       long expireAt = source.expireAt();
@@ -150,7 +151,10 @@ public final class GenericCommands {
     out.integer(isFree ? 1 : 0);
   }
 
-  /** The value, if its copy is to be logged as RESTORE; the log's memory is then reserved. */
+  /**
+   * Returns the DUMP payload if COPY must be propagated as RESTORE, and reserves memory for
+   * propagating it. Otherwise returns null.
+   */
   private static @Nullable RdbOutput payloadForLog(Request request, Entry source) {
     Effects effects = request.worker().effects();
     if (!effects.isKept()
@@ -168,8 +172,8 @@ public final class GenericCommands {
   }
 
   /**
-   * Checks that keys may pass from one database to another. The log could not be replayed if only
-   * one of them were in it.
+   * Checks that keys may be moved or copied between two databases. Both or neither must be
+   * persisted, or the append log could not be replayed.
    */
   public static void requireCompatible(Request request, int from, int to) {
     Stores stores = request.keyspace().stores();
@@ -179,7 +183,10 @@ public final class GenericCommands {
     stores.share(from, to);
   }
 
-  /** As above, for one key, which a full store takes only if it can evict. */
+  /**
+   * Checks that a key may be moved or copied to the target database. Besides being compatible, a
+   * full target store must be able to evict.
+   */
   private static void requireTarget(Request request, int from, int to) {
     requireCompatible(request, from, to);
     NamedStore target = request.keyspace().stores().of(to);
@@ -199,7 +206,7 @@ public final class GenericCommands {
     return request.settings().isSharded() && request.keyspace().stores().isSingle();
   }
 
-  /** The database that an argument names, by its number or as a store. */
+  /** Parses an argument as a database number or a store name, and returns the database number. */
   public static int databaseAt(Request request, int i) {
     NamedStore store =
         !request.isLong(i) ? request.keyspace().stores().find(request.text(i, NAME_MAX)) : null;
@@ -257,7 +264,10 @@ public final class GenericCommands {
     out.integer(found);
   }
 
-  /** A key has the same slot, and so the same shard, in every database: one lock is enough. */
+  /**
+   * Implements MOVE. One lock is enough, because a key has the same slot, and so the same shard, in
+   * every database.
+   */
   private static void move(Request request, RespWriter out) {
     if (isClusterOfOneDatabase(request)) {
       throw new CommandError("ERR MOVE is not allowed in cluster mode");
@@ -314,8 +324,8 @@ public final class GenericCommands {
   }
 
   /**
-   * The record is moved before the old name is deleted, so that nothing is lost when memory is
-   * short.
+   * Renames a key. The value is stored under the new name before the old name is deleted, so that
+   * running out of memory loses nothing.
    */
   private static void rename(Request request, Entry renamed) {
     Database db = request.db();
@@ -325,7 +335,7 @@ public final class GenericCommands {
     Map<ByteKey, ObjectValue> partners = Map.of();
     if (value != null && !value.links().isEmpty()) {
       partners = partners(request, value);
-      db.write(renamed); // those lookups may have moved both records
+      db.write(renamed); // looking up the linked keys may have moved both records
       reread(db, source);
     }
     ValueType old = Database.typeOf(renamed);
@@ -339,7 +349,10 @@ public final class GenericCommands {
     db.signalOverwritten(renamed, old);
   }
 
-  /** The values that link back to one that is being renamed, unless it replaces them. */
+  /**
+   * Returns the values that link back to the key being renamed, such as a time series' compactions,
+   * except for a value that the rename overwrites.
+   */
   private static Map<ByteKey, ObjectValue> partners(Request request, ObjectValue value) {
     ByteKey from = new ByteKey(request.copy(1));
     ByteKey to = new ByteKey(request.copy(2));
@@ -356,7 +369,7 @@ public final class GenericCommands {
     return partners;
   }
 
-  /** Tells the partners of a value its new name, and removes its other links. */
+  /** Updates the back links to a renamed value, and removes its links that are not mutual. */
   private static void relink(
       Request request, ObjectValue value, Map<ByteKey, ObjectValue> partners) {
     for (ByteKey name : value.links()) {

@@ -14,7 +14,10 @@ import java.util.List;
 
 /** Selects the keys of a scan that match a pattern, have a type and have not expired. */
 final class KeyFilter implements PartitionScanner.Visitor {
-  /** Names are copied to be removed, logged and announced. Active expiry finds the others. */
+  /**
+   * The limit on the total size of expired key names that one scan copies in order to delete them.
+   * Active expiry removes the remaining keys.
+   */
   private static final int EXPIRED_BYTES_MAX = 1 << 20;
 
   private final Database db;

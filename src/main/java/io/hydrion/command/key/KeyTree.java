@@ -15,30 +15,39 @@ import java.util.PriorityQueue;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
-/** One page of KEYS.TREE: adds up keys by the part of their names that follows a prefix. */
+/**
+ * Builds one page of KEYS.TREE, grouping key counts and sizes by the name segment that follows a
+ * prefix.
+ */
 final class KeyTree extends KeyWalk.Reader {
-  /** Only so many bytes of a name are searched for a delimiter, sorted by, and returned. */
+  /**
+   * Only this many leading bytes of a key name are searched for a delimiter, used for sorting, and
+   * returned.
+   */
   static final int NAME_MAX = 1024;
 
-  /** A page ends once its prefixes take this much memory. */
+  /** A KEYS.TREE page ends once its prefixes use this much memory. */
   private static final int PREFIXES_BYTES_MAX = 1 << 20;
 
-  /** What a prefix takes besides its name. */
+  /** The memory overhead per prefix, excluding its name. */
   private static final int PREFIX_BYTES = 112;
 
-  /** Without pauses, an event loop that wakes up on the same core waits for a whole time slice. */
+  /**
+   * The number of scan steps between short sleeps. Without them, an event loop that wakes up on the
+   * same core would wait for a whole OS time slice.
+   */
   private static final int STEPS_A_PAUSE = 4;
 
   private static final long PAUSE_NANOS = 50_000;
 
-  /** The order of leaves. */
+  /** The sort order of the individual keys (leaves) in a KEYS.TREE reply. */
   enum Order {
     NAME,
     BYTES,
     TTL
   }
 
-  /** What a client asks for. */
+  /** The parsed options of KEYS.TREE. */
   static final class Options {
     byte[] prefix = Bytes.EMPTY;
     byte[] delimiter = {':'};
@@ -47,7 +56,10 @@ final class KeyTree extends KeyWalk.Reader {
     int limit = 100;
   }
 
-  /** A name, and the keys that it stands for. As a probe it points into a record. */
+  /**
+   * A prefix or a single key, with its key count and size. When used as a lookup probe, it refers
+   * to the current key's name instead of owning a copy.
+   */
   private static final class Item {
     byte[] name = Bytes.EMPTY;
     int from;
@@ -56,7 +68,7 @@ final class KeyTree extends KeyWalk.Reader {
     long keys;
     long bytes;
 
-    // Of a leaf.
+    // The following fields are set only for a single key (a leaf).
     String type = "";
     long expireAt;
     long ttl;
@@ -102,7 +114,7 @@ final class KeyTree extends KeyWalk.Reader {
   private final Map<Item, Item> prefixes = new HashMap<>();
   private final Comparator<Item> leafOrder;
 
-  /** The first leaves; its head is the last of them. */
+  /** The top-ranked individual keys so far, in a heap whose head is the lowest-ranked of them. */
   private final PriorityQueue<Item> leaves;
 
   private long prefixesBytes;
@@ -151,7 +163,10 @@ final class KeyTree extends KeyWalk.Reader {
     return part.length <= probe.to - at && Bytes.equal(probe.name, at, part, 0, part.length);
   }
 
-  /** Where the first delimiter after the prefix ends; -1: there is none. */
+  /**
+   * Returns the offset just past the first delimiter after the prefix in the current key name, or
+   * -1 if there is none.
+   */
   private int afterDelimiter() {
     byte[] delimiter = options.delimiter;
     for (int at = probe.from + options.prefix.length; delimiter.length > 0 && at < probe.to; at++) {

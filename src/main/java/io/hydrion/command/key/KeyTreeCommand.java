@@ -23,26 +23,29 @@ import java.util.concurrent.Semaphore;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** KEYS.TREE: counts and sizes of keys by prefix, a page at a time (decision 165). */
+/** KEYS.TREE: reports key counts and sizes by prefix, one page at a time. */
 public final class KeyTreeCommand {
   private static final int LIMIT_MAX = 1000;
   private static final int COUNT_DEFAULT = 50_000;
   private static final int COUNT_MAX = 1_000_000;
   private static final int DELIMITER_MAX = 16;
 
-  /** A key comes with about one bucket. */
+  /** The units of scan work per key: one for the key, and about one for its bucket. */
   private static final int WORK_A_KEY = 2;
 
   private final Supplier<@Nullable Cluster> currentCluster;
 
-  /** One page at a time: however many clients ask, they take one core and one page's memory. */
+  /**
+   * Allows one KEYS.TREE call at a time, so that any number of clients use at most one core and one
+   * page's memory.
+   */
   private final Semaphore turn = new Semaphore(1, true);
 
   public KeyTreeCommand(Supplier<@Nullable Cluster> currentCluster) {
     this.currentCluster = currentCluster;
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(
         row("KEYS.TREE", -2, "generic", "1.0.0", READONLY | NOSCRIPT | NO_MULTI | SKIP_SLOWLOG)
@@ -122,7 +125,7 @@ public final class KeyTreeCommand {
         .orElseThrow(() -> new CommandError("ERR SORTBY must be NAME, BYTES or TTL"));
   }
 
-  /** One call. It belongs to the thread that its client waits for. */
+  /** The state of one KEYS.TREE call. Confined to the background thread that runs it. */
   private final class Page {
     private final KeyWalk walk;
     private final KeyTree tree;

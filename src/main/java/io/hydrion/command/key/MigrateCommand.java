@@ -26,7 +26,7 @@ public final class MigrateCommand {
     this.currentNetwork = currentNetwork;
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(
         row("MIGRATE", -6, "generic", "2.6.0", WRITE)
@@ -119,7 +119,7 @@ public final class MigrateCommand {
     new Migration(sessions, currentNetwork, request, options, keys).proceed(request, out);
   }
 
-  /** The positions of those arguments whose keys exist. */
+  /** Returns the argument indexes of the keys that exist. */
   private static int[] present(Request request, int first, int end) {
     int[] keys = new int[end - first];
     int n = 0;

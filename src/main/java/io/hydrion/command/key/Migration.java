@@ -20,7 +20,7 @@ import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** The keys of one MIGRATE being moved to another server. Used by one thread at a time. */
+/** Transfers the keys of one MIGRATE command to another server. Used by one thread at a time. */
 public final class Migration {
   /*
    * Redis blocks all clients while MIGRATE talks to the other server; here only its own client
@@ -55,7 +55,7 @@ public final class Migration {
     final int size;
     final long sum;
 
-    /** Null when the key has been deleted, or the payload sent. */
+    /** The key's DUMP payload; null if the key has been deleted or the payload has been sent. */
     @Nullable RdbOutput payload;
 
     boolean accepted;
@@ -71,7 +71,9 @@ public final class Migration {
       sum = payload == null ? 0 : DumpCommands.sum(payload);
     }
 
-    /** Whether this payload was sent: compares length and 64-bit checksum. */
+    /**
+     * Whether another payload equals the one that was sent, judged by length and 64-bit checksum.
+     */
     boolean isSame(RdbOutput other) {
       return size == other.size() && sum == DumpCommands.sum(other);
     }
@@ -81,16 +83,16 @@ public final class Migration {
   private final Supplier<Network> currentNetwork;
   private final Options options;
 
-  /** Whether the target may not have the slot yet. */
+  /** Whether this server is in a sharded cluster, where the target may not own the slot yet. */
   private final boolean isClustered;
 
-  /** The database of the keys. */
+  /** The source database of the migrating keys. */
   private final int database;
 
-  /** The positions of keys that have not been sent yet. */
+  /** The argument indexes of the keys that have not been sent yet. */
   private final Deque<Integer> waiting = new ArrayDeque<>();
 
-  /** The positions of keys that must be sent again. */
+  /** The argument indexes of the keys that changed in transit and must be sent again. */
   private final Deque<Integer> changed = new ArrayDeque<>();
 
   private final List<Payload> batch = new ArrayList<>();
@@ -102,13 +104,13 @@ public final class Migration {
   private String clientAddress = "";
   private String serverAddress = "";
 
-  /** Whether source and target are the same. */
+  /** Whether MIGRATE's target turns out to be its own source. */
   private boolean staysHere;
 
-  /** Nothing more can be sent. */
+  /** Whether the connection to the target has failed, so that nothing more can be sent. */
   private boolean broken;
 
-  /** Whether an exchange without locks is due. */
+  /** Whether the current batch is waiting to be sent in the background, without locks. */
   private boolean awaits;
 
   private String targetError = "";
@@ -130,7 +132,10 @@ public final class Migration {
     }
   }
 
-  /** Continues as far as possible, under the keys' locks; replies when everything is done. */
+  /**
+   * Advances the MIGRATE as far as possible under the keys' locks, and replies once all keys are
+   * done.
+   */
   void proceed(Request request, RespWriter out) {
     try {
       settle(request);
@@ -164,7 +169,7 @@ public final class Migration {
     }
   }
 
-  /** Fills the batch with what to send next. */
+  /** Fills the next batch, starting with keys that must be resent. */
   private void gather(Request request) {
     batch.clear();
     if (broken) {
@@ -189,7 +194,10 @@ public final class Migration {
     }
   }
 
-  /** Handles the keys that the target has accepted. */
+  /**
+   * Deletes the keys that the target has accepted, or queues them for resending if they have
+   * changed meanwhile.
+   */
   private void settle(Request request) {
     if (options.copies()) {
       return;
@@ -262,7 +270,7 @@ public final class Migration {
       }
       ended = true;
     } catch (ConnectException e) {
-      ownError = WRITING; // Redis notices only now that it has been refused
+      ownError = WRITING; // Redis reports a refused connection as a write error
       broken = true;
     } catch (IOException e) {
       ownError = trouble;
@@ -332,7 +340,7 @@ public final class Migration {
     to.word(parcel.key);
     to.word(Long.toString(parcel.ttl));
     to.word(payload.array(), payload.size());
-    parcel.payload = null; // it may be large
+    parcel.payload = null; // release the possibly large payload
     if (replaces) {
       to.word("REPLACE");
     }
@@ -341,7 +349,7 @@ public final class Migration {
   /**
    * Whether a reply has the expected type and is not an error; the first error is kept.
    *
-   * @throws IOException when it is neither, so that the target is no such server
+   * @throws IOException when it is neither, which means that the target is not a Redis server
    */
   private boolean isAccepted(String line, char type) throws IOException {
     char first = line.isEmpty() ? 0 : line.charAt(0);

@@ -118,7 +118,10 @@ public final class ObjectCommands {
     }
   }
 
-  /** Replies a figure, unless the policy does not track it. */
+  /**
+   * Replies with an idle time or access frequency, or with the given error if the eviction policy
+   * does not track it.
+   */
   private static void reply(RespWriter out, long figure, String otherwise) {
     if (figure < 0) {
       out.error(otherwise);
@@ -136,7 +139,10 @@ public final class ObjectCommands {
     }
   }
 
-  /** Records are never shared; the replies are those of Redis, which shares small integers. */
+  /**
+   * Implements OBJECT REFCOUNT. Hydrion never shares values, but replies like Redis, which shares
+   * small integers.
+   */
   private static void referenceCount(Request request, RespWriter out) {
     Entry entry = request.key(2);
     if (!request.db().inspect(entry)) {
@@ -147,7 +153,10 @@ public final class ObjectCommands {
     }
   }
 
-  /** With an LRU or LFU policy, each value has its own access data, so Redis cannot share any. */
+  /**
+   * Whether Redis would use a shared object for this integer. It cannot with an LRU or LFU policy,
+   * where each value needs its own access data.
+   */
   private static boolean sharesNumber(Request request, Entry entry) {
     MaxmemoryPolicy policy = request.settings().get(MAXMEMORY_POLICY);
     boolean aged = request.settings().get(MAXMEMORY) > 0 && (policy.lru() || policy.lfu());

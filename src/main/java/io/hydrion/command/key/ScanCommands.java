@@ -55,7 +55,7 @@ public final class ScanCommands {
   /** How many keys or tables to scan before the lock is released for a moment. */
   private static final int KEYS_A_LOCK = 512;
 
-  /** A slot with so few keys is scanned in one step, instead of bucket by bucket. */
+  /** A slot with at most this many keys is scanned in one step, instead of bucket by bucket. */
   private static final int WHOLE_SLOT_MAX = 16;
 
   /** How often RANDOMKEY draws again after an expired key. */
@@ -148,7 +148,8 @@ public final class ScanCommands {
             return;
           }
           boolean isHere = !keyspace.isHidden(entry.slot()) && partition.find(entry);
-          drawn = isHere ? key : null; // expired, but clients are paused
+          // The key has expired, but CLIENT PAUSE prevents its deletion.
+          drawn = isHere ? key : null;
         }
       } finally {
         request.endStep(shard.index());
@@ -178,9 +179,10 @@ public final class ScanCommands {
   }
 
   /**
-   * For when nearly all keys have expired: finds the first unexpired one after a random slot.
+   * The fallback for RANDOMKEY when nearly all keys have expired: replies with the first unexpired
+   * key after a random slot.
    *
-   * @param otherwise the key to return if there is none; null: none
+   * @param otherwise the key to return if none is found, or null
    */
   private static void anyKey(Request request, RespWriter out, byte @Nullable [] otherwise) {
     int start = request.random().nextInt(Slots.COUNT);
@@ -217,7 +219,7 @@ public final class ScanCommands {
     filter.found().writeTo(out);
   }
 
-  /** Continues from a cursor, and returns the next one; 0 at the end. */
+  /** Continues a SCAN from a cursor, and returns the next cursor, or 0 at the end. */
   static long scan(Request request, KeyFilter filter, long from, int count) {
     Keyspace keyspace = request.keyspace();
     int slot = (int) from & Slots.COUNT - 1;

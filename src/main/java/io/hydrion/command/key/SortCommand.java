@@ -66,12 +66,12 @@ public final class SortCommand {
               .run((request, out) -> new SortCommand(request, out).run(false)));
 
   /*
-   * The elements are copied before any lookup, since a lookup may remove an expired key, which can
-   * move the elements of other keys. The names of the keys are known only then, so the locks of all
-   * shards are held.
+   * SORT copies the elements before any BY or GET lookup, because a lookup may remove an expired
+   * key, which can move other keys' data in memory. The keys to look up are not known in advance,
+   * so all shards are locked.
    */
 
-  /** A pattern that derives a key, and possibly a field, from an element. */
+  /** A BY or GET pattern that derives a key, and possibly a field, from an element. */
   private record Pattern(byte[] text, int star, int fieldAt) {
     /** Whether the pattern has no star, and so names no key. */
     boolean isConstant() {
@@ -105,7 +105,9 @@ public final class SortCommand {
       return new Pattern(text, star, field);
     }
 
-    /** The name of the key for an element. */
+    /**
+     * Returns the key name for an element, by substituting the element for the pattern's {@code *}.
+     */
     byte[] key(byte[] a, int off, int len) {
       int end = hasField() ? fieldAt - 2 : text.length;
       byte[] key = new byte[end - 1 + len];
@@ -136,7 +138,7 @@ public final class SortCommand {
   private final StringList elements;
   private int[] order = {};
 
-  // The value last found by a pattern.
+  // The value found by the latest BY or GET lookup.
   private final Entry entry = new Entry();
   private ByteBuffer value = Buffers.EMPTY;
   private int valueOffset;
@@ -202,12 +204,12 @@ public final class SortCommand {
       if (!by.isConstant() && !Authorization.keys(request, false).allowsAll()) {
         throw new CommandError("ERR BY option of SORT" + NO_PERMISSION);
       }
-      sorts &= !by.isConstant(); // once turned off, sorting stays off
+      sorts &= !by.isConstant(); // a later BY cannot turn sorting back on
       return 1;
     }
     if (request.is(i, "get") && rest >= 1) {
       if (wanted.isEmpty()) {
-        request.budget().reserve(2L * request.byteCount()); // all patterns are kept
+        request.budget().reserve(2L * request.byteCount()); // covers the copies of all GET patterns
       }
       Pattern pattern = Pattern.of(request.copy(i + 1));
       if (!pattern.isElement() && isElsewhere(pattern)) {
@@ -225,14 +227,17 @@ public final class SortCommand {
   private static final String DENIED =
       " denied in Cluster mode when keys formed by the pattern may be in different slots.";
 
-  /** Whether a node of a cluster may lack the keys of a pattern. */
+  /**
+   * Whether a BY or GET pattern may name keys outside the sorted key's slot, which a cluster node
+   * may not have.
+   */
   private boolean isElsewhere(Pattern pattern) {
     return request.settings().isSharded() && pattern.slot() != request.slot(1);
   }
 
-  // ---- the elements
+  // ---- copying the elements
 
-  /** Copies the relevant elements. */
+  /** Copies the elements that SORT needs from a list, set or sorted set. */
   private void copy(Entry entry) {
     switch (entry.type()) {
       case LIST -> copyList(request.values().list(entry));
@@ -258,8 +263,8 @@ public final class SortCommand {
   }
 
   /**
-   * A set has no order: what is stored, or read by a script, is sorted after all, so that the same
-   * commands have the same outcome.
+   * Copies a set's members. Sets are unordered, so a result that is stored or read by a script is
+   * always sorted, to make it deterministic.
    */
   private void copySet(SetValue set) {
     if (!sorts && (storeAt > 0 || !request.mayBlock())) {
@@ -291,7 +296,7 @@ public final class SortCommand {
     inTurn();
   }
 
-  /** Limits the range to the number of elements; returns how many are wanted. */
+  /** Clamps LIMIT to the number of elements, and returns how many elements it selects. */
   private long range(long size) {
     first = Math.clamp(first, 0, size);
     return most < 0 ? size - first : Math.min(most, size - first);
@@ -310,7 +315,7 @@ public final class SortCommand {
 
   // ---- sorting
 
-  /** Sorts the elements; returns false when one that must be a number is none. */
+  /** Sorts the elements. Returns false if a numeric sort meets a value that is not a number. */
   private boolean sortElements() {
     inTurn();
     IntComparator comparator;
@@ -364,13 +369,18 @@ public final class SortCommand {
     return numbers;
   }
 
-  /** Looks up what a pattern names for an element, and makes it the current value. */
+  /**
+   * Looks up the value that a BY or GET pattern yields for an element, and makes it the current
+   * value.
+   */
   private boolean find(Pattern pattern, int i) {
     return find(pattern, i, true);
   }
 
   /**
-   * @param counts whether it counts as a read of the key
+   * Looks up a BY or GET pattern's value for an element.
+   *
+   * @param counts whether the lookup counts as a read of the key
    */
   private boolean find(Pattern pattern, int i, boolean counts) {
     if (pattern.isElement()) {
@@ -411,7 +421,7 @@ public final class SortCommand {
     return true;
   }
 
-  // ---- the result
+  // ---- returning or storing the result
 
   private long resultSize() {
     return (long) order.length * Math.max(1, wanted.size());
@@ -433,7 +443,10 @@ public final class SortCommand {
     }
   }
 
-  /** The sum of what the GET patterns yield, which may be far more than all keys hold. */
+  /**
+   * The total size of the values that the GET patterns yield. Values can repeat, so this may far
+   * exceed the size of the dataset.
+   */
   private long wantedBytes() {
     long bytes = 0;
     for (int i : order) {

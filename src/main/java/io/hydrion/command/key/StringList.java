@@ -20,11 +20,7 @@ final class StringList {
   private int size;
   private int used;
 
-  /**
-   * Adds a string.
-   *
-   * @throws NoMemoryException when there is no memory
-   */
+  /** Creates an empty list, whose memory is charged to the request. */
   StringList(Request request) {
     this.request = request;
   }
@@ -49,7 +45,7 @@ final class StringList {
 
   private void put(int offset, int length) {
     if (size == offsets.length) {
-      request.budget().reserve(size * 16L); // with what is needed to sort them
+      request.budget().reserve(size * 16L); // includes the memory needed to sort the strings
       offsets = Arrays.copyOf(offsets, size * 2);
       lengths = Arrays.copyOf(lengths, size * 2);
     }
@@ -57,7 +53,7 @@ final class StringList {
     lengths[size++] = length;
   }
 
-  /** The array that contains all strings, until the next one is added. */
+  /** The backing array of all strings. Valid only until the next string is added. */
   byte[] bytes() {
     return bytes;
   }

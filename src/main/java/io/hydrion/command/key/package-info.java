@@ -1,4 +1,4 @@
-/** Commands for keys of any type: DEL, EXPIRE, SCAN, SORT, DUMP, MIGRATE and their kin. */
+/** Commands for keys of any type: DEL, EXPIRE, SCAN, SORT, DUMP, MIGRATE and related commands. */
 @NullMarked
 package io.hydrion.command.key;
 

@@ -159,7 +159,7 @@ public final class ListBatchMoves {
     reply(moved);
   }
 
-  /** Looks up the source again, after its partition may have changed. */
+  /** Looks up the source list again, because a change to its partition may have moved it. */
   private ListValue again(Entry source) {
     boolean found = request.db().peek(source);
     assert found;
@@ -172,7 +172,8 @@ public final class ListBatchMoves {
     from.seek(first);
     long bytes = ListCommands.replyBytes(from, n);
     out.expect(bytes);
-    // A long copy may take twice its length, and the target needs its space beside that.
+    // Reserve three times the size: a large heap copy may occupy twice its length, and the
+    // destination list needs space too.
     request.budget().reserve((long) n * BYTES_AN_ELEMENT + 3 * bytes);
     List<byte[]> elements = new ArrayList<>(n);
     from.visit(n, (a, at, len) -> elements.add(Buffers.copy(a, at, len)));

@@ -121,7 +121,7 @@ public final class ListCommands {
     }
   }
 
-  /** Points at the element with an index; negative indexes count from the end. */
+  /** Moves the list's cursor to an index; negative indexes count from the end. */
   private static boolean seek(ListValue list, long index) {
     long size = list.size();
     long at = index < 0 ? index + size : index;
@@ -217,14 +217,14 @@ public final class ListCommands {
     request.db().changedElements(entry, list, front ? "lpop" : "rpop", n);
   }
 
-  /** How much of a reply this many elements take, starting at the current one. */
+  /** Returns the reply size in bytes of {@code n} list elements, starting at the cursor. */
   static long replyBytes(ListValue list, long n) {
     long[] bytes = {0};
     list.visit(n, (a, at, len) -> bytes[0] += RespWriter.bulkBytes(len));
     return bytes[0];
   }
 
-  /** Replies with this many elements, starting at the current one. */
+  /** Replies with {@code n} list elements, starting at the cursor. */
   private static void reply(RespWriter out, ListValue list, long n, boolean forward) {
     if (forward) {
       list.visit(n, out::bulk);
@@ -284,7 +284,9 @@ public final class ListCommands {
     }
   }
 
-  /** Counts the wanted matches, and writes their positions if there is a writer. */
+  /**
+   * Counts the matches that LPOS returns, and writes their positions unless {@code out} is null.
+   */
   private static long positions(
       Request request, ListValue list, Search search, @Nullable RespWriter out) {
     boolean forward = search.rank > 0;
@@ -334,7 +336,8 @@ public final class ListCommands {
       list.pop(front);
     }
     if (entry.exists() && list.isEmpty()) {
-      request.db().partition(entry).delete(entry); // no change to be logged
+      // Delete silently: a rolled-back push is not propagated.
+      request.db().partition(entry).delete(entry);
     }
   }
 

@@ -103,7 +103,7 @@ public final class ListQueues {
     return request.is(i, "left") || request.is(i, "right");
   }
 
-  /** The timeout is the last argument. */
+  /** Implements BLMOVE and BRPOPLPUSH, whose last argument is the timeout. */
   private static void moveOrWait(
       Request request, RespWriter out, boolean fromFront, boolean toFront) {
     long timeoutMillis = BlockingOptions.seconds(request, request.argc() - 1);
@@ -118,7 +118,7 @@ public final class ListQueues {
     }
   }
 
-  /** Logs a move by a command that does not block. */
+  /** Propagates a blocking move as its non-blocking form, LMOVE or RPOPLPUSH. */
   private static void nameMove(Request request, boolean fromFront, boolean toFront) {
     if (request.argc() == 4) {
       request.effect(3).word("RPOPLPUSH").arguments(request, 1, 3);
@@ -131,7 +131,8 @@ public final class ListQueues {
   }
 
   /**
-   * Looks up a key; for a client that is already waiting, a value of another type does not count.
+   * Looks up a list key. For a client that is already blocked, a key of another type is treated as
+   * missing.
    */
   static boolean find(Request request, Entry entry) {
     return request.db().write(entry) && !(request.isRetry() && entry.type() != ValueType.LIST);
@@ -155,7 +156,8 @@ public final class ListQueues {
   }
 
   /**
-   * Pops elements from the first existing list of the keys that start at a position.
+   * Pops elements from the first existing list among the keys that start at argument {@code
+   * firstKey}.
    *
    * @return whether a reply has been written
    */
@@ -211,7 +213,7 @@ public final class ListQueues {
     }
   }
 
-  /** Moves an element of an existing key. */
+  /** Moves one element from an existing source list to the destination list. */
   private static void move(
       Request request, RespWriter out, Entry source, boolean fromFront, boolean toFront) {
     Database db = request.db();
@@ -229,7 +231,8 @@ public final class ListQueues {
     Entry target = request.otherKey(2);
     db.write(target);
     ListValue to = db.values().otherList(target);
-    from = again(db, source); // the lookup may have removed an expired key
+    // Looking up the destination may have expired a key and moved the source.
+    from = again(db, source);
     from.end(fromFront);
     out.expect(from.length());
     to.push(from.bytes(), from.offset(), from.length(), toFront);

@@ -10,7 +10,7 @@ import io.hydrion.util.io.Addresses;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The options of FAILOVER, and whether it is possible with them. */
+/** Parses the options of FAILOVER and checks its preconditions. */
 final class FailoverOptions {
   boolean aborts;
   boolean isForced;
@@ -49,7 +49,7 @@ final class FailoverOptions {
     return null;
   }
 
-  /** Finds the target; returns why there can be no failover, or null. */
+  /** Finds the target replica. Returns an error if the failover is not possible, otherwise null. */
   @Nullable String refuse(Replication replication) {
     if (replication.failover().state() != Failover.State.NONE) {
       return "ERR FAILOVER already in progress.";

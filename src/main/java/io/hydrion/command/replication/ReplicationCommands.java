@@ -65,7 +65,7 @@ public final class ReplicationCommands {
   private static final int PORT_MAX = 65_535;
   private static final int ADDRESS_MAX = 255;
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(
         row("REPLCONF", -1, "server", "3.0.0", ADMIN | NOSCRIPT | LOADING | STALE | ALLOW_BUSY)
@@ -157,12 +157,15 @@ public final class ReplicationCommands {
         : "OK Already connected to specified master";
   }
 
-  /** Changes the role without blocking other clients: changes of the old primary may be running. */
+  /**
+   * Changes the replication role in the background, because it may have to wait for replicated
+   * commands that are still running.
+   */
   private static void done(Request request, RespWriter out, Supplier<String> change) {
     Offload.run(request, out, change, (reply, to) -> to.simple(reply));
   }
 
-  /** Pairs of an option and its value, which a replica sends before it asks for the stream. */
+  /** Implements REPLCONF, whose option-value pairs a replica sends before PSYNC. */
   private void configure(Request request, RespWriter out) {
     if (request.argc() >= 5
         && request.is(1, "cluster-relay")
@@ -214,7 +217,10 @@ public final class ReplicationCommands {
     out.ok();
   }
 
-  /** Applies an option that only another node of the cluster has; false if it is none. */
+  /**
+   * Applies a REPLCONF option that only other cluster nodes use. Returns false for any other
+   * option.
+   */
   private boolean configureNode(Request request) {
     Session node = request.session();
     switch (Bytes.lower(request.text(1))) {
@@ -244,8 +250,9 @@ public final class ReplicationCommands {
   }
 
   /**
-   * Another node gives its connection to a client of its proxy port. It names the client's two
-   * addresses, whether that is on its loopback interface, and the user names in its certificate.
+   * Turns another node's connection into that of a client relayed from its proxy port. The
+   * arguments are the client's remote and local addresses, whether it connected over loopback, and
+   * the user names in its certificate.
    */
   private void acceptRelayed(Request request) {
     Session node = request.session();
@@ -269,7 +276,10 @@ public final class ReplicationCommands {
     return address;
   }
 
-  /** Another node names the user, the permissions and the CLIENT ACKS of its next commands. */
+  /**
+   * Handles {@code REPLCONF cluster-node}, with which another node sets the user, ACL permissions
+   * and CLIENT ACKS mode for the commands that it forwards next.
+   */
   private void impersonate(Request request, RespWriter out) {
     Session session = request.session();
     if (!request.mayBlock() || (session.isLimited() && session.peer() != Session.Peer.NODE)) {
@@ -280,8 +290,7 @@ public final class ReplicationCommands {
       session.cluster().setAcks(ClusterState.Acks.valueOf(request.text(4)));
     } catch (RuleException | IllegalArgumentException e) {
       out.error(Errors.SYNTAX);
-      session.closeAfterReply(); // the next commands must not run with the permissions of the last
-      // client
+      session.closeAfterReply(); // avoids using the previous user's permissions
       return;
     }
     if (session.cluster().acks() == ClusterState.Acks.IN_SYNC) {
@@ -337,7 +346,7 @@ public final class ReplicationCommands {
           return "ERR That is no replica of this node";
         }
         if (request.is(i, "cluster-replica")) {
-          replica.setNodeId(node.id()); // from now on, it may get in sync
+          replica.setNodeId(node.id()); // makes the replica eligible for the in-sync set
         }
         request.session().output().moveToReplicationLoop();
         return null;
@@ -362,8 +371,8 @@ public final class ReplicationCommands {
   }
 
   /**
-   * The replica {@code id@host:port}, or null. The address is the one that it announces, which
-   * tells it from a server on a copy of its directory.
+   * Finds this node's replica named {@code id@host:port}, or returns null. The announced address
+   * distinguishes the replica from a server started on a copy of its directory.
    */
   private @Nullable Node findReplica(String name) {
     Cluster cluster = currentCluster.get();
@@ -384,7 +393,7 @@ public final class ReplicationCommands {
         && replication.history().includes(place.substring(0, colon), Long.parseLong(offset));
   }
 
-  /** The primary tells which events were appended to its store. */
+  /** Applies event store records received in the replication stream. */
   private void followEvents(Request request) {
     try {
       replication.replicatedState().apply(request.bytes(2), request.offset(2), request.length(2));
@@ -394,7 +403,7 @@ public final class ReplicationCommands {
     }
   }
 
-  /** A replica tells how far it is; it gets no reply. */
+  /** Handles REPLCONF ACK, in which a replica reports its offset. No reply is sent. */
   private void acknowledge(Request request) {
     if (request.isLong(2)) {
       boolean tellsSynced = request.argc() > 4 && request.is(3, "fack") && request.isLong(4);
@@ -419,7 +428,7 @@ public final class ReplicationCommands {
     }
   }
 
-  /** The primary of this server wants to be its replica. */
+  /** Handles PSYNC FAILOVER: promotes this replica, and makes its former primary a replica. */
   private void takeOver(Request request, RespWriter out) {
     if (replication.link() == null) {
       out.error("ERR PSYNC FAILOVER can't be sent to a master.");
@@ -458,7 +467,7 @@ public final class ReplicationCommands {
   private boolean mayCopy(Request request) {
     PrimaryLink link = replication.link();
     if (request.session().peer() != Session.Peer.CLIENT) {
-      return false; // it is one already; Redis does not answer either
+      return false; // already a replica; as in Redis, no reply is sent
     }
     if (isFailingOver()) {
       throw new CommandError("NOMASTERLINK Can't SYNC while failing over");
@@ -468,7 +477,8 @@ public final class ReplicationCommands {
     }
     Cluster cluster = currentCluster.get();
     if (cluster != null && !cluster.hasMajority()) {
-      // After a restart, a copy of this node could replace the only complete one.
+      // This node may have restarted with missing data, and a full sync from it could overwrite the
+      // only complete copy.
       throw new CommandError("NOMASTERLINK Can't SYNC before the cluster has confirmed this node");
     }
     if (request.settings().get(CLUSTER_WITNESS)) {
@@ -491,7 +501,8 @@ public final class ReplicationCommands {
             () -> replicas.copyTo(replica, tellsPlace),
             (then, reply) -> {
               if (replica.wantsFileOnly()) {
-                session.output().close(true); // gently: the client is still reading
+                // Close gracefully: the client is still reading the RDB file.
+                session.output().close(true);
               }
             });
   }

@@ -37,7 +37,7 @@ public final class ReplicationReport {
     settings = context.settings();
   }
 
-  /** Passes the lines of INFO's section on, as names and values. */
+  /** Reports the fields of INFO's replication section. */
   public void info(MetricSink out) {
     PrimaryLink link = replication.link();
     out.field(

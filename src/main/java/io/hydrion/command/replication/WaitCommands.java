@@ -23,7 +23,10 @@ import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
-/** WAIT and WAITAOF: a client waits until its changes are where it wants them. */
+/**
+ * WAIT and WAITAOF, which block a client until its writes have reached replicas or have been
+ * fsynced.
+ */
 public final class WaitCommands {
   private final Settings settings;
   private final Replication replication;
@@ -35,7 +38,7 @@ public final class WaitCommands {
     this.durability = durability;
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(
         row("WAIT", 3, "generic", "3.0.0", BLOCKING, "numreplicas timeout")
@@ -75,7 +78,7 @@ public final class WaitCommands {
         request.session(), () -> replicas.count(offset, Replica::acknowledged) >= wanted);
     request
         .suspension()
-        .block( // for time only, not for keys
+        .block( // an empty key range: the client blocks on no keys
             1,
             0,
             timeoutMillis,
@@ -115,7 +118,7 @@ public final class WaitCommands {
                     && replicas.count(offset, Replica::synced) >= others);
     Consumer<RespWriter> reply =
         to -> {
-          if (local > 0 && !isLogged()) { // it has been turned off meanwhile
+          if (local > 0 && !isLogged()) { // appendonly was turned off during the wait
             to.error(NOT_LOGGED);
             return;
           }
@@ -131,7 +134,7 @@ public final class WaitCommands {
     if (log != null && local > 0 && log.policy() != FsyncPolicy.NO) {
       log.whenSynced(position, new Notice(replicas));
     }
-    request.suspension().block(1, 0, timeoutMillis, reply); // for time only, not for keys
+    request.suspension().block(1, 0, timeoutMillis, reply); // an empty key range: blocks on no keys
   }
 
   private static final String NOT_LOGGED =
@@ -141,7 +144,10 @@ public final class WaitCommands {
     return settings.get(APPENDONLY);
   }
 
-  /** Whether the append log is whole, and has everything up to a position on disk. */
+  /**
+   * Whether the append log has finished its initial rewrite and is fsynced up to the given
+   * position.
+   */
   private boolean isSynced(long position) {
     AppendLog log = durability.log();
     return log != null
@@ -149,7 +155,7 @@ public final class WaitCommands {
         && log.syncedPosition() >= position;
   }
 
-  /** Looks after the waiting clients when the log has been synced. */
+  /** Rechecks the clients blocked in WAITAOF once the append log has been fsynced. */
   private record Notice(Replicas replicas) implements LogWaiter {
     @Override
     public void reached(long position) {
@@ -158,7 +164,7 @@ public final class WaitCommands {
 
     @Override
     public void failed(long position, LogFailure why) {
-      // They go on waiting: the log may recover.
+      // Clients in WAITAOF keep waiting, because the append log may recover.
     }
   }
 }

@@ -26,7 +26,10 @@ import java.util.List;
 
 /** FCALL, and FUNCTION, which manages function libraries. */
 public final class FunctionCommands {
-  /** Changes to libraries run one at a time, and never while a function runs. */
+  /**
+   * The flags of commands that change function libraries. Such commands run one at a time, and
+   * never while a function runs.
+   */
   private static final int CHANGES_LIBRARIES = WRITE | NOSCRIPT | UNDECLARED_KEYS;
 
   private final Scripts scripts;
@@ -39,7 +42,7 @@ public final class FunctionCommands {
     return scripts.functions();
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(
         call("FCALL", MAY_REPLICATE, "RW ACCESS UPDATE", ScriptCommands.WRITTEN_KEYS)
@@ -114,11 +117,11 @@ public final class FunctionCommands {
         .complexity("O(N), N = functions");
   }
 
-  // ---- changes
+  // ---- changing function libraries
 
   /**
-   * A snapshot begins under all locks, so one of them keeps it from coming between a change and its
-   * record.
+   * Takes one shard lock, so that no snapshot can start between a library change and its
+   * propagation. Starting a snapshot needs all shard locks.
    */
   private static void excludeSnapshots(Request request) {
     request.worker().locks().holdMore(1L);
@@ -140,7 +143,7 @@ public final class FunctionCommands {
     } else if (request.argc() == 3 && !request.is(2, "sync") && !request.is(2, "async")) {
       out.error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
     } else {
-      ScriptCommands.countFreed(request, functions().count() + 1); // and their Lua state
+      ScriptCommands.countFreed(request, functions().count() + 1); // plus one for the Lua state
       excludeSnapshots(request);
       functions().flush();
       request.countChanges(1);

@@ -30,7 +30,7 @@ public final class ScriptCommands {
     this.scripts = scripts;
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(
         eval("EVAL", "2.6.0", "script", false, false)
@@ -126,7 +126,8 @@ public final class ScriptCommands {
   }
 
   /**
-   * Counts what a FLUSH leaves to the garbage collector, if it is to be freed in the background.
+   * Adds the objects dropped by an asynchronous SCRIPT FLUSH or FUNCTION FLUSH to the lazy-free
+   * statistics.
    */
   static void countFreed(Request request, int objects) {
     if (request.argc() == 3

@@ -21,7 +21,7 @@ import java.util.function.BiConsumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** COMMAND: documentation and metadata of commands, all taken from their rows. */
+/** COMMAND: documentation and metadata of commands, all taken from their definitions. */
 public final class CommandCommands {
   public static final List<CommandDefinition> TABLE = List.of(command());
 
@@ -142,8 +142,8 @@ public final class CommandCommands {
   }
 
   /**
-   * Reports the keys of the command among the arguments, and how each is accessed; or returns an
-   * error.
+   * For COMMAND GETKEYS, passes each key of the given command and its access flags to the consumer.
+   * Returns an error, or null.
    */
   private static @Nullable String findKeys(Request request, BiConsumer<byte[], String> to) {
     CommandSpec command = table(request).find(request.text(2));
@@ -171,7 +171,7 @@ public final class CommandCommands {
     return isEnough ? null : "ERR Invalid arguments specified for command";
   }
 
-  /** How a command accesses a key, which for some depends on the options. */
+  /** Returns a key's access flags, which for SET and BITFIELD depend on the options. */
   private static String keyFlags(Request inner, String flags) {
     if (!flags.contains("VARIABLE_FLAGS")) {
       return flags;

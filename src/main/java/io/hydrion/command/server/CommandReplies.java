@@ -12,7 +12,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 
-/** Writes the rows of commands as COMMAND INFO and COMMAND DOCS show them. */
+/** Writes command definitions as replies to COMMAND INFO and COMMAND DOCS. */
 final class CommandReplies {
   private static final Set<String> UPPER_CASE_FLAGS = Set.of("RO", "RW", "OW", "RM");
 
@@ -35,7 +35,7 @@ final class CommandReplies {
       keySpec(command.keySpecs().get(i), command.notes().get(i), out);
     }
     if (command.subcommands().isEmpty()) {
-      out.set(0); // as in Redis: an empty set, but a non-empty array
+      out.set(0); // Redis sends an empty subcommand list as a set, and any other as an array
     } else {
       out.array(command.subcommands().size());
     }
@@ -105,7 +105,7 @@ final class CommandReplies {
     }
   }
 
-  /** The field {@code spec}: a map of names and numbers. */
+  /** Writes the {@code spec} field of a key specification, a map from names to numbers. */
   private static void numbers(RespWriter out, Object... pairs) {
     out.bulk("spec");
     out.map(pairs.length / 2);

@@ -27,7 +27,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** CONFIG: the configuration at runtime. */
+/** The CONFIG command, which reads and changes settings at runtime. */
 public final class ConfigCommands {
   private final Runnable resetStatistics;
   private final Consumer<Session> closeDenied;
@@ -48,7 +48,7 @@ public final class ConfigCommands {
     this.sharedState = sharedState;
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(config());
   }
@@ -108,7 +108,10 @@ public final class ConfigCommands {
     found.forEach(text -> out.bulk(ConfigText.toByteString(text)));
   }
 
-  /** Without the values, which a user who may not run CONFIG GET must not see. */
+  /**
+   * Replies with the source of each matching setting. Values are omitted, because a user who may
+   * not run CONFIG GET must not see them.
+   */
   private static void sources(Request request, RespWriter out) {
     List<Settings.Source> found = request.settings().sources(arguments(request));
     out.array(found.size());
@@ -153,7 +156,8 @@ public final class ConfigCommands {
     if (restripes && request.isNested()) {
       throw new CommandError("ERR shards cannot be changed inside a transaction");
     }
-    // Shards first: a transaction may hold some while it waits for the settings.
+    // Lock the shards before the settings, because a transaction may hold shard locks while it
+    // waits for the settings lock.
     String error = restripes ? request.underAllLocks(change) : change.get();
     if (error == null && filtersAddresses) {
       closeDenied.accept(request.session());

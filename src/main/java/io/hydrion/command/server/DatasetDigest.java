@@ -44,11 +44,11 @@ final class DatasetDigest {
     try {
       sha1 = MessageDigest.getInstance("SHA-1");
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException(e); // every Java platform has it
+      throw new IllegalStateException(e); // every JVM provides SHA-1
     }
   }
 
-  /** Adds bytes whose order does not matter. */
+  /** Adds bytes to the digest by XOR, so that the order of calls does not matter. */
   private void join(ByteBuffer bytes, int off, int len) {
     sha1.update(bytes.slice(off, len));
     byte[] hash = sha1.digest();
@@ -57,7 +57,7 @@ final class DatasetDigest {
     }
   }
 
-  /** Adds bytes whose order matters. */
+  /** Adds bytes to the digest in an order-dependent way. */
   private void mix(ByteBuffer bytes, int off, int len) {
     join(bytes, off, len);
     byte[] hash = sha1.digest(digest);
@@ -71,12 +71,12 @@ final class DatasetDigest {
     mix(ByteBuffer.wrap(bytes), 0, bytes.length);
   }
 
-  /** Starts a database. */
+  /** Adds a database's number to the digest, before its keys. */
   void database(int index) {
     mixInt(index);
   }
 
-  /** Adds a key of the database; keys may come in any order. */
+  /** Adds a key and its value to the digest. Keys may be added in any order. */
   void key(Partition partition, Entry entry) {
     DatasetDigest one = new DatasetDigest();
     one.mix(ByteBuffer.wrap(entry.keyBytes()), entry.keyOffset(), entry.keyLength());
@@ -84,7 +84,7 @@ final class DatasetDigest {
     join(ByteBuffer.wrap(one.digest), 0, SIZE);
   }
 
-  /** Adds a value and whether it expires. */
+  /** Adds a value, and whether it has a TTL, to the digest. */
   void value(Partition partition, Entry entry) {
     partition.withValue(entry, this::plainValue);
   }
@@ -108,8 +108,9 @@ final class DatasetDigest {
   }
 
   /**
-   * Adds the elements in order, and for each index without one a placeholder, as Redis does; where
-   * that would take minutes, the index of each element instead.
+   * Adds an array's elements to the digest in order, with a placeholder for each empty index, as
+   * Redis does. For a huge index range, where that would take minutes, adds each element's index
+   * instead.
    */
   private void elements(ArrayValue array) {
     boolean isSparse = Long.compareUnsigned(array.span(), PLACEHOLDERS_MAX) > 0;
@@ -137,7 +138,7 @@ final class DatasetDigest {
     mix(ByteBuffer.wrap(sha1.digest()), 0, SIZE);
   }
 
-  /** Adds IDs, fields and values one after another. */
+  /** Adds a stream's entry IDs, fields and values to the digest, in order. */
   private void entries(StreamValue stream) {
     StreamCursor at = stream.cursor();
     at.seek(0, 0, -1, -1, false);
@@ -152,7 +153,7 @@ final class DatasetDigest {
     }
   }
 
-  /** Adds members in any order, but each with its own score. */
+  /** Adds a sorted set member with its score to the digest, independently of member order. */
   private void scored(ByteBuffer a, int at, int n, double score) {
     DatasetDigest one = new DatasetDigest();
     byte[] text = new byte[DoubleText.LENGTH_MAX];
@@ -161,7 +162,10 @@ final class DatasetDigest {
     join(ByteBuffer.wrap(one.digest), 0, SIZE);
   }
 
-  /** Adds fields in any order, but each with its own value. */
+  /**
+   * Returns a visitor that adds each hash field with its value to the digest, independently of
+   * field order.
+   */
   private HashValue.FieldVisitor fields() {
     DatasetDigest one = new DatasetDigest();
     return (a, field, fieldLength, value, valueLength, expireAt) -> {

@@ -46,7 +46,10 @@ import java.util.regex.Pattern;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
-/** Tools for tests. DEBUG has one row: its subcommands are not shown by COMMAND. */
+/**
+ * The DEBUG command, for tests. It has a single definition, so COMMAND does not list its
+ * subcommands.
+ */
 public final class DebugCommands {
   private final ServerContext context;
   private final Persistence persistence;
@@ -66,7 +69,7 @@ public final class DebugCommands {
 
   private static final Logger LOG = LogManager.getLogger(DebugCommands.class);
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(
         row("DEBUG", -2, "server", "1.0.0", ADMIN | NOSCRIPT | LOADING | STALE | PROTECTED)
@@ -80,7 +83,7 @@ public final class DebugCommands {
   private static final long GIB = 1L << 30;
   private static final int LOGGED_BYTES_MAX = 4096;
 
-  /** A subcommand; the numbers of arguments include DEBUG and the subcommand. */
+  /** A DEBUG subcommand. The argument counts include DEBUG and the subcommand's name. */
   private record Tool(int argcMin, int argcMax, CommandHandler handler) {}
 
   private final Map<String, Tool> tools =
@@ -209,7 +212,10 @@ public final class DebugCommands {
             + "'. Try DEBUG HELP.");
   }
 
-  /** For subcommands that would end the process, which other servers may share. */
+  /**
+   * Rejects the DEBUG subcommands that would crash the process, which other embedded servers may
+   * share.
+   */
   private static void refuse(Request request, RespWriter out) {
     out.error(
         "ERR DEBUG " + request.text(1) + " is refused: this server does not crash on request");
@@ -230,7 +236,7 @@ public final class DebugCommands {
     request.beginStep(shard.index());
     try {
       Partition partition = shard.partition(request.db().index());
-      boolean found = partition != null && partition.find(entry); // even if it has expired
+      boolean found = partition != null && partition.find(entry); // also finds expired keys
       if (found) {
         ColdKeys cold = entry.isCold() && partition != null ? partition.cold() : null;
         if (cold != null) {
@@ -313,7 +319,7 @@ public final class DebugCommands {
     out.ok();
   }
 
-  /** Logs a listpack as database files contain it. */
+  /** Implements DEBUG LISTPACK, which writes the value's RDB encoding to the server log. */
   private static void listpack(Request request, RespWriter out) {
     StringBuilder text = new StringBuilder();
     boolean found =
@@ -427,7 +433,10 @@ public final class DebugCommands {
     return request.isLong(i) && request.longAt(i) >= 0;
   }
 
-  /** Redis stores large list elements separately; here the limit has no effect. */
+  /**
+   * Accepts DEBUG QUICKLIST-PACKED-THRESHOLD for compatibility. Redis stores larger list elements
+   * separately; in Hydrion the threshold has no effect.
+   */
   private static void packedThreshold(Request request, RespWriter out) {
     Matcher memory = MEMORY.matcher(Bytes.lower(request.text(2)));
     if (!memory.matches() || bytes(memory) > 4 * GIB) {
@@ -437,7 +446,10 @@ public final class DebugCommands {
     }
   }
 
-  /** Units with a b are powers of 1024, others powers of 1000. */
+  /**
+   * Converts a memory size to bytes. The units kb, mb and gb are powers of 1024; k, m and g are
+   * powers of 1000.
+   */
   private static double bytes(Matcher memory) {
     double number = Long.parseLong(memory.group(1));
     return switch (memory.group(2)) {
@@ -499,7 +511,9 @@ public final class DebugCommands {
     out.ok();
   }
 
-  /** Blocks this client's thread, and with it all other clients of that thread. */
+  /**
+   * Implements DEBUG SLEEP, which blocks this client's thread and all other clients on that thread.
+   */
   private static void sleep(Request request, RespWriter out) {
     double seconds;
     try {

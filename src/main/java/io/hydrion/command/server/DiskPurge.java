@@ -16,18 +16,18 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
-/** Takes deleted data out of all files of a server (DISK.PURGE). Thread-safe. */
+/** Erases deleted data from all files of a server (DISK.PURGE). Thread-safe. */
 public final class DiskPurge implements AutoCloseable {
   /*
-   * The work has a thread of its own: that of a client may be interrupted, which would close the
-   * logs. A purge that has begun may miss later deletions, so those who call meanwhile share the
-   * next one. Each step replaces files atomically; after a failure or a crash, the next purge does
-   * them all again.
+   * The purge runs on its own thread, because a client's thread may be interrupted, which would
+   * close the logs' file channels. A running purge may miss later deletions, so callers that arrive
+   * meanwhile share the next purge. Each step replaces files atomically; after a failure or a
+   * crash, the next purge repeats all steps.
    */
   private static final Logger LOG = LogManager.getLogger(DiskPurge.class);
   private static final String FAILED = "ERR Deleted data may still be on disk: ";
 
-  /** Takes deleted data out of a module's files. */
+  /** Erases deleted data from a module's files. */
   @FunctionalInterface
   public interface Step {
     void run() throws IOException;
@@ -39,14 +39,14 @@ public final class DiskPurge implements AutoCloseable {
   private final Replication replication;
   private final DatasetPurge dataset;
 
-  /** The result of the purge that has not begun yet: an error reply, or null. */
+  /** The future result (an error reply or null) of the queued purge, which has not started yet. */
   private @Nullable CompletableFuture<@Nullable String> next;
 
   private @Nullable Thread thread;
 
   /**
-   * @param expiry removes some expired keys, and tells whether those were all
-   * @param migrations gives null outside a cluster
+   * @param expiry removes a batch of expired keys, and reports whether none are left
+   * @param migrations supplies the slot migration manager, or null outside a cluster
    */
   public DiskPurge(
       Supplier<CompletableFuture<Boolean>> expiry,
@@ -87,7 +87,10 @@ public final class DiskPurge implements AutoCloseable {
     return next;
   }
 
-  /** The result of the purge to begin now; null when the thread is to end. */
+  /**
+   * Takes the queued purge's future. Returns null if none is queued, in which case the purge thread
+   * exits.
+   */
   private synchronized @Nullable CompletableFuture<@Nullable String> take() {
     CompletableFuture<@Nullable String> taken = next;
     next = null;
@@ -116,7 +119,7 @@ public final class DiskPurge implements AutoCloseable {
   private void purge() throws IOException {
     do {
       dataset.checkAborted();
-    } while (!expiry.get().join()); // a snapshot would have expired keys
+    } while (!expiry.get().join()); // or expired keys would end up in the new snapshot
     SlotMigrations mover = migrations.get();
     IOException left = null;
     try {
@@ -124,16 +127,16 @@ public final class DiskPurge implements AutoCloseable {
         mover.dropHiddenCopies();
       }
     } catch (LogDamageException | EncryptionException e) {
-      left = e; // it reads all events
+      left = e; // an unreadable event log must not stop the rest of the purge
     }
     for (Step module : modules) {
       try {
         module.run();
       } catch (IOException e) {
-        left = e; // the keys can still be purged
+        left = e; // report the module's failure later; the keys can still be purged
       }
     }
-    dataset.awaitCopies(); // after the modules, whose files a full sync reads
+    dataset.awaitCopies(); // wait for full syncs last, as they may still read old module files
     replication.purgeBacklog(dataset::isAborted);
     dataset.run();
     if (left != null) {

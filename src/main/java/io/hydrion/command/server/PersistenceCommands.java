@@ -23,7 +23,7 @@ public final class PersistenceCommands {
     this.persistence = persistence;
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(
         row("BGREWRITEAOF", 1, "server", "1.0.0", ADMIN | NOSCRIPT | NO_ASYNC_LOADING)

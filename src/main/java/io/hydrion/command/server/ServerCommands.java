@@ -30,7 +30,7 @@ public final class ServerCommands {
     this.rdbSaver = rdbSaver;
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(
         row("DBSIZE", 1, "server", "1.0.0", READONLY | FAST)
@@ -118,7 +118,10 @@ public final class ServerCommands {
     out.ok();
   }
 
-  /** Both modes do the same: the garbage collector frees the memory, in the background. */
+  /**
+   * Whether a flush has no option, SYNC or ASYNC. Both modes behave the same: the garbage collector
+   * frees the memory in the background.
+   */
   private static boolean isFlushMode(Request request) {
     return request.argc() == 1
         || (request.argc() == 2 && (request.is(1, "sync") || request.is(1, "async")));
@@ -158,7 +161,7 @@ public final class ServerCommands {
     }
   }
 
-  /** Checks that all keys of a database fit into the limit of another. */
+  /** Checks that a database's keys fit within the limit of the target store. */
   private static void requireFit(Request request, int from, int to) {
     NamedStore store = request.keyspace().stores().of(to);
     if (store != null

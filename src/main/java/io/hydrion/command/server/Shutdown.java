@@ -61,12 +61,18 @@ public final class Shutdown {
     stop = task;
   }
 
-  /** Sets who hands over the role of a primary in a cluster; it supplies null elsewhere. */
+  /**
+   * Sets the component that hands over the primary role on shutdown. The supplier returns null
+   * outside a cluster.
+   */
   public void setCluster(Supplier<@Nullable SlotMigrations> value) {
     cluster = value;
   }
 
-  /** As {@link #prepare}, once a primary of a cluster has handed its role over to a replica. */
+  /**
+   * Prepares a shutdown like {@link #prepare}, but a cluster primary first hands its role over to a
+   * replica.
+   */
   public boolean handOverAndPrepare(Set<ShutdownOption> options) {
     SlotMigrations moves = cluster.get();
     if (moves == null) {
@@ -89,12 +95,14 @@ public final class Shutdown {
    */
   public boolean prepare(Set<ShutdownOption> options) {
     if (needsSnapshot(options)) {
-      // The snapshot would wait for them, too, but then SHUTDOWN NOSAVE could not overtake it.
+      // Wait for running scripts before taking the lock. The snapshot would wait for them anyway,
+      // but would then block a SHUTDOWN NOSAVE.
       scripts.awaitRunning();
     }
     long abortsBefore = aborts;
     synchronized (this) {
-      if (isPrepared || aborts != abortsBefore) { // while this call waited for another one
+      // A concurrent shutdown finished or was aborted meanwhile.
+      if (isPrepared || aborts != abortsBefore) {
         return isPrepared;
       }
       if (options.contains(ShutdownOption.NOW) || replicas.connected().isEmpty()) {

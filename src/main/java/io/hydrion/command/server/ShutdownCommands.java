@@ -25,7 +25,7 @@ public final class ShutdownCommands {
     this.scripts = scripts;
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     return List.of(
         row(

@@ -50,7 +50,7 @@ public final class StoreCommands {
     this.definitions = definitions;
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {
     int changes = definitions.flags() | ADMIN | NOSCRIPT;
     return List.of(
@@ -94,8 +94,9 @@ public final class StoreCommands {
   }
 
   /**
-   * Opens the disk tier for a command that names an engine with a disk, so that the operator learns
-   * of a failure now, and not when the store is full. That takes long, so only its client waits.
+   * Wraps a handler so that the disk tier is opened first if the command selects a disk-backed
+   * engine. A failure then shows immediately, rather than when the store is full. Opening is slow,
+   * so it runs in the background.
    */
   private static CommandHandler withTier(CommandHandler handler) {
     return (request, out) -> {
@@ -126,7 +127,10 @@ public final class StoreCommands {
     };
   }
 
-  /** Changes the stores of all nodes; the change returns its reply. Its primaries log it. */
+  /**
+   * Applies a store change to the whole cluster; {@code change} returns the reply. Each primary
+   * propagates the change itself.
+   */
   private void inCluster(
       Request request, RespWriter out, Function<ClusterStores, Consumer<RespWriter>> change) {
     definitions.inCluster(

@@ -91,7 +91,7 @@ public final class SetAlgebra {
     DIFFERENCE
   }
 
-  /** The memory for accessing a set, in bytes. */
+  /** The temporary memory needed per input set, in bytes. */
   private static final int BYTES_A_SET = 600;
 
   /** With up to this many sets, duplicates in a union are found by lookups in all other sets. */
@@ -121,7 +121,10 @@ public final class SetAlgebra {
     }
   }
 
-  /** The result is complete before the destination changes, so that nothing is ever half done. */
+  /**
+   * Stores the result of a set operation. The result is fully built before the destination changes,
+   * so a failure leaves no partial result.
+   */
   private static void store(Request request, Operation operation, RespWriter out) {
     List<SetValue> sets = operands(request, operation, 2, request.argc() - 2);
     if (sets == null) {
@@ -186,7 +189,7 @@ public final class SetAlgebra {
     return HyperLogLog.estimate(registers);
   }
 
-  /** The size of the result; counting may stop once it reaches the limit. */
+  /** Counts the members in the result of a set operation. Counting may stop at the limit. */
   private static long count(Request request, Operation operation, List<SetValue> sets, long limit) {
     if (isBuilt(operation, sets)) {
       SetValue result = request.values().draft().set();
@@ -225,8 +228,8 @@ public final class SetAlgebra {
   }
 
   /**
-   * The relevant sets, in the order that {@link #walk} expects; none when the result is empty, a
-   * single one when it is the result.
+   * Looks up the input sets, in the order that {@link #walk} expects. Returns no sets if the result
+   * is empty, and a single set if that set is the result.
    */
   private static @Nullable List<SetValue> operands(
       Request request, Operation operation, int first, int count) {
@@ -253,7 +256,10 @@ public final class SetAlgebra {
     };
   }
 
-  /** All sets, smallest first, without duplicates of it. */
+  /**
+   * Orders the inputs of an intersection by size, smallest first, and removes repetitions of the
+   * smallest set.
+   */
   private static List<SetValue> factors(List<SetValue> sets) {
     sets.sort(SMALLEST_FIRST);
     SetValue smallest = sets.getFirst();
@@ -261,7 +267,9 @@ public final class SetAlgebra {
     return sets;
   }
 
-  /** The set to subtract from, and then the others, largest first. */
+  /**
+   * Orders the inputs of a difference: the set to subtract from, then the others, largest first.
+   */
   private static List<SetValue> minuendAndOthers(List<SetValue> sets) {
     List<SetValue> others = sets.subList(1, sets.size());
     if (others.stream().anyMatch(sets.getFirst()::isSameAs)) {
@@ -281,14 +289,15 @@ public final class SetAlgebra {
   }
 
   /**
-   * Redis's rule: compares half of the maximum number of lookups with the number of all members.
+   * Whether SDIFF should copy the first set and remove the other sets' members. As in Redis, it
+   * does so if half the worst-case number of lookups exceeds the total number of members.
    */
   private static boolean isSubtractedFromCopy(List<SetValue> sets) {
     long lookups = sets.getFirst().size() * sets.size() / 2;
     return lookups > sets.stream().mapToLong(SetValue::size).sum();
   }
 
-  /** Builds the result in an empty set. */
+  /** Computes a set operation into {@code result}, which must be empty. */
   private static void build(Operation operation, List<SetValue> sets, SetValue result) {
     if (operation == Operation.UNION && sets.size() > 1) {
       sets.getFirst().forEach(result::addAbsent);
@@ -340,7 +349,10 @@ public final class SetAlgebra {
     }
   }
 
-  /** Whether all sets of a range contain a member. */
+  /**
+   * Whether all sets with indexes from {@code from} (inclusive) to {@code to} (exclusive) contain a
+   * member.
+   */
   private static boolean areIn(List<SetValue> sets, int from, int to, ByteBuffer a, int at, int n) {
     for (int i = from; i < to; i++) {
       if (!sets.get(i).contains(a, at, n)) {
@@ -350,7 +362,10 @@ public final class SetAlgebra {
     return true;
   }
 
-  /** Whether any set of a range contains a member. */
+  /**
+   * Whether any set with an index from {@code from} (inclusive) to {@code to} (exclusive) contains
+   * a member.
+   */
   private static boolean isInAny(
       List<SetValue> sets, int from, int to, ByteBuffer a, int at, int n) {
     for (int i = from; i < to; i++) {

@@ -95,23 +95,33 @@ public final class SetCommands {
               .summary("Iterates over the members of a set.")
               .run(SetCommands::scan));
 
-  /** SPOP rebuilds the set when at most one of this many members, plus one, stays. */
+  /**
+   * SPOP rebuilds the set from the remaining members when it pops at least this many times as many
+   * members as remain.
+   */
   private static final int KEPT_PART = 5;
 
-  /** Members are drawn one by one when the set has more than this many per requested member. */
+  /**
+   * Random members are drawn one by one if the set is at least this many times larger than the
+   * requested count.
+   */
   private static final int DRAWN_PART = 3;
 
-  /** In sets smaller than this, a pass over all members is as fast as drawing. */
+  /**
+   * In sets with fewer members than this, one pass over all members is as fast as random sampling.
+   */
   private static final int DRAWN_FROM = 64;
 
-  /** The memory for remembering a drawn member, in bytes. */
+  /** The bytes needed to remember one randomly drawn member, to avoid duplicates. */
   private static final int DRAWN_BYTES = 32;
 
   private static final String NOT_POSITIVE = "ERR value is out of range, must be positive";
 
   private SetCommands() {}
 
-  /** Members that have been added are kept and logged even if there is no memory for the rest. */
+  /**
+   * Implements SADD. If memory runs out partway, the members already added are kept and propagated.
+   */
   private static void add(Request request, RespWriter out) {
     Database db = request.db();
     Entry entry = request.writeKey(1);
@@ -158,14 +168,17 @@ public final class SetCommands {
     }
   }
 
-  /** The member is added before it is removed, so that it is not lost when memory is short. */
+  /**
+   * Implements SMOVE. The member is added to the destination before it is removed from the source,
+   * so running out of memory cannot lose it.
+   */
   private static void move(Request request, RespWriter out) {
     Database db = request.db();
     Entry from = request.key(1);
     Entry to = request.otherKey(2);
     db.write(from);
     db.write(to);
-    if (!db.peek(from)) { // again: an expired key may have been removed
+    if (!db.peek(from)) { // look up the source again: expiring the destination may have moved it
       out.integer(0);
       return;
     }
@@ -189,12 +202,15 @@ public final class SetCommands {
     out.integer(1);
   }
 
-  /** The memory of shorter members says little about their length. */
+  /**
+   * Below this many bytes per member, a set's memory use is a poor estimate of member length, so
+   * SPOP samples members instead.
+   */
   private static final int ESTIMATED_MIN = 256;
 
   private static final int SAMPLES_MAX = 64;
 
-  /** How many members one SREM removes in the log and on replicas. */
+  /** The maximum number of members in each SREM that SPOP is propagated as. */
   private static final int REMOVED_MAX = 1024;
 
   private static void pop(Request request, RespWriter out) {
@@ -229,7 +245,10 @@ public final class SetCommands {
     set.removeFound();
   }
 
-  /** Names the removal of a member, the i-th of several, as an effect: many share a command. */
+  /**
+   * Propagates the removal of the i-th of {@code count} popped members, batching them into SREM
+   * commands.
+   */
   private static void nameRemoval(
       Request request, long i, long count, ByteBuffer a, int off, int len) {
     if (i % REMOVED_MAX == 0) {
@@ -245,7 +264,8 @@ public final class SetCommands {
     boolean isNamed = count < size && request.isLogged();
     if (count > 1
         && size > 1
-        && (out.collects() || isNamed)) { // by the average: they are yet to be drawn
+        // Estimate from the average, since the members are not chosen yet.
+        && (out.collects() || isNamed)) {
       long each = request.db().partition(entry).bytesOf(entry) / size;
       if (out.collects()) {
         out.expect(
@@ -275,7 +295,7 @@ public final class SetCommands {
     }
   }
 
-  /** How much of a reply a short member takes, by the mean of a few. */
+  /** Estimates the reply size of a short set member from a small random sample. */
   private static long sampledBytes(SetValue set, long count) {
     SplittableRandom random = new SplittableRandom(count);
     long samples = Math.min(count, SAMPLES_MAX);
@@ -287,7 +307,10 @@ public final class SetCommands {
     return Math.ceilDiv(sum, samples);
   }
 
-  /** Copies the few members that stay to another set, which then replaces the value. */
+  /**
+   * Pops most of a set by copying the few remaining members to a new set, which replaces the old
+   * one.
+   */
   private static void popMost(
       Request request, Entry entry, SetValue set, long count, RespWriter out) {
     long seed = request.random().nextLong();
@@ -303,7 +326,7 @@ public final class SetCommands {
         });
     if (request.keyspace().slabs().isFull()) {
       throw NoMemoryException.forData(0);
-    } // once the removals are named, they are logged
+    } // memory is checked first, because recorded removals get propagated
     out.set(count);
     long[] taken = {0};
     RandomSelection taking = new RandomSelection(count, size, new SplittableRandom(seed));
@@ -316,7 +339,7 @@ public final class SetCommands {
         });
     try {
       request.db().storeDraft(entry, draft, entry.expireAt());
-    } catch (NoMemoryException e) { // another thread has taken the headroom
+    } catch (NoMemoryException e) { // another thread has used up the free memory since the check
       request.worker().effects().retract();
       throw e;
     }
@@ -357,8 +380,8 @@ public final class SetCommands {
   }
 
   /**
-   * Returns members that may repeat. Stops when the client has been closed for the size of its
-   * reply.
+   * Replies with random members that may repeat. Stops if the client is disconnected because the
+   * reply is too large.
    */
   private static void drawEach(Request request, SetValue set, long count, RespWriter out) {
     if (RandomSelection.isTooMany(request, count)) {
@@ -370,7 +393,7 @@ public final class SetCommands {
     }
   }
 
-  /** Returns distinct members. */
+  /** Replies with up to {@code count} distinct random members. */
   private static void drawDistinct(Request request, SetValue set, long count, RespWriter out) {
     long size = set.size();
     long wanted = Math.min(count, size);
@@ -398,7 +421,7 @@ public final class SetCommands {
         });
   }
 
-  /** Removed members are logged in any case. */
+  /** Implements SREM. Members already removed are propagated even if the command fails partway. */
   private static void remove(Request request, RespWriter out) {
     Entry entry = request.writeKey(1);
     SetValue set = request.values().set(entry);

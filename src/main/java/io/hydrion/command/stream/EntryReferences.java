@@ -6,16 +6,16 @@ import org.jspecify.annotations.Nullable;
 
 /** How to treat the references of consumer groups to entries that are to be deleted. */
 enum EntryReferences {
-  /** The references stay: the entry remains pending. */
+  /** KEEPREF: consumer groups keep the deleted entry in their pending lists. */
   KEEP,
 
-  /** The references are deleted with the entry. */
+  /** DELREF: the deleted entry is also removed from all groups' pending lists. */
   DELETE,
 
-  /** An entry that a group still references is not deleted. */
+  /** ACKED: an entry that a consumer group still references is not deleted. */
   RESPECT;
 
-  /** The mode that KEEPREF, DELREF or ACKED stands for; null for other words. */
+  /** Parses KEEPREF, DELREF or ACKED; returns null for any other argument. */
   static @Nullable EntryReferences at(Request request, int i) {
     if (request.is(i, "keepref")) {
       return KEEP;
@@ -26,7 +26,10 @@ enum EntryReferences {
     return request.is(i, "acked") ? RESPECT : null;
   }
 
-  /** Whether an entry may be deleted; if so, its references are treated accordingly. */
+  /**
+   * Whether this mode allows a stream entry to be deleted. For DELREF, also removes the consumer
+   * groups' references to it.
+   */
   boolean allow(StreamValue stream, long ms, long seq) {
     return switch (this) {
       case KEEP -> true;

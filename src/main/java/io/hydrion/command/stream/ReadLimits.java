@@ -25,8 +25,8 @@ final class ReadLimits {
   }
 
   /**
-   * Parses the operand of an option, whose name is in upper case; returns the error if it is
-   * invalid.
+   * Parses the value of MAXCOUNT or MAXSIZE; {@code option} is the upper-case name. Returns an
+   * error if the value is invalid.
    */
   @Nullable String parse(Request request, String option, int i) {
     if (!request.isLong(i)) {
@@ -47,23 +47,24 @@ final class ReadLimits {
     return entriesMax < count;
   }
 
-  /** Whether a limit has been reached. */
+  /** Whether the reply has reached MAXCOUNT or MAXSIZE. */
   boolean isReached() {
     return entries >= entriesMax || entries > 0 && bytes >= bytesMax;
   }
 
-  /** Counts the bytes before a stream's entries. */
+  /** Counts the reply bytes that precede a stream's entries, including its key. */
   void begin(int keyLength) {
     bytes += (isResp3 ? 0 : 4) + bulkBytes(keyLength);
   }
 
-  /** Counts the bytes for the number of entries in a stream. */
+  /** Counts the reply bytes of the array header for a stream's entries. */
   void end(long count) {
     bytes += 3 + Bytes.decimalLength(count);
   }
 
   /**
-   * Counts the entry that a cursor is at, if it is within the limits.
+   * Counts the entry at the cursor towards the reply's limits, or returns false if they have been
+   * reached.
    *
    * @param isClaimed whether its idle time and delivery count are returned too
    */
@@ -78,12 +79,12 @@ final class ReadLimits {
     return true;
   }
 
-  /** Whether a reply that has so many entries and bytes may get another entry. */
+  /** Whether a reply with the given numbers of entries and bytes may take another entry. */
   boolean allowsMoreThan(long entryCount, long byteCount) {
     return entryCount < entriesMax && byteCount < bytesMax;
   }
 
-  /** The length of the entry that a cursor is at, in a reply. */
+  /** Returns the reply size in bytes of the stream entry at the cursor. */
   static long replyBytes(StreamCursor at) {
     int idLength = Bytes.unsignedLength(at.ms()) + 1 + Bytes.unsignedLength(at.seq());
     long sum = 4 + bulkBytes(idLength) + 3 + Bytes.decimalLength(2L * at.openFields());

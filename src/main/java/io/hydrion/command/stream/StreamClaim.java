@@ -41,7 +41,7 @@ final class StreamClaim {
     this.minIdle = minIdle;
   }
 
-  /** Parses the options of XCLAIM from an argument on. */
+  /** Parses the options of XCLAIM, starting at argument {@code from}. */
   void parse(int from) {
     for (int i = from; i < request.argc(); i++) {
       boolean hasValue = i + 1 < request.argc();
@@ -82,7 +82,7 @@ final class StreamClaim {
     return request.isReplaying() ? deliveredAt() : request.now();
   }
 
-  /** Creates the consumer or updates when it was last seen, even if it gets nothing. */
+  /** Creates the consumer or updates its seen time, even if it ends up claiming no entries. */
   void begin() {
     isConsumerUnnamed =
         group.consumer(request.buffer(3), request.offset(3), request.length(3)) == 0;
@@ -97,7 +97,10 @@ final class StreamClaim {
     }
   }
 
-  /** Logs what has not been logged yet; to be called at the end. */
+  /**
+   * Propagates a changed last-delivered ID or a new consumer that no propagated XCLAIM has covered.
+   * Call this at the end of the command.
+   */
   void nameRest() {
     if (isLastIdUnnamed) {
       StreamEffects.lastId(request, 1, 2, group);
@@ -115,11 +118,12 @@ final class StreamClaim {
   /**
    * Claims an entry if it has been pending for long enough.
    *
-   * @param argument the position of its ID; 0: it is not among the arguments
+   * @param argument the argument index of the entry's ID, or 0 if the ID is not an argument
    */
   Outcome take(long ms, long seq, int argument) {
     boolean isPending = group.findPending(ms, seq);
-    // A copy of a stream, made of commands, has pending entries whose entries have been deleted.
+    // When a stream is rebuilt from commands, XCLAIM FORCE must also recreate pending entries whose
+    // stream entries have been deleted.
     boolean isCopy = request.isCopying() && isForced && !isPending;
     if (!isCopy && !stream.cursor().find(ms, seq)) {
       if (!isPending) {

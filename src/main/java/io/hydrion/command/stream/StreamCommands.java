@@ -114,7 +114,8 @@ public final class StreamCommands {
     byte[] mark =
         options.producer == 0 ? Bytes.EMPTY : StreamIdempotencyCommands.of(request, options, first);
     if (mark.length > 0 && StreamIdempotencyCommands.isKnown(request, out, stream, options, mark)) {
-      // A replay knows a duplicate by its old ID. XSETID can make that ID new again.
+      // On replay, a duplicate is recognized by its old entry ID. Propagate it only if the ID is
+      // still old, since XSETID can lower the last ID.
       if (stream.compareLast(id.ms, id.seq) >= 0) {
         stream.producers().countDuplicate();
         if (request.isLogged()) {
@@ -146,7 +147,8 @@ public final class StreamCommands {
       Effects effect = request.effect(3 + words).name(request).argument(request, 1);
       effect.id(id.ms, id.seq).arguments(request, first, request.argc());
       StreamEffects.firstIdempotentId(request, idempotentId, id);
-      if (isTrimmed) { // last, since Redis records no ID for an entry that is gone
+      // Propagate the trim last: Redis records no idempotent ID for a deleted entry.
+      if (isTrimmed) {
         options.nameTrim(request, stream, at);
       }
     } else if (request.isLogged() && (options.dependsOnLayout() || !options.hasId || id.isOpen)) {
@@ -173,7 +175,7 @@ public final class StreamCommands {
         id.increment();
       }
     } else if (id.isOpen && id.ms == lastMs) {
-      id.seq = lastSeq + 1; // 0 if there is no such ID
+      id.seq = lastSeq + 1; // wraps to 0 on overflow, which is rejected as too small
     }
     if (stream.compareLast(id.ms, id.seq) >= 0) {
       throw new CommandError(ID_TOO_SMALL);
@@ -257,7 +259,7 @@ public final class StreamCommands {
       throw new CommandError(Errors.NO_SUCH_KEY);
     }
     StreamValue stream = request.values().stream(entry);
-    if (!request.isReplaying() // Redis 7.0 accepts it
+    if (!request.isReplaying() // Redis 7.0 lacks this check, so its AOF must still load
         && StreamValue.compareIds(id.ms, id.seq, stream.deletedMs(), stream.deletedSeq()) < 0) {
       throw new CommandError(
           "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");
@@ -277,7 +279,10 @@ public final class StreamCommands {
     out.ok();
   }
 
-  /** Why a stream cannot have this last ID and number of entries ever added; null when it can. */
+  /**
+   * Returns the XSETID error if the stream cannot have this last ID and entries-added count,
+   * otherwise null.
+   */
   private static @Nullable String setIdError(StreamValue stream, StreamId id, long added) {
     if (stream.size() == 0) {
       return null;

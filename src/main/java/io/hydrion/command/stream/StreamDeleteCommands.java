@@ -14,7 +14,10 @@ import io.hydrion.store.stream.StreamValue;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Deletes entries, with a choice of how to treat consumer groups' references to them. */
+/**
+ * XDELEX and XACKDEL, which delete stream entries with a choice of how to treat consumer groups'
+ * references to them.
+ */
 public final class StreamDeleteCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
@@ -43,7 +46,9 @@ public final class StreamDeleteCommands {
 
   private static final int DELETED = 1;
 
-  /** The entry has not been deleted, since a group still references it. */
+  /**
+   * The reply code for an entry that was not deleted because a consumer group still references it.
+   */
   private static final int REFERENCED = 2;
 
   private StreamDeleteCommands() {}
@@ -54,7 +59,7 @@ public final class StreamDeleteCommands {
     int first;
     int end;
 
-    /** Parses the arguments from one on. */
+    /** Parses the options and IDs, starting at argument {@code from}. */
     void parse(Request request, int from) {
       for (int i = from; i < request.argc(); i++) {
         EntryReferences policy = EntryReferences.at(request, i);

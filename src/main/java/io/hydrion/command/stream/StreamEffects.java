@@ -5,24 +5,24 @@ import io.hydrion.execution.Request;
 import io.hydrion.store.stream.ConsumerGroup;
 import io.hydrion.store.stream.StreamProducers.NewId;
 
-/** Logs the effects of commands on consumer groups as deterministic commands. */
+/** Propagates changes to consumer groups to the AOF and replicas as deterministic commands. */
 final class StreamEffects {
   private StreamEffects() {}
 
   /**
-   * Logs the current pending entry of the group, with its consumer. If the stream no longer has the
-   * entry, a replay removes the pending entry, or creates it if there is none.
+   * Propagates the group's current pending entry and its consumer as XCLAIM. If the stream no
+   * longer has the entry, a replay removes the pending entry, or creates it if there is none.
    *
-   * @param key the position of the key
-   * @param groupName the position of the group's name
-   * @param id the position of the entry's ID; 0: it is not among the arguments
+   * @param key the argument index of the key
+   * @param groupName the argument index of the group's name
+   * @param id the argument index of the entry's ID, or 0 if the ID is not an argument
    */
   static void claim(Request request, int key, int groupName, ConsumerGroup group, int id) {
     if (!request.isLogged()) {
       return;
     }
     int consumer = group.pendingConsumer();
-    if (consumer == 0) { // has no consumer, and is about to be removed
+    if (consumer == 0) { // a pending entry without a consumer is being removed, so propagate XACK
       request
           .effect(4)
           .word("XACK")
@@ -50,20 +50,26 @@ final class StreamEffects {
     effect.word("LASTID").id(group.lastMs(), group.lastSeq());
   }
 
-  /** Logs the last delivered ID of a group. */
+  /** Propagates a group's last delivered ID as XGROUP SETID. */
   static void lastId(Request request, int key, int groupName, ConsumerGroup group) {
     Effects effect = request.effect(7).word("XGROUP").word("SETID");
     effect.argument(request, key).argument(request, groupName).id(group.lastMs(), group.lastSeq());
     effect.word("ENTRIESREAD").number(group.entriesRead());
   }
 
-  /** Logs both settings for idempotent IDs: the server that replays may have other defaults. */
+  /**
+   * Propagates IDMP-DURATION and IDMP-MAXSIZE explicitly, because the replaying server may have
+   * different defaults.
+   */
   static void idempotencySettings(Request request, int seconds, int sizeMax) {
     Effects effect = request.effect(6).word("XCFGSET").argument(request, 1);
     effect.word("IDMP-DURATION").number(seconds).word("IDMP-MAXSIZE").number(sizeMax);
   }
 
-  /** Logs the first idempotent ID of a stream, after the settings, whose change would drop it. */
+  /**
+   * Propagates a stream's first idempotent ID. The idempotency settings are sent first, because
+   * changing them would discard the ID.
+   */
   static void firstIdempotentId(Request request, NewId first, StreamId entry) {
     idempotencySettings(request, first.seconds(), first.sizeMax());
     Effects effect = request.effect(5).word("XIDMPRECORD").argument(request, 1);
@@ -71,7 +77,7 @@ final class StreamEffects {
     effect.bytes(first.id(), 0, first.id().length).id(entry.ms, entry.seq);
   }
 
-  /** Logs the creation of a consumer. */
+  /** Propagates a new consumer as XGROUP CREATECONSUMER. */
   static void consumer(Request request, int key, int groupName, int consumerName) {
     Effects effect = request.effect(5).word("XGROUP").word("CREATECONSUMER");
     effect.argument(request, key).argument(request, groupName).argument(request, consumerName);

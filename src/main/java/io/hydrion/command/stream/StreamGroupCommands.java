@@ -70,12 +70,12 @@ public final class StreamGroupCommands {
     return command;
   }
 
-  /** The options of CREATE and SETID. */
+  /** The options of XGROUP CREATE and XGROUP SETID. */
   private static final class Options {
     boolean createsStream;
     long entriesRead = ConsumerGroup.UNKNOWN;
 
-    /** Parses the options. */
+    /** Parses the MKSTREAM and ENTRIESREAD options. */
     void parse(Request request, boolean isCreate) {
       for (int i = 5; i < request.argc(); i++) {
         if (isCreate && request.is(i, "mkstream")) {
@@ -92,14 +92,18 @@ public final class StreamGroupCommands {
     }
 
     /**
-     * At most the number of entries ever added, otherwise the group would be ahead of the stream.
+     * Returns ENTRIESREAD, capped at the number of entries ever added so that the group cannot be
+     * ahead of the stream.
      */
     long entriesRead(Entry entry, StreamValue stream) {
       return Math.min(entriesRead, entry.exists() ? stream.entriesAdded() : 0);
     }
   }
 
-  /** The stream of a subcommand. */
+  /**
+   * Looks up the stream of an XGROUP subcommand. Throws if the key is missing, unless {@code
+   * mayBeAbsent} is set.
+   */
   private static StreamValue stream(Request request, Entry entry, boolean mayBeAbsent) {
     boolean isThere = request.db().write(entry);
     StreamValue stream = request.values().stream(entry);
@@ -109,7 +113,7 @@ public final class StreamGroupCommands {
     return stream;
   }
 
-  /** The group of a subcommand. */
+  /** Looks up the consumer group of an XGROUP subcommand, or throws NOGROUP. */
   private static ConsumerGroup group(Request request, StreamValue stream) {
     ConsumerGroup group = stream.group(request.buffer(3), request.offset(3), request.length(3));
     if (group == null) {
@@ -182,7 +186,10 @@ public final class StreamGroupCommands {
     out.integer(pending);
   }
 
-  /** Clients blocked on the group are notified that it no longer exists. */
+  /**
+   * Implements XGROUP DESTROY, and wakes the clients blocked on the group so that they get an
+   * error.
+   */
   private static void destroy(Request request, RespWriter out) {
     Entry entry = request.key(2);
     StreamValue stream = stream(request, entry, false);

@@ -12,39 +12,45 @@ final class StreamId {
   private static final String NO_END = "ERR invalid end ID for the interval";
   private static final int LENGTH_MAX = 127;
 
-  /** The second half of the highest IDs. */
+  /** The largest unsigned value of either part of a stream ID. */
   static final long HIGHEST = -1;
 
   long ms;
   long seq;
 
-  /** Whether the server is to choose the second half: {@code ms-*}. */
+  /** Whether the ID has the form {@code ms-*}, so that the server chooses the sequence number. */
   boolean isOpen;
 
   private long number;
 
-  /** Parses an argument, which may not be + or -. */
+  /** Parses an argument as a stream ID. The special IDs {@code +} and {@code -} are rejected. */
   void parse(Request request, int i) {
     if (!isId(request, i)) {
       throw new CommandError(INVALID);
     }
   }
 
-  /** As {@link #parse}, but ms-* is allowed too. */
+  /** Parses an argument as a stream ID, also accepting {@code ms-*}. */
   void parseOpen(Request request, int i) {
     if (!read(request.bytes(i), request.offset(i), request.length(i), 0, false, true)) {
       throw new CommandError(INVALID);
     }
   }
 
-  /** As {@link #parse}, but + and - mean the highest and the lowest ID. */
+  /**
+   * Parses an argument as a stream ID, accepting {@code +} and {@code -} as the highest and lowest
+   * ID.
+   */
   void parseAny(Request request, int i) {
     if (!read(request.bytes(i), request.offset(i), request.length(i), 0, true, false)) {
       throw new CommandError(INVALID);
     }
   }
 
-  /** Parses all arguments from one on, and replies with the error if one is invalid. */
+  /**
+   * Throws unless all arguments from {@code first} (inclusive) to {@code end} (exclusive) are valid
+   * stream IDs.
+   */
   static void checkIds(Request request, int first, int end) {
     StreamId id = new StreamId();
     for (int i = first; i < end; i++) {
@@ -52,17 +58,20 @@ final class StreamId {
     }
   }
 
-  /** Parses an argument if it is an ID other than + and -. */
+  /**
+   * Tries to parse an argument as a stream ID other than {@code +} or {@code -}, and returns
+   * whether that succeeded.
+   */
   boolean isId(Request request, int i) {
     return read(request.bytes(i), request.offset(i), request.length(i), 0, false, false);
   }
 
-  /** Parses the start of an interval; "(" excludes it. */
+  /** Parses the start of an ID range. A leading "(" makes it exclusive. */
   void parseStart(Request request, int i) {
     parseBound(request, i, true);
   }
 
-  /** Parses the end of an interval; "(" excludes it. */
+  /** Parses the end of an ID range. A leading "(" makes it exclusive. */
   void parseEnd(Request request, int i) {
     parseBound(request, i, false);
   }
@@ -85,7 +94,7 @@ final class StreamId {
     }
   }
 
-  /** Moves to the next ID; from the highest one to 0-0, and returns false. */
+  /** Advances to the next stream ID. Returns false if it wraps from the highest ID to 0-0. */
   boolean increment() {
     seq++;
     if (seq == 0) {
@@ -94,7 +103,7 @@ final class StreamId {
     return (ms | seq) != 0;
   }
 
-  /** Moves to the previous ID; from 0-0 to the highest one, and returns false. */
+  /** Steps back to the previous stream ID. Returns false if it wraps from 0-0 to the highest ID. */
   boolean decrement() {
     boolean isLowest = (ms | seq) == 0;
     seq--;

@@ -48,14 +48,20 @@ public final class StreamIdempotencyCommands {
 
   private StreamIdempotencyCommands() {}
 
-  /** The idempotent ID of an entry whose fields and values begin at an argument. */
+  /**
+   * Returns the idempotent ID of an XADD whose fields start at argument {@code first}: either the
+   * given ID or a hash of the content.
+   */
   static byte[] of(Request request, TrimOptions options, int first) {
     return options.isMarkedByContent
         ? ofContent(request, first)
         : request.copy(options.producer + 1);
   }
 
-  /** Computed as in Redis: the XXH3 of each field with its value, independent of their order. */
+  /**
+   * Computes the IDMPAUTO ID as Redis does, combining the XXH3 hashes of the field-value pairs
+   * independently of their order.
+   */
   private static byte[] ofContent(Request request, int first) {
     long sumLow = 0;
     long sumHigh = 0;
@@ -80,9 +86,9 @@ public final class StreamIdempotencyCommands {
   }
 
   /**
-   * Whether the producer has already added an entry with this idempotent ID; then the entry's ID is
-   * replied. During replay, the logged ID decides, since the clock differs: a duplicate has an old
-   * one.
+   * Whether the producer has already added an entry with this idempotent ID; if so, replies with
+   * that entry's ID. During replay the clock differs, so the propagated entry ID decides instead: a
+   * duplicate has an old ID.
    */
   static boolean isKnown(
       Request request, RespWriter out, StreamValue stream, TrimOptions options, byte[] mark) {
@@ -112,7 +118,10 @@ public final class StreamIdempotencyCommands {
     return true;
   }
 
-  /** An idempotent ID of the producer whose name is at an argument, with the default settings. */
+  /**
+   * Creates an idempotent ID with the default retention settings, for the producer named by the
+   * given argument.
+   */
   static NewId newId(Request request, int producer, byte[] mark) {
     return new NewId(
         request.copy(producer),
@@ -202,7 +211,8 @@ public final class StreamIdempotencyCommands {
     int found =
         producers.find(
             ByteBuffer.wrap(producer), 0, producer.length, next.id(), 0, next.id().length);
-    if (found == 0 || request.isReplaying()) { // it may have expired only where it was logged
+    // On replay, overwrite an ID that had expired on the original server.
+    if (found == 0 || request.isReplaying()) {
       boolean isFirst = !producers.exists();
       producers.forget(ByteBuffer.wrap(producer), 0, producer.length, next.id());
       producers.add(next, id.ms, id.seq, () -> {});

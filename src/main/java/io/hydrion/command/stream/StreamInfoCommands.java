@@ -20,7 +20,7 @@ import java.util.List;
 public final class StreamInfoCommands {
   public static final List<CommandDefinition> TABLE = List.of(info());
 
-  /** How many entries each list of FULL shows by default. */
+  /** The default COUNT of XINFO STREAM FULL. */
   private static final long COUNT_DEFAULT = 10;
 
   private StreamInfoCommands() {}
@@ -59,7 +59,7 @@ public final class StreamInfoCommands {
     return command;
   }
 
-  /** The stream of a subcommand. */
+  /** Looks up the stream of an XINFO subcommand, or throws if the key is missing. */
   private static StreamValue streamOf(Request request) {
     Entry entry = request.key(2);
     if (!request.db().read(entry)) {
@@ -97,7 +97,7 @@ public final class StreamInfoCommands {
     out.bulkPair(ms, seq);
   }
 
-  /** Writes a number of entries, which may be unknown. */
+  /** Writes a field name and an entry count, or nil if the count is unknown. */
   private static void replyCount(RespWriter out, String name, long value) {
     out.bulk(name);
     if (value == ConsumerGroup.UNKNOWN) {
@@ -153,7 +153,8 @@ public final class StreamInfoCommands {
   }
 
   /**
-   * How many fields there are about idempotent IDs, which are only shown if there have been any.
+   * The number of XINFO fields about idempotent IDs. They are shown only if the stream has ever
+   * used such IDs.
    */
   private static int markFields(StreamValue stream) {
     return stream.producers().exists() ? 6 : 0;
@@ -162,8 +163,8 @@ public final class StreamInfoCommands {
   private static void marks(Request request, RespWriter out, StreamValue stream) {
     StreamProducers producers = stream.producers();
     if (producers.exists()) {
-      long untilMs =
-          request.now() - producers.duration() * 1000L; // older ones may not have been removed yet
+      // Expired idempotent IDs may still be stored.
+      long untilMs = request.now() - producers.duration() * 1000L;
       int names = 0;
       long ids = 0;
       for (int i = 0; i < producers.producerCount(); i++) {

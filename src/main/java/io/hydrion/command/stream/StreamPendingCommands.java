@@ -58,7 +58,7 @@ public final class StreamPendingCommands {
               .history("6.2.0", "option IDLE; a bound may be left out of its range")
               .run(StreamPendingCommands::pending));
 
-  /** How many entries XAUTOCLAIM scans for each that it may claim. */
+  /** The number of pending entries that XAUTOCLAIM scans per requested entry. */
   private static final long LOOKS_A_CLAIM = 10;
 
   private static final long COUNT_DEFAULT = 100;
@@ -94,7 +94,7 @@ public final class StreamPendingCommands {
     out.integer(acknowledged);
   }
 
-  // ---- claiming
+  // ---- XCLAIM and XAUTOCLAIM
 
   private static void autoClaim(Request request, RespWriter out) {
     request.memory().checkDataLimit();
@@ -126,7 +126,7 @@ public final class StreamPendingCommands {
     StreamClaim claim =
         new StreamClaim(request, entry, stream, group, Math.max(0, request.longAt(4)));
     claim.idsOnly = idsOnly;
-    request.logOnlyNamed(); // only the named effects
+    request.logOnlyNamed(); // propagate the individual claims instead of XAUTOCLAIM
     claim.begin();
     autoClaim(out, claim, group, id, count);
     claim.nameRest();
@@ -156,7 +156,7 @@ public final class StreamPendingCommands {
         if (claimed.isEmpty() && gone.isEmpty()) {
           throw full;
         }
-        break; // the next call continues here
+        break; // out of memory; the returned cursor lets the client continue here
       }
       if (into != null) {
         into.add(next.ms);
@@ -197,7 +197,7 @@ public final class StreamPendingCommands {
       end++;
     }
     claim.parse(end);
-    request.logOnlyNamed(); // only the named effects
+    request.logOnlyNamed(); // propagate the individual claims instead of this command
     claim.moveLastId();
     claim.begin();
     IntArrayList claimed = new IntArrayList();
@@ -210,7 +210,7 @@ public final class StreamPendingCommands {
         if (claimed.isEmpty()) {
           throw full;
         }
-        break; // the reply tells which entries were claimed
+        break; // out of memory; reply with the entries claimed so far
       }
     }
     claim.nameRest();
@@ -285,7 +285,7 @@ public final class StreamPendingCommands {
     }
   }
 
-  /** The name of a consumer; empty for 0, which means none. */
+  /** Writes a consumer's name, or an empty string for consumer 0, which means no consumer. */
   static void name(RespWriter out, ConsumerGroup group, int consumer) {
     if (consumer == 0) {
       out.bulk(Bytes.EMPTY);

@@ -57,7 +57,7 @@ public final class StreamReadCommands {
       "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group>"
           + " <consumer> option.";
 
-  /** The kinds of a stream's result. */
+  /** The possible results per stream: nothing, new entries, or the consumer's pending history. */
   private static final int NOTHING = 0;
 
   private static final int ENTRIES = 1;
@@ -79,15 +79,18 @@ public final class StreamReadCommands {
 
   private @Nullable ReadLimits limits;
 
-  /** The claimed entries by stream: ms, seq, and idle time and delivery count before the claim. */
+  /**
+   * The claimed entries of each stream, as four longs per entry: the ID's two parts, and the idle
+   * time and delivery count before the claim.
+   */
   private @Nullable LongArrayList[] claimed = {};
 
-  // The result by stream: its kind, the first ID, the number of entries.
+  // The planned reply for each stream: its kind, its first ID and its number of entries.
   private final int[] kinds;
   private final long[] starts;
   private int served;
 
-  /** The stream, if it is the only one. */
+  /** The stream being read, cached if the command reads only one. */
   private @Nullable StreamValue only;
 
   private StreamReadCommands(Request request, RespWriter out, boolean isGroup) {
@@ -104,7 +107,7 @@ public final class StreamReadCommands {
 
   private static void readGroup(Request request, RespWriter out) {
     request.memory().checkDataLimit();
-    request.logOnlyNamed(); // only the named effects
+    request.logOnlyNamed(); // propagate the deliveries instead of XREADGROUP
     new StreamReadCommands(request, out, true).run();
   }
 
@@ -132,7 +135,7 @@ public final class StreamReadCommands {
 
   // ---- arguments
 
-  /** Parses everything but the IDs. */
+  /** Parses all arguments of XREAD or XREADGROUP except the IDs. */
   private void parse() {
     for (int i = 1; i < request.argc(); i++) {
       int more = request.argc() - i - 1;
@@ -217,7 +220,7 @@ public final class StreamReadCommands {
     Entry entry = request.key(keyAt(i));
     boolean isThere = request.db().read(entry);
     if (isThere && entry.type() != ValueType.STREAM && request.isRetry() && !isGroup) {
-      return; // it waits for a stream
+      return; // a blocked XREAD keeps waiting until the key is a stream
     }
     StreamValue stream = request.values().stream(entry);
     if (isGroup && (!isThere || groupOf(stream) == null)) {
@@ -248,7 +251,10 @@ public final class StreamReadCommands {
     return stream.group(request.buffer(group), request.offset(group), request.length(group));
   }
 
-  /** The replacement of an argument for retries: $ becomes the current last ID. */
+  /**
+   * Returns the replacement for an argument when a blocked read is retried, or null. {@code $} is
+   * replaced by the stream's current last ID.
+   */
   private byte @Nullable [] rewritten(int i) {
     if (i < first + streams || !isSign(i, '$')) {
       return null;
@@ -262,7 +268,7 @@ public final class StreamReadCommands {
 
   // ---- finding entries
 
-  /** How much of the reply the entries take that the group is about to deliver. */
+  /** Returns the reply size of the new entries that XREADGROUP is about to deliver. */
   private long newEntriesBytes() {
     long bytes = 0;
     long entries = 0;
@@ -284,7 +290,10 @@ public final class StreamReadCommands {
     return bytes;
   }
 
-  /** Determines the result of a stream; entries for a consumer are taken from the group. */
+  /**
+   * Determines which entries to return from the i-th stream. For XREADGROUP, this also assigns them
+   * to the consumer.
+   */
   private void prepare(int i) {
     if (limits != null && limits.isReached()) {
       return;
@@ -315,7 +324,7 @@ public final class StreamReadCommands {
         if (isHistory) {
           n = limits == null ? most : fitting(stream, from, consumer, most);
           if (from.firstPendingOf(consumer, id.ms, id.seq)) {
-            request.db().invalidate(entry); // the reply counts as another delivery
+            request.db().invalidate(entry); // reading pending entries changes their delivery counts
           }
         } else if (isGiven) {
           n -= claims == null ? 0 : claim(i, stream, from, consumer, claims);
@@ -327,7 +336,7 @@ public final class StreamReadCommands {
         if (served == 0) {
           throw full;
         }
-        return; // what has been claimed must be returned
+        return; // out of memory, but entries already delivered must be returned
       }
     }
     if (!isHistory && !isGiven) {
@@ -344,7 +353,7 @@ public final class StreamReadCommands {
     served++;
   }
 
-  /** How many entries, starting at the cursor, the limits allow. */
+  /** Counts how many entries from the cursor on fit within MAXCOUNT and MAXSIZE. */
   private long fitting(StreamValue stream, long most) {
     ReadLimits within = requireNonNull(limits);
     StreamCursor cursor = stream.cursor();
@@ -358,7 +367,10 @@ public final class StreamReadCommands {
     return n;
   }
 
-  /** As above for the consumer's pending entries, starting at the current ID. */
+  /**
+   * Counts how many of the consumer's pending entries, from the current ID on, fit within MAXCOUNT
+   * and MAXSIZE.
+   */
   private long fitting(StreamValue stream, ConsumerGroup from, int consumer, long most) {
     ReadLimits within = requireNonNull(limits);
     long n = 0;
@@ -374,7 +386,7 @@ public final class StreamReadCommands {
     return n;
   }
 
-  // ---- claiming
+  // ---- the CLAIM option of XREADGROUP
 
   private static final int CLAIM = 4;
 
@@ -427,12 +439,18 @@ public final class StreamReadCommands {
     return end / CLAIM;
   }
 
-  /** Whether another delivery fits into the record, and the group's new position after it. */
+  /**
+   * Reserves memory to propagate one more delivery and the group's new last ID. Returns false if
+   * there is none.
+   */
   private boolean reserveForLog() {
     return request.worker().effects().tryReserve(2L * request.byteCount() + 256);
   }
 
-  /** Makes a blocked client retry when an entry will have been pending for long enough. */
+  /**
+   * Schedules a blocked client's retry for the time when a pending entry becomes idle enough to
+   * claim.
+   */
   private void planClaims() {
     for (int i = 0; minIdle >= 0 && i < streams; i++) {
       Entry entry = request.key(keyAt(i));
@@ -486,7 +504,7 @@ public final class StreamReadCommands {
   /** Whether there are entries from the current ID on; the cursor is then at the first one. */
   private boolean hasEntries(StreamValue stream) {
     if ((id.ms | id.seq) == 0) {
-      return false; // beyond the highest ID
+      return false; // the start ID has wrapped past the highest ID
     }
     StreamCursor cursor = stream.cursor();
     cursor.seek(id.ms, id.seq, StreamId.HIGHEST, StreamId.HIGHEST, false);
@@ -497,7 +515,8 @@ public final class StreamReadCommands {
 
   private int consumer(int i, Entry entry, ConsumerGroup of, boolean isGiven) {
     int name = group + 1;
-    // Replaying a claim creates the consumer, too.
+    // Propagate a new consumer explicitly only if no XCLAIM follows, since replaying that creates
+    // the consumer.
     boolean isToBeNamed =
         (noAck || !isGiven)
             && of.consumer(request.buffer(name), request.offset(name), request.length(name)) == 0;
@@ -551,8 +570,8 @@ public final class StreamReadCommands {
     if (n == 0) {
       return 0;
     }
-    StreamEffects.lastId(
-        request, keyAt(i), group, from); // claims do not log how many entries have been read
+    // The propagated XCLAIMs do not carry the entries-read counter.
+    StreamEffects.lastId(request, keyAt(i), group, from);
     if (!noAck) {
       from.setActive(consumer, request.now());
     }
@@ -599,7 +618,10 @@ public final class StreamReadCommands {
     }
   }
 
-  /** Writes at most this many entries; for a group, exactly this many. */
+  /**
+   * Writes any claimed entries, then up to {@code most} stream entries; for XREADGROUP, exactly
+   * {@code most}.
+   */
   private void replyEntries(StreamValue stream, long most, @Nullable LongArrayList claims) {
     StreamCursor cursor = stream.cursor();
     int claimCount = claims == null ? 0 : claims.size() / CLAIM;

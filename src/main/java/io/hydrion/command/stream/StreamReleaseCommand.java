@@ -28,9 +28,9 @@ public final class StreamReleaseCommand {
               .summary("Releases pending entries, so that other consumers can claim them.")
               .run((request, out) -> new StreamReleaseCommand(request).run(out)));
 
-  /** How to change the delivery count. */
+  /** How XNACK changes an entry's delivery count. */
   private enum Mode {
-    /** The last delivery is not counted. */
+    /** The entry's last delivery is subtracted from its delivery count. */
     SILENT,
 
     FAIL,
@@ -115,13 +115,17 @@ public final class StreamReleaseCommand {
     return first == 0 ? "ERR syntax error, expected IDS keyword" : null;
   }
 
-  /** Releases an entry if it is pending, or may become so. */
+  /**
+   * Releases a pending entry or, with FORCE, adds an entry as released. Returns whether it did
+   * either.
+   */
   private boolean release(StreamValue stream, ConsumerGroup group, StreamId id) {
     if (group.findPending(id.ms, id.seq)) {
       group.release(count(group.deliveries()));
       return true;
     }
-    // With one ID, it has been logged because it had an effect, or it copies a pending entry.
+    // A replayed XNACK with a single ID either had an effect originally or recreates a pending
+    // entry, so it applies even if the stream entry is gone.
     boolean isCopy = request.isCopying() && end - first == 1;
     if (isForced && (isCopy || stream.cursor().find(id.ms, id.seq))) {
       group.addReleased(id.ms, id.seq, count(0));

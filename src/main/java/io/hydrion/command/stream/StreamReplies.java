@@ -10,13 +10,16 @@ import io.hydrion.store.stream.StreamValue;
 final class StreamReplies {
   private StreamReplies() {}
 
-  /** The entry at a cursor: its ID, its fields and values. */
+  /** Writes the stream entry at the cursor: its ID, fields and values. */
   static void entry(RespWriter out, StreamCursor at) {
     out.array(2);
     idAndFields(out, at);
   }
 
-  /** As above, with its idle time in ms and its delivery count. */
+  /**
+   * Writes the stream entry at the cursor, followed by its idle time in milliseconds and its
+   * delivery count.
+   */
   static void entry(RespWriter out, StreamCursor at, long idle, long deliveries) {
     out.array(4);
     idAndFields(out, at);
@@ -33,7 +36,7 @@ final class StreamReplies {
     }
   }
 
-  /** At most this many entries within an inclusive range of IDs. */
+  /** Writes up to {@code most} stream entries from an inclusive ID range. */
   static void range(
       RespWriter out,
       StreamValue stream,

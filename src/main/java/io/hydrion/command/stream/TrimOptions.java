@@ -39,7 +39,7 @@ final class TrimOptions {
   boolean hasId;
   boolean onlyIfThere;
 
-  /** The position of the producer's name after IDMP or IDMPAUTO; 0: none. */
+  /** The argument index of the producer's name after IDMP or IDMPAUTO, or 0 if there is none. */
   int producer;
 
   /** Whether the server computes the idempotent ID from the content. */
@@ -53,7 +53,7 @@ final class TrimOptions {
   private long length;
   private final StreamId lowest = new StreamId();
 
-  /** The last entry that a selective trim looked at. */
+  /** The ID of the last entry examined by a trim with DELREF or ACKED. */
   private final StreamId lastChecked = new StreamId();
 
   private boolean hasSkippedEntries;
@@ -91,7 +91,10 @@ final class TrimOptions {
     return i;
   }
 
-  /** Parses IDMP or IDMPAUTO; returns its last argument, {@code i} if it is another word. */
+  /**
+   * Parses IDMP or IDMPAUTO. Returns the index of the option's last argument, or {@code i} if the
+   * argument is neither.
+   */
   private int mark(Request request, int i) {
     boolean isAuto = request.is(i, "idmpauto");
     int operands = isAuto ? 1 : 2;
@@ -131,7 +134,10 @@ final class TrimOptions {
     validate(request, false);
   }
 
-  /** Parses an option; returns its last argument, {@code i} if it is another word. */
+  /**
+   * Parses MAXLEN, MINID or LIMIT. Returns the index of the option's last argument, or {@code i} if
+   * the argument is none of these.
+   */
   private int option(Request request, int i) {
     if (i + 1 >= request.argc()) {
       return i;
@@ -189,7 +195,7 @@ final class TrimOptions {
       throw new CommandError(error);
     }
     if (request.isReplaying()) {
-      limit = 0; // Redis keeps LIMIT in its log, although the exact result has been logged
+      limit = 0; // ignore LIMIT on replay: Redis propagates it along with the exact threshold
     } else if (!hasLimit && isApproximate) {
       long entries = request.settings().get(STREAM_NODE_MAX_ENTRIES);
       limit = entries <= 0 ? LIMIT_DEFAULT : Math.min(entries, LIMIT_MAX / BLOCKS) * BLOCKS;
@@ -201,16 +207,19 @@ final class TrimOptions {
     return isApproximate || endsWithBlock();
   }
 
-  /** As in Redis, MAXLEN does not make up for skipped entries beyond its last block. */
+  /**
+   * Whether a MAXLEN trim skipped referenced entries, which makes its result depend on block
+   * boundaries. As in Redis, it does not compensate by deleting entries in later blocks.
+   */
   private boolean endsWithBlock() {
     return hasSkippedEntries && strategy == Strategy.LENGTH;
   }
 
   /**
-   * Logs the result of the command: the length or first ID that the stream has been trimmed to, and
-   * the ID of the new entry.
+   * Propagates XADD or XTRIM with its actual result: the length or first ID that the stream was
+   * trimmed to, and the new entry's ID.
    *
-   * @param idAt the position of the ID; the number of all arguments when there is none
+   * @param idAt the argument index of the ID, or the argument count if there is none
    */
   void name(Request request, StreamValue stream, int idAt) {
     IntPredicate isKept = i -> !request.is(i, "limit");
@@ -222,7 +231,7 @@ final class TrimOptions {
     }
   }
 
-  /** Logs only the trimming of an XADD, as XTRIM. */
+  /** Propagates only the trimming part of an XADD, as XTRIM. */
   void nameTrim(Request request, StreamValue stream, int idAt) {
     IntPredicate isKept =
         i -> i != producer - 1 && !request.is(i, "limit") && !request.is(i, "nomkstream");
@@ -280,7 +289,7 @@ final class TrimOptions {
     }
   }
 
-  /** The end of the option that begins at a position. */
+  /** Returns the argument index just past the option that starts at {@code i}. */
   private static int end(Request request, int i) {
     if (request.is(i, "nomkstream") || EntryReferences.at(request, i) != null) {
       return i + 1;
@@ -292,8 +301,8 @@ final class TrimOptions {
   }
 
   /**
-   * Whether consumer groups determine what is deleted: each entry is checked, and trimming is
-   * exact.
+   * Whether DELREF or ACKED is set, so that each entry is checked against the consumer groups and
+   * trimming is exact.
    */
   private boolean isSelective() {
     return references == EntryReferences.DELETE || references == EntryReferences.RESPECT;

@@ -91,7 +91,7 @@ public final class BitmapCommands {
       "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but"
           + " i64 is.";
 
-  /** No argument for an offset. */
+  /** The result for an invalid bit offset argument. */
   private static final long NONE = -1;
 
   private BitmapCommands() {}
@@ -143,7 +143,10 @@ public final class BitmapCommands {
     return start < 0 ? Math.max(0, start + total) : start;
   }
 
-  /** The index at which a range ends. */
+  /**
+   * Returns the inclusive end index of a range, clamped to the length. Negative indexes count from
+   * the end.
+   */
   private static long last(long end, long total) {
     return Math.min(total - 1, end < 0 ? Math.max(0, end + total) : end);
   }
@@ -185,7 +188,7 @@ public final class BitmapCommands {
     }
   }
 
-  /** Parses the operations after the key. */
+  /** Parses the BITFIELD operations that follow the key. */
   private static List<FieldOperation> parseOperations(Request request) {
     List<FieldOperation> operations = new ArrayList<>();
     Overflow overflow = Overflow.WRAP;
@@ -257,9 +260,9 @@ public final class BitmapCommands {
   }
 
   /**
-   * The bit offset at an argument, or NONE.
+   * Parses a bit offset argument; returns {@link #NONE} if it is invalid.
    *
-   * @param bits if not 0, an offset after a # counts integers of this many bits
+   * @param bits if not 0, an offset prefixed with {@code #} is multiplied by this field width
    */
   private static long bitOffset(Request request, int i, int bits) {
     int at = request.offset(i);
@@ -274,7 +277,7 @@ public final class BitmapCommands {
     }
     long offset = Bytes.parseLong(request.bytes(i), at, length);
     if (counts) {
-      offset *= bits; // may overflow, as in Redis
+      offset *= bits; // the offset may overflow, as in Redis
     }
     return offset >= 0 && offset >>> 3 < request.settings().get(PROTO_MAX_BULK_LEN) ? offset : NONE;
   }
@@ -317,7 +320,9 @@ public final class BitmapCommands {
     }
   }
 
-  /** Runs an operation and replies with its result; returns whether it counts as a change. */
+  /**
+   * Runs a BITFIELD operation and replies with its result; returns whether it counts as a change.
+   */
   private static boolean perform(
       RespWriter out, Entry entry, FieldOperation operation, boolean grown) {
     ByteBuffer a = entry.bytes();
@@ -360,7 +365,9 @@ public final class BitmapCommands {
     return grows;
   }
 
-  /** The operations of BITOP; those that treat one source differently take the first. */
+  /**
+   * The operations of BITOP. DIFF, DIFF1 and ANDOR combine the first source with all the others.
+   */
   private enum Combination {
     AND(1),
     OR(1),
@@ -449,7 +456,7 @@ public final class BitmapCommands {
     return result;
   }
 
-  /** Combines sources, starting at an argument; the first one is copied to the result. */
+  /** Combines BITOP's source keys, starting at argument {@code from}, into {@code result}. */
   private static void combine(Request request, Bits.Operator operator, byte[] result, int from) {
     add(request, from, (a, at, n) -> Buffers.copy(a, at, result, 0, n));
     for (int i = from + 1; i < request.argc(); i++) {
@@ -457,7 +464,7 @@ public final class BitmapCommands {
     }
   }
 
-  /** Passes on a source, an empty one for a missing key. */
+  /** Passes a BITOP source string to the visitor, treating a missing key as empty. */
   private static void add(Request request, int i, ElementVisitor to) {
     Entry entry = request.key(i);
     boolean found = request.db().peek(entry);

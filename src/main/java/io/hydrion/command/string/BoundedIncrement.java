@@ -40,7 +40,7 @@ public final class BoundedIncrement {
   private final Request request;
   private final RespWriter out;
 
-  /** The position of each option's operand; 0: not given. */
+  /** The argument index of each option's value, or 0 if the option is absent. */
   private int byInteger;
 
   private int byFloat;
@@ -172,7 +172,7 @@ public final class BoundedIncrement {
     return given == null ? LongDouble.MAX : given;
   }
 
-  // ---- sums
+  // ---- computing the new value
 
   /** Replies with the sum and the amount added; returns the sum, or null when nothing changes. */
   private byte @Nullable [] addInteger(Entry entry) {
@@ -208,7 +208,10 @@ public final class BoundedIncrement {
     out.integer(added);
   }
 
-  /** As {@link #addInteger}. */
+  /**
+   * Adds the BYFLOAT increment, and replies with the sum and the amount added. Returns the sum, or
+   * null if nothing changes.
+   */
   private byte @Nullable [] addFloat(Entry entry) {
     LongDouble old =
         entry.exists()
@@ -244,7 +247,7 @@ public final class BoundedIncrement {
     out.bulk(added.toFixed());
   }
 
-  // ---- writing
+  // ---- storing the new value
 
   private void store(Entry entry, byte[] sum, long deadline) {
     boolean hasExpiry = entry.exists() && entry.hasExpiry();

@@ -63,7 +63,8 @@ public final class CacheCommands {
     long expireAt =
         expires ? ExpireOptions.deadline(request, 5, ExpireOptions.MILLIS) : Partition.NEVER;
     byte[] type = request.copy(3);
-    // It is logged as a RESTORE, which a Redis replica or log reader understands too.
+    // Propagate CACHE.SET as RESTORE, which Redis understands too, as a replica or when reading the
+    // AOF.
     RdbOutput payload =
         request.isLogged()
             ? ContentTypes.payload(request.bytes(2), request.offset(2), request.length(2), type)

@@ -157,12 +157,13 @@ public final class ConditionalCommands {
     out.integer(1);
   }
 
-  /** Writes one string; its effect is logged as a command that servers without MSETEX know. */
+  /** Sets one key of MSETEX, and propagates it as SET for servers that lack MSETEX. */
   private static void set(Request request, Entry entry, int i, long expireAt, boolean isNewExpiry) {
     if (isNewExpiry) {
       request
           .db()
-          .signalChange(entry, KeyspaceEvents.GENERIC, "expire"); // before "set", as in Redis
+          // As in Redis, "expire" is notified before "set".
+          .signalChange(entry, KeyspaceEvents.GENERIC, "expire");
     }
     request.db().setString(entry, i + 1, expireAt);
     Effects effect =

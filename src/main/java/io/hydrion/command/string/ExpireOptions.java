@@ -9,7 +9,8 @@ import io.hydrion.store.Partition;
 final class ExpireOptions {
   /*
    * The parsed options are packed into a long, so that a SET with an expiry allocates nothing: 13
-   * bits of flags, 19 for the position of the operand of a comparison, 32 for that of the time.
+   * bits of flags, 19 bits for the argument index of the comparison value, and 32 bits for the
+   * argument index of the time.
    */
   static final int IF_MISSING = 1;
   static final int IF_PRESENT = 1 << 1;
@@ -31,7 +32,7 @@ final class ExpireOptions {
   private static final int TIME = SECONDS | MILLIS | AT_SECONDS | AT_MILLIS;
   private static final int COMPARISONS = IF_EQUAL | IF_OTHER | IF_DIGEST | IF_OTHER_DIGEST;
 
-  /** Invalid options. */
+  /** The parse result for invalid options. */
   static final long MALFORMED = -1;
 
   private ExpireOptions() {}
@@ -41,7 +42,7 @@ final class ExpireOptions {
     return ofWrite(request, 3, true);
   }
 
-  /** Parses the options of MSETEX, from an argument on. */
+  /** Parses the options of MSETEX, starting at argument {@code from}. */
   static long ofSetMany(Request request, int from) {
     return ofWrite(request, from, false);
   }
@@ -84,7 +85,7 @@ final class ExpireOptions {
     return (options & excluded) != 0 ? MALFORMED : options | flag;
   }
 
-  /** Adds a comparison with the argument at {@code i}. */
+  /** Adds a condition such as IFEQ, whose value is argument {@code i}, to the packed options. */
   private static long addComparison(Request request, int i, long options, int kind) {
     int excluded = IF_MISSING | IF_PRESENT | COMPARISONS & ~kind;
     if (i >= request.argc() || i > OPERAND_MAX || (options & excluded) != 0) {
@@ -94,7 +95,7 @@ final class ExpireOptions {
     return others | kind | (long) i << OPERAND_SHIFT;
   }
 
-  /** How to compare the old value, or 0. */
+  /** Extracts the comparison flag (such as IFEQ) from the packed options; 0 if there is none. */
   static int comparison(long options) {
     return (int) options & COMPARISONS;
   }
@@ -104,7 +105,7 @@ final class ExpireOptions {
     return (int) (options >>> OPERAND_SHIFT) & OPERAND_MAX;
   }
 
-  /** Adds an option whose time is the argument at {@code i}. */
+  /** Adds an expiry option such as EX, whose time is argument {@code i}, to the packed options. */
   private static long addTime(Request request, int i, long options, int excluded) {
     int unit = unit(request, i - 1);
     if (unit == 0 || i >= request.argc() || (options & (excluded | TIME & ~unit)) != 0) {
@@ -141,7 +142,10 @@ final class ExpireOptions {
     return deadline(request, (int) (options >>> 32), (int) options & TIME);
   }
 
-  /** The expiry that the argument at {@code i} defines in the given unit. */
+  /**
+   * Parses argument {@code i} as a time in the given unit, and returns the expiry in milliseconds
+   * since the epoch.
+   */
   static long deadline(Request request, int i, int unit) {
     long time = request.integer(i);
     boolean seconds = (unit & (SECONDS | AT_SECONDS)) != 0;

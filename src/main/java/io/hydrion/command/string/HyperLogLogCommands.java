@@ -72,7 +72,10 @@ public final class HyperLogLogCommands {
     }
   }
 
-  /** Marks the value as partially written, as Redis does even for reads. */
+  /**
+   * Marks the string as edited in place, so that OBJECT ENCODING reports "raw". Redis does this to
+   * a HyperLogLog even on reads.
+   */
   private static void markEdited(Request request, Entry entry) {
     if (entry.encoding() != Encoding.EDITED) {
       request.db().resizeQuietly(entry, entry.valueLength(), Encoding.EDITED);
@@ -204,7 +207,7 @@ public final class HyperLogLogCommands {
     out.integer(estimate);
   }
 
-  /** Raises registers to those of a key, if it exists. */
+  /** Merges a key's HyperLogLog, if it exists, into the registers by taking the maximum of each. */
   private static void merge(Request request, int i, byte[] registers) {
     Entry entry = request.key(i);
     if (!request.db().read(entry)) {
@@ -304,8 +307,9 @@ public final class HyperLogLogCommands {
   }
 
   /**
-   * A sparse HyperLogLog with its registers raised one by one; null when it has to become dense.
-   * The order determines its runs, so it is that of Redis.
+   * Merges registers into a sparse HyperLogLog; returns null if it has to become dense. Registers
+   * are updated in the same order as in Redis, because the order determines the run-length
+   * encoding.
    */
   private static byte @Nullable [] raise(ByteBuffer sparse, byte[] registers, long bytesMax) {
     int from = HyperLogLog.HEADER;
@@ -322,7 +326,7 @@ public final class HyperLogLogCommands {
       }
       long found = SparseRegisters.find(a, from, end, i, place);
       if (found == SparseRegisters.NONE) {
-        continue; // it has been verified to have all registers
+        continue; // cannot happen: the sparse encoding has been validated
       }
       place = SparseRegisters.before(a, from, end, found, place);
       if (SparseRegisters.valueAt(a, from, found) >= rank) {
@@ -378,10 +382,13 @@ public final class HyperLogLogCommands {
 
   private static final int TEST_ELEMENTS = 1_000_000;
 
-  /** Six times the standard error, which chance practically never exceeds. */
+  /**
+   * The error that PFSELFTEST tolerates: six standard errors, which is practically never exceeded
+   * by chance.
+   */
   private static final double TEST_ERROR_MAX = 6 * 1.04 / 128;
 
-  /** Checks that estimates are accurate. */
+  /** Checks the accuracy of HyperLogLog estimates, for PFSELFTEST. */
   private static @Nullable String testEstimates(Request request) {
     ByteBuffer a = ByteBuffer.allocate(HyperLogLog.DENSE_LENGTH);
     byte[] registers = new byte[HyperLogLog.REGISTERS];

@@ -14,8 +14,8 @@ import it.unimi.dsi.fastutil.ints.IntArrayList;
 /** LCS: the longest common subsequence of two strings. */
 final class LcsCommand {
   /**
-   * Redis's table needs 4 bytes per cell; strings that need a larger table than this would take too
-   * long.
+   * The size limit of LCS's dynamic programming table, counted at 4 bytes per cell as in Redis.
+   * Larger inputs would take too long.
    */
   private static final long TABLE_MAX = 1L << 36;
 
@@ -26,7 +26,7 @@ final class LcsCommand {
     Entry b = request.otherKey(2);
     request.db().read(a);
     request.db().read(b);
-    request.db().peek(a); // the second lookup may have removed an expired key
+    request.db().peek(a); // look up the first key again: expiring the second may have moved it
     if ((a.exists() && !a.isString()) || (b.exists() && !b.isString())) {
       throw new CommandError("ERR The specified keys must contain string values");
     }

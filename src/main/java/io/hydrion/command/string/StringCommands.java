@@ -25,7 +25,7 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.text.LongDouble;
 import java.util.List;
 
-/** Strings. */
+/** The basic string commands, such as GET, SET, APPEND and INCR. */
 public final class StringCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
@@ -226,7 +226,7 @@ public final class StringCommands {
     out.integer(sum);
   }
 
-  /** Replies with the string at a key, or nil. Returns false when it has another type. */
+  /** Replies with the string at a key, or nil. Throws WRONGTYPE for another type. */
   private static void replyValue(Request request, RespWriter out, Entry entry) {
     if (!request.db().read(entry)) {
       out.nil();
@@ -356,7 +356,7 @@ public final class StringCommands {
     out.ok();
   }
 
-  /** Sets all keys or none: memory is checked before, not shard by shard. */
+  /** Sets all keys of an MSET or none, by checking memory up front rather than shard by shard. */
   private static void setAll(Request request) {
     MemoryCheck.forArguments(request);
     for (int i = 1; i < request.argc(); i += 2) {
@@ -455,7 +455,10 @@ public final class StringCommands {
     return (options & presence) != 0;
   }
 
-  /** Logs a SET whose comparison has succeeded as one that older servers understand. */
+  /**
+   * Propagates a successful conditional SET (such as IFEQ) as a plain SET, which older servers
+   * understand.
+   */
   private static void nameWithoutComparison(Request request, boolean keepsExpiry) {
     Effects effect = request.effect(keepsExpiry ? 4 : 3).word("SET").arguments(request, 1, 3);
     if (keepsExpiry) {
@@ -463,7 +466,7 @@ public final class StringCommands {
     }
   }
 
-  /** Logs a SET without its GET option. */
+  /** Propagates a SET without its GET option. */
   private static void nameWithoutGet(Request request) {
     int rest = request.argc();
     for (int i = 3; i < request.argc(); i++) {

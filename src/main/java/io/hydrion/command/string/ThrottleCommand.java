@@ -19,7 +19,8 @@ import java.util.List;
 
 /**
  * CL.THROTTLE: a rate limit by the generic cell rate algorithm (ITU-T I.371). The key is a string
- * with the time at which all tokens are back, in ns since the epoch, and it expires then.
+ * with the time at which the token bucket is full again, in ns since the epoch, and it expires
+ * then.
  */
 public final class ThrottleCommand {
   public static final List<CommandDefinition> TABLE =
@@ -34,7 +35,7 @@ public final class ThrottleCommand {
   private static final long SECOND_NANOS = 1_000_000_000;
   private static final long MILLI_NANOS = 1_000_000;
 
-  /** The longest period, and time for all tokens to return: about 73 years. */
+  /** The upper limit for the period, and for the time to refill all tokens: about 73 years. */
   private static final long SPAN_NANOS_MAX = 1L << 61;
 
   private ThrottleCommand() {}

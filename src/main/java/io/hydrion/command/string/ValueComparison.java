@@ -22,7 +22,10 @@ final class ValueComparison {
 
   private ValueComparison() {}
 
-  /** The flag in {@link ExpireOptions} for an argument, or 0. */
+  /**
+   * Returns the {@link ExpireOptions} flag for IFEQ, IFNE, IFDEQ or IFDNE, or 0 for any other
+   * argument.
+   */
   static int kind(Request request, int i) {
     if (request.is(i, "ifeq")) {
       return ExpireOptions.IF_EQUAL;
@@ -36,7 +39,7 @@ final class ValueComparison {
     return request.is(i, "ifdne") ? ExpireOptions.IF_OTHER_DIGEST : 0;
   }
 
-  /** The error when an argument is no valid operand of a comparison. */
+  /** Returns an error if the argument is not a valid value for the comparison, otherwise null. */
   static @Nullable String error(Request request, int kind, int operand) {
     boolean isDigest = (kind & (ExpireOptions.IF_DIGEST | ExpireOptions.IF_OTHER_DIGEST)) != 0;
     return isDigest && request.length(operand) != DIGEST_LENGTH ? BAD_DIGEST : null;

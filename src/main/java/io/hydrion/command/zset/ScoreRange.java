@@ -12,14 +12,14 @@ import org.jspecify.annotations.Nullable;
  * options. Ranges of scores and members are converted to ranges of ranks.
  */
 final class ScoreRange {
-  /** The type of the bounds. */
+  /** Whether a range's bounds are ranks, scores or members (BYLEX). */
   enum By {
     RANK,
     SCORE,
     MEMBER
   }
 
-  /** The order of the members; ANY: as an option says, by default forward. */
+  /** The direction of a range. ANY means forward unless the REV option is given. */
   enum Direction {
     ANY,
     FORWARD,
@@ -51,8 +51,8 @@ final class ScoreRange {
   private long count;
 
   /**
-   * @param key the position of the sorted set's key
-   * @param by null: as an option says, by default by rank
+   * @param key the argument index of the sorted set's key
+   * @param by the type of the bounds; null means by rank unless BYSCORE or BYLEX is given
    */
   ScoreRange(Request request, int key, @Nullable By by, Direction direction) {
     this.request = request;
@@ -107,7 +107,7 @@ final class ScoreRange {
     }
   }
 
-  /** Parses the bounds. */
+  /** Parses the range's lower and upper bound. */
   void readBounds() {
     by = option == null ? By.RANK : option;
     boolean isSwapped = isReverse() && by != By.RANK;

@@ -11,10 +11,10 @@ final class ScoredOperand {
   private final @Nullable SetValue plain;
   private final @Nullable SortedSetValue sorted;
 
-  /** The factor for its scores. */
+  /** The WEIGHTS factor by which this set's scores are multiplied. */
   double weight = 1;
 
-  /** Exactly one of the two is given. */
+  /** Wraps either a plain set or a sorted set; the other argument must be null. */
   ScoredOperand(@Nullable SetValue plain, @Nullable SortedSetValue sorted) {
     this.plain = plain;
     this.sorted = sorted;
@@ -24,7 +24,7 @@ final class ScoredOperand {
     return plain != null ? plain.size() : sorted != null ? sorted.size() : 0;
   }
 
-  /** Whether both are the value of the same key. */
+  /** Whether both operands are the value of the same key. */
   boolean isSameAs(ScoredOperand other) {
     return plain != null && other.plain != null
         ? plain.isSameAs(other.plain)

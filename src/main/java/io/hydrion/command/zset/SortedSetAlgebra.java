@@ -105,7 +105,7 @@ public final class SortedSetAlgebra {
     COUNT
   }
 
-  /** The memory for accessing a set, in bytes. */
+  /** The temporary memory needed per input set, in bytes. */
   private static final int BYTES_A_SET = 1000;
 
   private static final Comparator<ScoredOperand> SMALLEST_FIRST =
@@ -249,7 +249,7 @@ public final class SortedSetAlgebra {
 
   // ---- results
 
-  /** The members of the result, in order. */
+  /** Computes the members of the set operation's result, in sorted order. */
   private ScoredList result() {
     ScoredList result = new ScoredList(request.keyspace().seed(), request.budget()::reserve);
     switch (operation) {
@@ -267,7 +267,7 @@ public final class SortedSetAlgebra {
     return result;
   }
 
-  /** As in Redis, NaN counts as 0. */
+  /** Applies a weight to a score. As in Redis, a NaN result becomes 0. */
   private double weigh(double weight, double score) {
     double weighed = aggregate == Aggregate.COUNT ? weight : weight * score;
     return Double.isNaN(weighed) ? 0 : weighed;
@@ -313,7 +313,8 @@ public final class SortedSetAlgebra {
   }
 
   /**
-   * Looks up the first set's members in the others, or the others' members in it, by Redis's rule.
+   * Computes the difference. Redis's cost heuristic decides whether to look up the first set's
+   * members in the other sets, or vice versa.
    */
   private void subtract(ScoredList result) {
     ScoredOperand first = operands.getFirst();

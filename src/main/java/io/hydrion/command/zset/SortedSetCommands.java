@@ -110,13 +110,19 @@ public final class SortedSetCommands {
 
   private static final String NOT_A_NUMBER = "ERR resulting score is not a number (NaN)";
 
-  /** Members are drawn one by one when the set has more than this many per requested member. */
+  /**
+   * Random members are drawn one by one if the sorted set is at least this many times larger than
+   * the requested count.
+   */
   private static final int DRAWN_PART = 3;
 
-  /** In sets smaller than this, a pass over all members is as fast as drawing. */
+  /**
+   * In sorted sets with fewer members than this, one pass over all members is as fast as random
+   * sampling.
+   */
   private static final int DRAWN_FROM = 64;
 
-  /** The memory for remembering a drawn member, in bytes. */
+  /** The bytes needed to remember one randomly drawn member, to avoid duplicates. */
   private static final int DRAWN_BYTES = 32;
 
   private SortedSetCommands() {}
@@ -188,7 +194,10 @@ public final class SortedSetCommands {
     return null;
   }
 
-  /** Members that have been added are kept and logged even if there is no memory for the rest. */
+  /**
+   * Adds the members of a ZADD. If memory runs out partway, the members already added are kept and
+   * propagated.
+   */
   private static long addAll(
       Request request, Entry entry, int flags, int first, double lastScore, SortedSetValue set) {
     MemoryCheck.forArguments(request);
@@ -337,12 +346,15 @@ public final class SortedSetCommands {
     }
   }
 
-  /** Begins a list of members; with RESP3, scores are paired with their members. */
+  /**
+   * Writes the array header for a reply of members. In RESP3, each member and its score form a
+   * nested pair.
+   */
   static void replyHead(long members, boolean withScores, RespWriter out) {
     out.array(withScores && !out.isResp3() ? members * 2 : members);
   }
 
-  /** Adds the current member to a list. */
+  /** Writes the sorted set's current member to the reply, optionally with its score. */
   static void replyMember(SortedSetValue set, boolean withScores, RespWriter out) {
     if (withScores && out.isResp3()) {
       out.array(2);
@@ -354,8 +366,8 @@ public final class SortedSetCommands {
   }
 
   /**
-   * Returns members that may repeat. Stops when the client has been closed for the size of its
-   * reply.
+   * Replies with random members that may repeat. Stops if the client is disconnected because the
+   * reply is too large.
    */
   private static void drawEach(
       Request request, SortedSetValue set, long count, boolean withScores, RespWriter out) {
@@ -369,7 +381,7 @@ public final class SortedSetCommands {
     }
   }
 
-  /** Returns distinct members. */
+  /** Replies with up to {@code count} distinct random members. */
   private static void drawDistinct(
       Request request, SortedSetValue set, long count, boolean withScores, RespWriter out) {
     long size = set.size();

@@ -73,7 +73,7 @@ public final class SortedSetPops {
   /** The options of ZMPOP and BZMPOP. */
   private record Options(int firstKey, int keys, boolean isMax, long count) {}
 
-  /** Parses the arguments from the number of keys on. */
+  /** Parses the arguments of ZMPOP or BZMPOP, starting at {@code numkeys}. */
   private static Options options(Request request, int at) {
     if (!request.isLong(at) || request.longAt(at) < 1) {
       throw new CommandError("ERR numkeys should be greater than 0");
@@ -138,7 +138,10 @@ public final class SortedSetPops {
     await(request, 1, last, timeout, out);
   }
 
-  /** The sorted set at a key; for a client that is already waiting, other types count as empty. */
+  /**
+   * Looks up a sorted set. For a client that is already blocked, a key of another type is treated
+   * as empty.
+   */
   private static SortedSetValue find(Request request, Entry entry) {
     if (request.db().write(entry) && request.isRetry() && entry.type() != ValueType.SORTED_SET) {
       entry.absent();
@@ -193,7 +196,7 @@ public final class SortedSetPops {
     }
   }
 
-  /** Replies with this many members from one end, and removes them. */
+  /** Pops the {@code count} lowest or highest members, and replies with them. */
   private static void take(
       Request request,
       Entry entry,
@@ -206,7 +209,8 @@ public final class SortedSetPops {
       set.seek(isMax ? set.size() - count : 0);
       long bytes = 0;
       for (long i = 0; i == 0 || (i < count && set.next()); i++) {
-        bytes += RespWriter.bulkBytes(set.length()) + RespWriter.bulkBytes(13); // a timestamp
+        // Assume a 13-digit score, like a timestamp.
+        bytes += RespWriter.bulkBytes(set.length()) + RespWriter.bulkBytes(13);
       }
       out.expect(bytes);
     }

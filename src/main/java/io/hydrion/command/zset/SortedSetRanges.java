@@ -126,7 +126,10 @@ public final class SortedSetRanges {
     } while (--left > 0 && (range.isReverse() ? set.previous() : set.next()));
   }
 
-  /** The result is complete before the destination changes, so that nothing is ever half done. */
+  /**
+   * Implements ZRANGESTORE. The result is fully built before the destination changes, so a failure
+   * leaves no partial result.
+   */
   private static void store(Request request, RespWriter out) {
     ScoreRange range = new ScoreRange(request, 2, null, Direction.ANY);
     range.readOptions(false);
@@ -200,7 +203,10 @@ public final class SortedSetRanges {
     }
   }
 
-  /** Stores a draft at the first argument's key, and replies with its size. */
+  /**
+   * Stores a newly built sorted set at the destination key, or deletes the key if the set is empty.
+   * Replies with its size.
+   */
   static void store(Request request, ValueDraft draft, long size, RespWriter out) {
     Entry destination = request.key(1);
     boolean isThere = request.db().write(destination);

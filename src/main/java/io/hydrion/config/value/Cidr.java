@@ -43,13 +43,15 @@ public final class Cidr {
     if (!range.contains(bytes)) {
       throw new IllegalArgumentException("'" + text + "' has bits set beyond its prefix");
     }
-    // Java reports a mapped client as IPv4.
+    // Convert an IPv4-mapped range to IPv4, because Java reports such clients with IPv4 addresses.
     return bytes.length == 16 && Arrays.equals(bytes, 0, MAPPED.length, MAPPED, 0, MAPPED.length)
         ? new Cidr(text, Arrays.copyOfRange(bytes, MAPPED.length, 16), length - MAPPED.length * 8)
         : range;
   }
 
-  /** Whether one of the ranges has an address. An IPv6 range has no IPv4 address. */
+  /**
+   * Whether any of the ranges contains the address. An IPv6 range never contains an IPv4 address.
+   */
   public static boolean anyContains(List<Cidr> ranges, InetAddress address) {
     byte[] bytes = address.getAddress();
     for (Cidr range : ranges) {

@@ -21,40 +21,43 @@ public final class KeyspaceEvents {
   public static final int EVICTED = 1 << 9;
   public static final int STREAM = 1 << 10;
 
-  /** m: a lookup of a missing key; not part of {@link #ALL}. */
+  /** Flag {@code m}: events for lookups of missing keys. Not part of {@link #ALL}. */
   public static final int KEY_MISS = 1 << 11;
 
   public static final int MODULE = 1 << 13;
 
-  /** n: a new key; not part of {@link #ALL}. */
+  /** Flag {@code n}: events for newly created keys. Not part of {@link #ALL}. */
   public static final int NEW = 1 << 14;
 
-  /** o: a value has been replaced by another; not part of {@link #ALL}. */
+  /** Flag {@code o}: events for overwritten values. Not part of {@link #ALL}. */
   public static final int OVERWRITTEN = 1 << 15;
 
-  /** c: and that one has another type; not part of {@link #ALL}. */
+  /** Flag {@code c}: events for values overwritten with another type. Not part of {@link #ALL}. */
   public static final int TYPE_CHANGED = 1 << 16;
 
   public static final int ARRAY = 1 << 23;
 
   // How events with the names of the changed hash fields are published.
 
-  /** S: under {@code __subkeyspace@db__:key}. */
+  /** Flag {@code S}: publishes hash field events on {@code __subkeyspace@db__:key}. */
   public static final int SUBKEYSPACE = 1 << 19;
 
-  /** T: under {@code __subkeyevent@db__:event}. */
+  /** Flag {@code T}: publishes hash field events on {@code __subkeyevent@db__:event}. */
   public static final int SUBKEYEVENT = 1 << 20;
 
-  /** I: under {@code __subkeyspaceitem@db__:key}, a line end, and the field. */
+  /**
+   * Flag {@code I}: publishes hash field events on a channel named {@code
+   * __subkeyspaceitem@db__:key}, followed by a newline and the field.
+   */
   public static final int SUBKEYSPACEITEM = 1 << 21;
 
-  /** V: under {@code __subkeyspaceevent@db__:event|key}. */
+  /** Flag {@code V}: publishes hash field events on {@code __subkeyspaceevent@db__:event|key}. */
   public static final int SUBKEYSPACEEVENT = 1 << 22;
 
-  /** Every way to publish the names of fields. */
+  /** All flags that publish the names of changed hash fields. */
   public static final int SUBKEYS = SUBKEYSPACE | SUBKEYEVENT | SUBKEYSPACEITEM | SUBKEYSPACEEVENT;
 
-  /** A: every class but KEY_MISS, NEW, OVERWRITTEN and TYPE_CHANGED. */
+  /** Flag {@code A}: every event class except KEY_MISS, NEW, OVERWRITTEN and TYPE_CHANGED. */
   public static final int ALL =
       GENERIC | STRING | LIST | SET | HASH | ZSET | EXPIRED | EVICTED | STREAM | MODULE | ARRAY;
 
@@ -82,7 +85,7 @@ public final class KeyspaceEvents {
 
   private KeyspaceEvents() {}
 
-  /** The bits of these letters; -1 when one is unknown. */
+  /** Parses notify-keyspace-events letters into bits. Returns -1 if a letter is unknown. */
   public static int parse(String letters) {
     int bits = 0;
     for (int i = 0; i < letters.length(); i++) {
@@ -102,12 +105,12 @@ public final class KeyspaceEvents {
     return bits;
   }
 
-  /** The letters of these bits, in Redis's order. */
+  /** Formats bits as notify-keyspace-events letters, in Redis's order. */
   public static String format(int bits) {
     StringBuilder out = new StringBuilder();
     if ((bits & ALL) == ALL) {
       out.append('A');
-      // Redis omits n, o and c here although A does not include them.
+      // Like Redis, omit the flags n, o and c when printing A, although A does not include them.
     } else {
       appendLetters(out, bits, CLASS_LETTERS, CLASSES);
     }

@@ -2,7 +2,7 @@ package io.hydrion.config.value;
 
 /** The values of {@code logfile-format}. */
 public enum LogFormat {
-  /** Lines like Redis's. */
+  /** Plain-text log lines in Redis's format. */
   PLAIN,
   /** JSON lines in the Elastic Common Schema. */
   ECS

@@ -6,7 +6,9 @@ public enum ProtectedAction {
   YES,
   LOCAL;
 
-  /** Whether a client may use it; clients on loopback or a Unix socket are local. */
+  /**
+   * Whether a client may use the protected feature. Clients on loopback or a Unix socket are local.
+   */
   public boolean allows(boolean localClient) {
     return this == YES || (this == LOCAL && localClient);
   }

@@ -8,7 +8,8 @@ import java.util.stream.Stream;
  * A named store as STORE.CREATE, the configuration and snapshots describe it.
  *
  * @param number its database; {@link #ANY_NUMBER} if the server is to choose one
- * @param id tells a store of a cluster from earlier ones with its name or number; or {@link #NO_ID}
+ * @param id in a cluster, distinguishes the store from earlier ones with the same name or number;
+ *     or {@link #NO_ID}
  */
 public record StoreDefinition(String name, int number, StoreOptions options, long id) {
   /** The name of database 0. */
@@ -17,17 +18,19 @@ public record StoreDefinition(String name, int number, StoreOptions options, lon
   public static final int ANY_NUMBER = -1;
   public static final long NO_ID = 0;
 
-  /** Ids are below this. */
+  /** The exclusive upper bound of store IDs. */
   public static final long ID_LIMIT = 1_000_000_000_000_000_000L;
 
-  /** The most characters of a name. */
+  /** The maximum length of a store name. */
   public static final int NAME_MAX = 64;
 
-  /** Database 0 until it is altered. */
+  /** The definition of the default store (database 0) before any STORE.ALTER. */
   public static final StoreDefinition DEFAULT =
       new StoreDefinition(DEFAULT_NAME, 0, StoreOptions.PLAIN);
 
   /**
+   * Validates the definition.
+   *
    * @throws IllegalArgumentException with a message for the client
    */
   public StoreDefinition {
@@ -87,12 +90,15 @@ public record StoreDefinition(String name, int number, StoreOptions options, lon
     return new StoreDefinition(name, number, StoreOptions.PLAIN.with(options), id);
   }
 
-  /** Parses {@link #text}. */
+  /** Parses a store definition in the format of {@link #text}. */
   public static StoreDefinition of(String text) {
     return of(List.of(text.split(" ", -1)));
   }
 
-  /** What {@link #of(List)} takes, for a store that has its number. */
+  /**
+   * Returns this definition as the arguments that {@link #of(List)} parses. The store must already
+   * have its database number.
+   */
   public List<String> words() {
     List<String> words = new ArrayList<>(List.of(name, "number", Integer.toString(number)));
     words.addAll(options.words());
@@ -102,19 +108,19 @@ public record StoreDefinition(String name, int number, StoreOptions options, lon
     return words;
   }
 
-  /** The command that gives this store to a server that has none. */
+  /** Returns the command that creates this store on another server. */
   public List<String> command() {
     return number == 0
         ? alteration()
         : Stream.concat(Stream.of("STORE.CREATE"), words().stream()).toList();
   }
 
-  /** The command that gives these options to the store. */
+  /** Returns the STORE.ALTER command that sets this store's options. */
   public List<String> alteration() {
     return Stream.concat(Stream.of("STORE.ALTER", name), options.words().stream()).toList();
   }
 
-  /** The words in one line. */
+  /** Returns the definition as one line of space-separated arguments. */
   public String text() {
     return String.join(" ", words());
   }

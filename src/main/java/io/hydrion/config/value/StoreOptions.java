@@ -12,7 +12,7 @@ import java.util.List;
  * @param policy its eviction policy, with parameters; {@link #AUTOMATIC} if it names none
  * @param ttlSeconds the lifetime of keys that are written without one; 0: they do not expire
  * @param maxdisk the limit of its values on disk in bytes; 0: none
- * @param persists whether its keys are written to snapshots and the log
+ * @param persists whether its keys are written to snapshots and the append log
  */
 public record StoreOptions(
     long maxmemory,
@@ -22,10 +22,13 @@ public record StoreOptions(
     long maxdisk,
     Compression compression,
     boolean persists) {
-  /** The server's policy, or the default one for a store with a limit. */
+  /**
+   * Selects the server's eviction policy or, for a store with its own memory limit, the default
+   * store policy.
+   */
   public static final String AUTOMATIC = "auto";
 
-  /** Those of a plain database. */
+  /** The options of a plain database, with no limit, default TTL or compression. */
   public static final StoreOptions PLAIN =
       new StoreOptions(0, AUTOMATIC, 0, Engine.MEMORY, 0, Compression.NONE, true);
 
@@ -34,15 +37,15 @@ public record StoreOptions(
 
   /** Where cold data goes. */
   public enum Engine {
-    /** It is evicted. */
+    /** Cold data is evicted. */
     MEMORY,
-    /** Values go to disk. */
+    /** Cold values move to disk, while their keys stay in memory. */
     HYBRID,
-    /** Keys and values go to disk. */
+    /** Cold keys and their values move to disk. */
     DISK
   }
 
-  /** The ordinals are stored with compressed values. */
+  /** The compression codecs. Do not reorder: the ordinals are stored with compressed values. */
   public enum Compression {
     NONE,
     LZ4,
@@ -51,7 +54,7 @@ public record StoreOptions(
   }
 
   /**
-   * These options with some changed.
+   * Returns a copy of these options with the given changes.
    *
    * @param words pairs of a name and a value, as in STORE.CREATE
    * @throws IllegalArgumentException with a message for the client

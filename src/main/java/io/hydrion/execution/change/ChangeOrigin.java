@@ -5,27 +5,33 @@ import io.hydrion.execution.session.Session;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** Who makes a change. Valid only while a listener is being told of it. */
+/** Describes who made a key change. Valid only during the listener callback. */
 public interface ChangeOrigin {
-  /** The client whose command runs, also within its script; the internal session if none does. */
+  /**
+   * Returns the client whose command or script made the change, or the internal session if no
+   * client did.
+   */
   Session client();
 
-  /** Whether the change has been made before: it comes from a log, or from the primary. */
+  /** Whether the change is being replayed from the append log or from the primary. */
   boolean isReplaying();
 
-  /** Whether other changes may belong to it, as in a transaction, a script or a RENAME. */
+  /**
+   * Whether this change may be one of several made atomically, as in a transaction, a script or a
+   * RENAME.
+   */
   boolean isCompound();
 
   /** When the command began, in ms since the epoch. */
   long nowMillis();
 
   /**
-   * Starts a short task of another thread once the locks are released. It precedes the command's
-   * keyspace notifications, and the reply waits for it.
+   * Starts a short asynchronous task once the command's locks are released, before its keyspace
+   * notifications. The reply waits for the task to complete.
    */
   void beforeReply(Supplier<? extends CompletionStage<?>> task);
 
-  /** The server itself, outside any command. */
+  /** The origin of changes that the server makes itself, outside any command. */
   record Loader(long nowMillis) implements ChangeOrigin {
     @Override
     public Session client() {

@@ -17,17 +17,17 @@ import java.util.function.BiConsumer;
 public record KeyChange(int database, ByteKey key, Reason reason, String event, Shard shard) {
   /** Why a key has changed. */
   public enum Reason {
-    /** Its value or its expiry has been written. */
+    /** The key's value or expiry has been written. */
     WRITE,
     /** Only what WATCH ignores has changed, such as the consumer groups of a stream. */
     METADATA,
-    /** Fields of its hash have expired. If none is left, a DELETE follows. */
+    /** Fields of the key's hash have expired. If none is left, a DELETE follows. */
     FIELD_EXPIRY,
-    /** A command has deleted it, emptied it, or taken it away as RENAME does. */
+    /** A command has deleted the key, emptied its collection, or moved it away as RENAME does. */
     DELETE,
     EXPIRY,
     EVICTION,
-    /** Another node of the cluster has it now. */
+    /** The key has migrated to another cluster node. */
     SLOT_MOVE;
 
     /** Whether a client has asked for the change. */
@@ -37,11 +37,10 @@ public record KeyChange(int database, ByteKey key, Reason reason, String event, 
   }
 
   /**
-   * Lends the key's record, as the command has left it, to a reader. That must not change it. A
-   * value on disk is read from there, and stays there. Only for a listener that is being told of
-   * this.
+   * Passes the key's current record to a reader, which must not modify it. A value in the disk tier
+   * is read without being moved into memory. May only be called during the listener callback.
    *
-   * @return false if there is no such key any more
+   * @return false if the key no longer exists
    */
   public boolean read(BiConsumer<Partition, Entry> reader) {
     Partition partition = shard.partition(database);

@@ -5,7 +5,7 @@ import io.hydrion.store.Partition;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A subscriber to the stream of key changes; see {@link KeyListeners}. It is called on the thread
+ * A subscriber to key change notifications; see {@link KeyListeners}. It is called on the thread
  * that has made a change, which still holds the lock of the shard, so it may be called for
  * different shards at once. It must be quick, and change no key.
  */
@@ -15,22 +15,22 @@ public interface KeyListener {
   enum Replacement {
     FLUSH,
     SWAP,
-    /** A file has been loaded. */
+    /** The keys have been loaded from a file. */
     LOAD,
     /** A replica takes over a copy of its primary's keys. */
     FULL_SYNC
   }
 
   /**
-   * Tells of a key after the command that has changed it, also within a transaction or script. The
-   * changes of a shard come in their order; one command may report a key more than once.
+   * Called after each command that changes a key, including commands in a transaction or script.
+   * Changes within a shard arrive in order. One command may report a key more than once.
    */
   void keyChanged(KeyChange change, ChangeOrigin origin);
 
   /**
    * Whether this listener has to know of a change that is being made. A change that no listener
-   * wants is not recorded; any other is told to all of them. Every write calls this, so it should
-   * allocate nothing.
+   * wants is not recorded; any other is delivered to all listeners. Every write calls this, so it
+   * should allocate nothing.
    *
    * @param key only its name, slot and hash may be used, since the value may be half written
    */
@@ -50,8 +50,8 @@ public interface KeyListener {
       ChangeOrigin origin) {}
 
   /**
-   * Follows the calls of {@link #partitionReplaced}, even if there was none: once for each database
-   * that is flushed or synced, and once for a swap or a load.
+   * Called after all {@link #partitionReplaced} calls, even if there were none: once for each
+   * database that is flushed or synced, and once for a swap or a load.
    */
   default void keysReplaced(Replacement why, ChangeOrigin origin) {}
 }

@@ -12,10 +12,13 @@ import org.jspecify.annotations.Nullable;
 public final class KeyListeners implements KeyListener {
   private static final Logger LOG = LogManager.getLogger(KeyListeners.class);
 
-  /** Never changed, only replaced. */
+  /** The registered listeners, as a copy-on-write array. */
   private volatile KeyListener[] listeners = {};
 
-  /** Adds a listener. It misses no later change in a shard whose lock the caller holds. */
+  /**
+   * Adds a listener. It is guaranteed to see all later changes in the shards whose locks the caller
+   * holds.
+   */
   public synchronized void add(KeyListener listener) {
     listeners =
         Stream.concat(Stream.of(listeners), Stream.of(listener)).toArray(KeyListener[]::new);
@@ -61,7 +64,8 @@ public final class KeyListeners implements KeyListener {
   }
 
   /**
-   * The change has been made, so a listener's failure must not keep it from the log or from others.
+   * Calls every listener and logs its exceptions. The change has already been made, so one failure
+   * must not keep it from the journal or the other listeners.
    */
   private void tell(Consumer<KeyListener> call) {
     for (KeyListener listener : listeners) {

@@ -13,7 +13,10 @@ import java.util.List;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
-/** Collects the keyspace events of a command, if they are wanted and fit. Belongs to a worker. */
+/**
+ * Collects the keyspace events of a command, if they are enabled and fit in memory. Belongs to a
+ * worker.
+ */
 public final class KeyspaceEventCollector {
   private static final Logger LOG = LogManager.getLogger(KeyspaceEventCollector.class);
 
@@ -32,7 +35,10 @@ public final class KeyspaceEventCollector {
     this.work = work;
   }
 
-  /** The names of fields for an event. If they do not all fit, it gets none. */
+  /**
+   * The hash field names for a keyspace event. If they do not all fit in memory, the event carries
+   * none.
+   */
   public final class FieldNames {
     private static final long DROPPED = -1;
 

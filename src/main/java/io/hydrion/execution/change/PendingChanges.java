@@ -8,13 +8,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The changes that the listeners have yet to hear of. Belongs to a worker, which holds their locks.
+ * Key changes not yet delivered to the listeners. Belongs to a worker, which holds the locks of the
+ * changed keys.
  */
 public final class PendingChanges {
   /*
-   * A handler signals a change before it has written the value, or removed the key, so changes wait
-   * for its end. Those that it makes are bounded by its arguments. Expiry, eviction and slot moves are
-   * not, but they come where no write is half done, so the earlier changes can be delivered there.
+   * A handler signals a change before it writes the value or removes the key, so delivery waits
+   * until the handler returns. A handler's own changes are bounded by its arguments. Expiry,
+   * eviction and slot moves are unbounded, but never occur in the middle of a write, so buffered
+   * changes can be delivered early at those points.
    */
   private static final int BYTES_MAX = 64 * 1024;
   private static final int BYTES_PER_CHANGE = 64;

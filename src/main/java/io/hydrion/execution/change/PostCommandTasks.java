@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * publish, and ready keys that blocked clients wait for. Belongs to a worker.
  */
 public final class PostCommandTasks {
-  /** Something to be published. */
+  /** A keyspace event, message or task that is handled after the command's locks are released. */
   public sealed interface Notice {}
 
   /**
@@ -27,13 +27,13 @@ public final class PostCommandTasks {
   public record Event(int eventClass, String name, int database, byte[] key, List<byte[]> fields)
       implements Notice {}
 
-  /** Something that is to follow the command's reply. */
+  /** A task to run after the command's reply has been written. */
   public record AfterReplyTask(Runnable task) implements Notice {}
 
   /** A message that was published under locks, in a pooled array. */
   public record Message(PubSub.Kind kind, byte[] channel, ByteBuffer payload) implements Notice {}
 
-  /** About what a notice takes besides its texts. */
+  /** The estimated heap size of a notice, excluding its names and payload. */
   private static final int NOTICE_BYTES = 80;
 
   private final WorkMemory work;
@@ -61,7 +61,7 @@ public final class PostCommandTasks {
             };
   }
 
-  /** Adds a task before all notices but the earlier ones of its kind. */
+  /** Queues a task ahead of all notices, but after tasks added earlier by this method. */
   public void addFirst(Runnable task) {
     notices.add(leading++, new AfterReplyTask(task));
     bytes += NOTICE_BYTES;
@@ -75,12 +75,17 @@ public final class PostCommandTasks {
     return sum;
   }
 
-  /** Whether so much waits to be published that a script must stop, and events are dropped. */
+  /**
+   * Whether pending notifications exceed the available memory, so that a script must stop and
+   * further events are dropped.
+   */
   public boolean isFull() {
     return bytes > Heap.UNCHECKED_MAX && bytes > work.available();
   }
 
-  /** Records that an event has been dropped; true for the first of its command. */
+  /**
+   * Records that a keyspace event was dropped. Returns true if it is the first for this command.
+   */
   boolean recordDropped() {
     boolean isFirst = !hasDropped;
     hasDropped = true;
@@ -116,7 +121,7 @@ public final class PostCommandTasks {
     return ready.poll();
   }
 
-  /** Moves another worker's notes here; the other will not act on them. */
+  /** Moves another worker's pending notices and ready keys to this one. */
   public void takeOver(PostCommandTasks other) {
     notices.addAll(other.notices);
     bytes += other.bytes;

@@ -22,9 +22,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Watches implements KeyListener {
   /*
-   * It listens only while a key is watched. The first watch begins that under the lock of its key's
-   * shard, so the next thread to change the key sees it. The count has its own monitor, so that the
-   * end of the last watch cannot overtake the beginning of a new one.
+   * This listener is registered only while some key is watched. The first WATCH registers it under
+   * the lock of its key's shard, so the next thread to change the key sees it. The watch count has
+   * its own monitor, so that unregistering after the last watch cannot race with a new
+   * registration.
    */
   private final Keyspace keyspace;
   private final KeyListeners listeners;
@@ -189,14 +190,14 @@ public final class Watches implements KeyListener {
     for (Watch watch :
         map.getOrDefault(new DatabaseKey(change.database(), change.key()), List.of())) {
       if (change.reason() == KeyChange.Reason.EXPIRY && watch.expired) {
-        watch.expired = false; // it was already missing when the watch began
+        watch.expired = false; // the key had already expired at WATCH time
       } else {
         watch.session.watched().setDirty(true);
       }
     }
   }
 
-  /** Marks the watchers whose key exists unexpired before or after. */
+  /** Invalidates the WATCHes on keys that exist, unexpired, in the old or the new partition. */
   @Override
   public void partitionReplaced(
       int shard,

@@ -55,7 +55,10 @@ public final class AuditedCommands {
 
   private AuditedCommands() {}
 
-  /** A handler that also records its command; the same one if there is nothing to record. */
+  /**
+   * Wraps a handler so that its command is recorded in the audit log. Returns the handler unchanged
+   * if the command is not audited.
+   */
   public static CommandHandler wrap(AuditLog audit, CommandSpec command, CommandHandler handler) {
     if (!audit.isOn() || !isAudited(command)) {
       return handler;
@@ -79,7 +82,7 @@ public final class AuditedCommands {
   }
 
   private static void record(AuditLog audit, Request request, Outcome outcome) {
-    // A script's commands have a session of their own.
+    // Audit the real client, not the internal session that a script's commands use.
     Actor client = Objects.requireNonNullElse(LogTags.current(), request.session()).actor();
     CommandSpec command = request.command();
     if (command.has(CommandFlags.ADMIN)) {

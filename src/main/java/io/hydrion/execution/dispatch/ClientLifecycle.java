@@ -56,10 +56,10 @@ public final class ClientLifecycle {
   /**
    * Cancels the wait of a blocked or postponed client.
    *
-   * @return false when its output has been told to resume, or is about to be
+   * @return false if its connection has already been told to resume, or is about to be
    */
   public boolean cancelWait(Session session) {
-    executor.background().interrupt(session); // and tells the output to resume
+    executor.background().interrupt(session); // this also resumes the connection
     return executor.blocking().forget(session) || pause.forget(session);
   }
 
@@ -68,7 +68,9 @@ public final class ClientLifecycle {
     kill(session, false);
   }
 
-  /** As above; if {@code gently}, after the reply to the command that it is running. */
+  /**
+   * Closes a client's connection. If {@code gently}, first sends the reply to its running command.
+   */
   void kill(Session session, boolean gently) {
     context.sessions().remove(session);
     endDeliveries(session);

@@ -29,21 +29,24 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The checks before a command runs, in Redis's order, for commands that need more than the quick
- * check.
+ * The checks made before a command runs, in Redis's order. Used for commands that cannot take the
+ * dispatcher's fast path.
  */
 final class CommandPreconditions {
-  /** Keys are evicted in advance for a larger write. */
+  /** For a write larger than this many bytes, keys are evicted before the write runs. */
   static final int LARGE_BYTES = 1 << 20;
 
   private static final Logger LOG = LogManager.getLogger(CommandPreconditions.class);
   private static final int QUOTED_MAX = 128;
 
-  /** What clients in MONITOR or replica mode must not run. */
+  /** The flags of commands that clients in MONITOR or replica mode must not run. */
   private static final int KEYSPACE =
       CommandFlags.READONLY | CommandFlags.WRITE | CommandFlags.MAY_REPLICATE;
 
-  /** Writes that need memory, and scripts, which are refused only when they try one. */
+  /**
+   * The flags of commands that may grow the dataset: DENYOOM writes, and scripts, which are refused
+   * only when they attempt such a write.
+   */
   static final int MAY_GROW = CommandFlags.DENYOOM | CommandFlags.MAY_REPLICATE;
 
   private final ServerContext context;
@@ -74,7 +77,7 @@ final class CommandPreconditions {
   /**
    * Checks a command. If it does not pass, an error has been written or the session halted.
    *
-   * @param row the row for its name, or null
+   * @param row the command table entry for its name, or null
    * @return the command to run, which may be a subcommand; null when nothing is to run
    */
   @Nullable CommandSpec pass(
@@ -156,7 +159,7 @@ final class CommandPreconditions {
               + " this context");
     }
     if (session.isSentinel()) {
-      return command; // the remaining checks concern the data
+      return command; // the remaining checks do not apply to Sentinel clients
     }
     if ((serverFlags.restrictions() & ServerFlags.STALE) != 0
         && !request.hasFlag(CommandFlags.STALE)) {
@@ -182,7 +185,7 @@ final class CommandPreconditions {
         : command;
   }
 
-  /** Whether the client's port has a command, or a subcommand of its row. */
+  /** Whether a command or subcommand is available on the client's port (Sentinel or regular). */
   private static boolean existsFor(Session session, CommandSpec row, CommandSpec command) {
     return row.has(CommandTrait.SENTINEL_ONLY)
         ? session.isSentinel()
@@ -204,7 +207,9 @@ final class CommandPreconditions {
     return waits;
   }
 
-  /** Evicts keys for what a command may store; false if it has to be refused. */
+  /**
+   * Evicts keys to free memory for a command's data. Returns false if the command must be refused.
+   */
   private boolean evictFor(Session session, Worker worker, Request request) {
     if ((request.flags() & MAY_GROW) == 0) {
       return true;
@@ -217,7 +222,8 @@ final class CommandPreconditions {
           .anyMatch(i -> request.db().wouldEmptyTheCache(request.length(i)))) {
         return false;
       }
-      // Data may exceed maxmemory by one command, as in Redis, but not what the machine has.
+      // As in Redis, one command may take the data beyond maxmemory, but never beyond the machine's
+      // capacity.
       long excess = context.budget().data() + bytes - context.budget().capacity();
       if (excess > 0 && bytes < context.budget().limit()) {
         eviction.evictBytes(worker, excess);
@@ -251,7 +257,9 @@ final class CommandPreconditions {
     return null;
   }
 
-  /** Replies what the interceptor says, unless another server runs the command. */
+  /**
+   * Replies with the interceptor's error, unless the command can be forwarded to another server.
+   */
   private void refuse(Session session, Worker worker, Request request, String error) {
     CommandSpec command = request.command();
     if (executor.forward(request, error)) {
@@ -267,7 +275,10 @@ final class CommandPreconditions {
     worker.out().error(error);
   }
 
-  /** Why a write is refused; PING, too, when changes cannot be persisted. */
+  /**
+   * Returns the error if writes are currently refused, or null. PING also fails while changes
+   * cannot be persisted.
+   */
   private @Nullable String writeError(Request request) {
     if (request.hasFlag(CommandFlags.WRITE)) {
       String error = serverFlags.writeError();

@@ -37,7 +37,7 @@ public final class DirectAccess {
   /*
    * Each shard has its own worker for these calls, used only under the shard's lock: calls on
    * different shards share nothing, and the number of workers does not depend on that of threads.
-   * What a call leaves to do after the lock is released goes to one additional worker.
+   * One additional worker runs the post-command tasks, after the lock is released.
    */
   private static final int KEY_BYTES = 256;
 
@@ -58,7 +58,10 @@ public final class DirectAccess {
   private final Keyspace keyspace;
   private final AtomicReferenceArray<@Nullable Caller> callers;
 
-  /** Guarded by itself. */
+  /**
+   * The worker that publishes events and serves blocked clients after a call. Guarded by its own
+   * monitor.
+   */
   private final Worker settler;
 
   /**
@@ -84,7 +87,7 @@ public final class DirectAccess {
     callers = new AtomicReferenceArray<>(keyspace.shardCount());
   }
 
-  /** What the calls on a shard use, under its lock. */
+  /** Per-shard state for direct calls, guarded by the shard's lock. */
   private static final class Caller {
     final Shard shard;
     final Worker worker;
@@ -100,7 +103,7 @@ public final class DirectAccess {
       worker.request().point(InternalSession.SESSION, SET, Bytes.EMPTY, nothing, nothing, 0, 0);
     }
 
-    /** Points at a key, at the current time. */
+    /** Points the entry at a key, and refreshes the worker's clock. */
     void point(byte[] key, int slot, long seed) {
       worker.readClock();
       worker.effects().begin();
@@ -166,7 +169,9 @@ public final class DirectAccess {
     end(caller, false);
   }
 
-  /** Ends a call; waits until its changes are safe in the log, and with replicas. */
+  /**
+   * Ends a call, and waits until the append log and, if required, the replicas have its changes.
+   */
   private void end(Caller caller, boolean isChange) {
     Worker worker = caller.worker;
     long position;
@@ -195,7 +200,7 @@ public final class DirectAccess {
       }
     } finally {
       if (caller.entry.valueLength() > Heap.UNCHECKED_MAX) {
-        caller.entry.clear(); // at once: the next write may need the space
+        caller.entry.clear(); // drop the large value now, so its memory can be reused
       }
       caller.shard.unlock();
     }
@@ -275,7 +280,7 @@ public final class DirectAccess {
   /** Sets a key; {@code ttlMillis} 0 means no expiry. */
   public void set(byte[] key, byte[] value, long ttlMillis) {
     if ((context.flags().restrictions() & ServerFlags.PAUSED) != 0) {
-      pause.awaitWrites(); // nothing is evicted until then
+      pause.awaitWrites(); // nothing can be evicted during a pause
     }
     evictFor(value.length);
     Caller caller = beginChange(key);

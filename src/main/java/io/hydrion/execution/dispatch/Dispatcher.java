@@ -23,12 +23,15 @@ import io.hydrion.security.audit.LogTags;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes the commands of one read through the checks and runs them, in order, on the thread that
- * read them. Thread-safe.
+ * Checks and runs the commands from one socket read, in order, on the thread that read them.
+ * Thread-safe.
  */
 public final class Dispatcher {
 
-  /** What a client keeps of fewer bytes is counted by the periodic check of all clients. */
+  /**
+   * Reads larger than this update the client's memory accounting immediately. Smaller ones are left
+   * to the periodic check of all clients.
+   */
   private static final int COUNTED_FROM = 8 << 10;
 
   private final ServerContext context;
@@ -62,7 +65,7 @@ public final class Dispatcher {
    * Runs the commands in a range of bytes and leaves their replies in the worker's writer.
    *
    * @return the offset of the first byte to keep: an incomplete command, or, when the session has
-   *     been halted or its turn is over, the commands still to run
+   *     been halted or its time slice is over, the commands still to run
    */
   public int process(Session session, Worker worker, byte[] a, int from, int end) {
     CommandBatch batch = worker.batch();
@@ -142,7 +145,7 @@ public final class Dispatcher {
       session.totals().commands += worker.commandsInTurn();
       worker.end();
       if (end - from > COUNTED_FROM) {
-        context.clientMemory().update(session); // it may have kept some of that
+        context.clientMemory().update(session); // the client may retain part of the input
       }
       if (worker.stats().dirty != changes) {
         reclaimer.assist(worker, end - from);
@@ -173,7 +176,7 @@ public final class Dispatcher {
     runChecked(session, worker, a, i, command);
     Throttle.end(session);
     if (asks && !session.isInTransaction() && session.halt() != Session.Halt.POSTPONED) {
-      session.setAsking(false); // it holds for one command or transaction
+      session.setAsking(false); // ASKING lasts for one command or transaction
     }
     session.replies().endReply();
     out.setMuted(false);
@@ -210,7 +213,10 @@ public final class Dispatcher {
         && executor.joinLongTurn(worker, worker.request());
   }
 
-  /** Postpones a command until its keys are in memory, with those of the rest of its batch. */
+  /**
+   * Postpones a command until its keys are loaded from disk, and prefetches the keys of the rest of
+   * its batch.
+   */
   private void awaitDisk(Session session, Worker worker, byte[] a, int i) {
     for (int next = i + 1; next < worker.batch().count(); next++) {
       CommandSpec command = worker.prefetch().command(next);

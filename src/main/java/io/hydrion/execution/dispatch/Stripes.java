@@ -11,7 +11,10 @@ import io.hydrion.store.Keyspace;
  * {@code shards} that of the lock stripes that they form (decision 126).
  */
 public final class Stripes {
-  /** A shard may keep a mebibyte unused, which must remain a small part of the memory. */
+  /**
+   * The heap size required per shard. Each shard may hold 1 MiB unused, which must remain a small
+   * fraction of the memory.
+   */
   private static final long BYTES_PER_SHARD = 32 << 20;
 
   private Stripes() {}
@@ -22,7 +25,10 @@ public final class Stripes {
     return rounded(most > 0 ? most : Math.max(settings.get(SHARDS), enough(settings)));
   }
 
-  /** So many that threads rarely contend: 16 per thread, as far as the memory allows. */
+  /**
+   * Returns a shard count at which threads rarely contend: 16 per I/O thread, as far as memory
+   * allows.
+   */
   private static int enough(Settings settings) {
     return rounded(
         Math.clamp(

@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
 /** Applies the rate limits and the back-off of logins to commands. Thread-safe. */
 final class Throttle {
   /**
-   * Never refused, like administrative commands. The commands that follow in a pipeline rely on
-   * most of these, and whoever watches the server on PING and INFO.
+   * Commands that are never rate-limited, in addition to administrative ones. Later commands in a
+   * pipeline depend on most of these, and monitoring depends on PING and INFO.
    */
   private static final Set<String> ESSENTIAL =
       Set.of(
@@ -48,9 +48,9 @@ final class Throttle {
   }
 
   /**
-   * Charges a command; a transaction is charged as a whole at EXEC.
+   * Charges a command against the rate limits. A transaction is charged as a whole at EXEC.
    *
-   * @return the error to reply; null when it may run
+   * @return the error to reply, or null if the command may run
    */
   @Nullable String refuse(Session session, CommandSpec command) {
     User user = session.account();
@@ -79,7 +79,10 @@ final class Throttle {
     return null;
   }
 
-  /** Halts a client whose command is a login that has to wait; it runs again afterwards. */
+  /**
+   * Postpones an AUTH or HELLO while login back-off applies. The command runs again after the
+   * delay.
+   */
   boolean postponesLogin(Session session, Request request, CommandSpec command) {
     if (session.hasWaitedToLogIn || session.isInTransaction() || session.isInProcess()) {
       return false;
@@ -108,7 +111,10 @@ final class Throttle {
     return request.text(i, Users.NODE.length() + 1).equals(Users.NODE);
   }
 
-  /** Ends a command, unless it will run again. */
+  /**
+   * Resets the session's per-command throttling state, unless the command was postponed and will
+   * run again.
+   */
   static void end(Session session) {
     if (session.halt() != Session.Halt.POSTPONED) {
       session.isCharged = false;

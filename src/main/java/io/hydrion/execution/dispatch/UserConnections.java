@@ -43,7 +43,7 @@ public final class UserConnections implements Users.Clients {
         });
   }
 
-  /** Whether a client is subscribed to more than these channels. */
+  /** Whether a client is subscribed to any channel outside the allowed list. */
   private static boolean isBeyond(Session session, List<String> channels) {
     for (PubSub.Kind kind : PubSub.Kind.values()) {
       boolean isPattern = kind == PubSub.Kind.PATTERN;

@@ -51,10 +51,16 @@ public final class Eviction {
   /** After this many attempts that found their shards locked, a worker waits for the lock. */
   private static final int ATTEMPTS_WITHOUT_WAITING = 16;
 
-  /** A worker gives up after this many attempts if it must not wait for locks, or spares keys. */
+  /**
+   * Eviction gives up after this many attempts if it may not wait for locks or has to skip
+   * protected keys.
+   */
   private static final int ATTEMPTS_MAX = 256;
 
-  /** For so many attempts, the keys of slots that are arriving stay: their move would fail. */
+  /**
+   * During this many attempts, eviction skips keys in slots that are being imported, because
+   * evicting them would make the migration fail.
+   */
   private static final int SPARING_ATTEMPTS = 64;
 
   /** How many partitions are sampled for one eviction while the pool is nearly empty. */
@@ -62,7 +68,7 @@ public final class Eviction {
 
   private static final long TENACITY_STEP_NANOS = 50_000;
 
-  // Results of evictOne besides a number of bytes.
+  // Special return values of evictOne, which otherwise returns the bytes freed.
   private static final long NOTHING_LEFT = -1;
   private static final long TRY_AGAIN = -2;
 
@@ -75,7 +81,7 @@ public final class Eviction {
   private final MemoryBudget budget;
   private final Scheduler timers;
 
-  /** For evictions that no client's command triggers; belongs to the timers' thread. */
+  /** The worker for evictions that no client command triggers. Only the timer thread uses it. */
   private final Worker shrinker;
 
   private final BooleanSupplier mayEvict;
@@ -133,10 +139,10 @@ public final class Eviction {
   }
 
   /**
-   * The policy of the keys to evict when the server is full; null if there are none. Those go that
-   * take the most memory. A store with a limit gives keys only for its own writes, and last.
+   * Chooses the eviction policy whose keys take the most memory, or null if nothing can be evicted.
+   * A store within its own limit loses keys only for its own writes, and only as a last resort.
    *
-   * @param database that of the write; -1: none
+   * @param database the database being written, or -1 for none
    */
   private @Nullable EvictionPolicy victims(int database) {
     EvictionPolicy chosen = null;
@@ -150,8 +156,7 @@ public final class Eviction {
     }
     for (NamedStore store : stores.all()) {
       if (!store.isTiered() && store.isFull() && evictableBytes(store) > 0) {
-        return store
-            .ownPolicy(); // what it has beyond its own limit must not cost others their keys
+        return store.ownPolicy(); // evict first from a store that exceeds its own limit
       } else if (!store.isLimited() && evictableBytes(store) > most) {
         most = evictableBytes(store);
         chosen = store.ownPolicy();
@@ -178,7 +183,10 @@ public final class Eviction {
     return keys == 0 ? 0 : keyspace.sum(database, Partition::memory);
   }
 
-  /** As {@link #victims}, without counting when all keys have the server's policy. */
+  /**
+   * Chooses the eviction policy like {@link #victims}, but skips the memory comparison when all
+   * keys use the server's policy.
+   */
   private @Nullable EvictionPolicy policyFor(int database) {
     if (stores.isUsed()) {
       return victims(database);
@@ -206,7 +214,7 @@ public final class Eviction {
       }
     }
     shrinker.forgetValues();
-    Thread.yield(); // on a single core, clients would otherwise wait for the end of a time slice
+    Thread.yield(); // let clients run on a single-core machine
   }
 
   /** As {@link #evictToLimit(Worker, int, long)}, for a caller that adds little or nothing. */
@@ -215,12 +223,13 @@ public final class Eviction {
   }
 
   /**
-   * Evicts keys until memory use is within the limit or the time is up; then the timers' thread
-   * continues. Nothing is evicted while clients are paused, since the dataset must not change.
+   * Evicts keys until memory use is within the limit. If the time limit is reached first, the timer
+   * thread continues. Nothing is evicted while clients are paused, since the dataset must not
+   * change.
    *
-   * @param database where the caller will write, whose own limit holds too; -1: nowhere
-   * @param addedBytes about how much the caller will add. The time is not up before twice as much
-   *     has been freed, or large writes would outrun the eviction of small keys.
+   * @param database the database to be written, whose store limit also applies, or -1 for none
+   * @param addedBytes roughly how much the caller will add. The time limit applies only after twice
+   *     this has been freed, or large writes would outrun the eviction of small keys.
    * @return false when there is nothing more to evict, or import-mode forbids it
    */
   public boolean evictToLimit(Worker worker, int database, long addedBytes) {
@@ -240,7 +249,7 @@ public final class Eviction {
     if (store.refusal() != null) {
       return !flags.expiresKeys() && !store.isTiered() && !flags.isImporting();
     } else if (!store.isFull() || (store.isTiered() && store.hasAbsentKeys())) {
-      return true; // those are evicted off the event loop
+      return true; // keys on disk are evicted off the event loop
     }
     BooleanSupplier isNeeded = () -> store.isFull() && flags.expiresKeys();
     return !flags.isImporting()
@@ -257,7 +266,10 @@ public final class Eviction {
     return error != null ? error : Errors.OUT_OF_MEMORY;
   }
 
-  /** Moves values of any stores to disk, which costs no key; false if there are too few. */
+  /**
+   * Frees memory without losing keys, by moving values of tiered stores to disk. Returns false if
+   * that does not free enough.
+   */
   private boolean demote(long bytes, @Nullable BooleanSupplier isNeeded) {
     long owed = Math.max(bytes, isNeeded == null ? 1 : budget.chargedData() - budget.limit());
     for (NamedStore store : stores.all()) {
@@ -292,7 +304,7 @@ public final class Eviction {
 
   /**
    * As {@link #evictBytes}, before a command of a transaction or script. The worker keeps its
-   * locks, and the keys that either has declared stay.
+   * locks, and keys declared by the nested or the outer command are not evicted.
    */
   void evictNested(Request request, long bytes) {
     Worker outer = request.worker();
@@ -309,7 +321,7 @@ public final class Eviction {
     try {
       worker.readClock();
       worker.evictionPool().spare(sparedHashes);
-      outer.effects().setTargets(Journal.ALL); // whatever a script has chosen for its own writes
+      outer.effects().setTargets(Journal.ALL); // evictions ignore redis.set_repl
       outer.effects().begin();
       long owed = bytes;
       for (long freed = 0; owed > 0 && freed >= 0 && flags.expiresKeys(); ) {
@@ -325,10 +337,11 @@ public final class Eviction {
     }
   }
 
-  /** As {@link #evict}, with one policy after the other. */
+  /** Frees memory for the server-wide limit, trying one eviction policy after another. */
   private boolean evictForServer(
       Worker worker, int database, long bytes, @Nullable BooleanSupplier isNeeded) {
-    for (NamedStore store : stores.all()) { // what it has beyond its limit goes before others' keys
+    // Move each store's excess to disk before evicting keys of other stores.
+    for (NamedStore store : stores.all()) {
       store.demote(store.options().maxmemory(), context.clock().millis(), true);
     }
     for (int tries = stores.all().size() + 2; tries > 0; tries--) {
@@ -344,9 +357,9 @@ public final class Eviction {
   }
 
   /**
-   * Evicts keys that have a policy; false when there are none left.
+   * Evicts keys governed by the given policy. Returns false when none are left.
    *
-   * @param isNeeded whether to go on; null: until this many bytes have been freed
+   * @param isNeeded whether to continue; if null, evicts until {@code bytes} have been freed
    */
   private boolean evict(
       Worker worker,
@@ -382,7 +395,10 @@ public final class Eviction {
         > timeLimitNanos(settings.get(MAXMEMORY_EVICTION_TENACITY));
   }
 
-  /** The time limit of one call: half a millisecond by default, none with a tenacity of 100. */
+  /**
+   * Returns the time limit of one eviction run: half a millisecond by default, unlimited at
+   * maxmemory-eviction-tenacity 100.
+   */
   static long timeLimitNanos(int tenacity) {
     if (tenacity >= 100) {
       return Long.MAX_VALUE;
@@ -434,7 +450,7 @@ public final class Eviction {
     return waits || worker.evictionPool().tryLock(shard);
   }
 
-  /** Offers keys of the drawn partition to the worker's pool. */
+  /** Samples keys from the randomly chosen partition into the worker's eviction pool. */
   private void sample(Worker worker, EvictionPolicy policy, boolean waits, boolean spares) {
     EvictionPool pool = worker.evictionPool();
     Shard shard = keyspace.shard(pool.drawnShard());
@@ -466,7 +482,7 @@ public final class Eviction {
     }
   }
 
-  /** Evicts a candidate, if it still is one; returns its size, or TRY_AGAIN. */
+  /** Evicts a candidate key if it is still eligible. Returns the bytes freed, or TRY_AGAIN. */
   private long remove(
       Worker worker,
       Candidate candidate,
@@ -479,7 +495,7 @@ public final class Eviction {
       return TRY_AGAIN;
     }
     executor.begin(worker, shard.index());
-    shard.unlock(); // begin holds it now
+    shard.unlock(); // executor.begin has taken the lock again
     try {
       EvictionPool pool = worker.evictionPool();
       Entry key = pool.entry;
@@ -498,7 +514,8 @@ public final class Eviction {
         keyspace.markIncomplete(candidate.slot);
       }
       long before = shard.memory();
-      // The deletion must follow what the outer command has done to the shard, in its record.
+      // If the outer command holds this shard, log the deletion in its journal record, so that it
+      // follows the command's earlier changes.
       Worker logger =
           outer != null && (outer.locks().held() >>> shard.index() & 1) != 0 ? outer : worker;
       Database db = logger.request().db();

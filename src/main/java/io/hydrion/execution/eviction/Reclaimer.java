@@ -42,18 +42,24 @@ public final class Reclaimer implements DirectReclaim {
   private static final int TICKS_PER_RETRY = 300;
   private static final int TICKS_PER_WARNING = 600;
 
-  /** The background thread pauses after each step, and looks at its other tasks after these. */
+  /**
+   * The number of defragmentation steps, each followed by a pause, after which the background
+   * thread yields to its other tasks.
+   */
   private static final int STEPS_PER_TURN = 16;
 
   private static final long PAUSE_NANOS = 200_000;
 
-  /** An assisting writer does a step per this many bytes of its commands. */
+  /** A writer that helps to defragment does one step per this many bytes of its commands. */
   private static final int BYTES_PER_ASSIST = 8 << 10;
 
   private static final int ASSISTS_MAX = 32;
   private static final int DIRECT_STEPS_MAX = 50_000;
 
-  /** A shard that is held counts as this many steps, so that nobody waits long for it. */
+  /**
+   * Finding a shard locked counts as this many defragmentation steps, which bounds the time spent
+   * waiting for it.
+   */
   private static final int BLOCKED_STEPS = 100;
 
   private final ServerContext context;
@@ -73,10 +79,13 @@ public final class Reclaimer implements DirectReclaim {
 
   private volatile Defragmenter.Counts countsAtReset;
 
-  /** As of the last tick. Small writes do not ask the JVM themselves. */
+  /**
+   * Whether the heap was overcommitted at the last tick. Cached so that small writes need not query
+   * the JVM.
+   */
   private volatile boolean isOvercommitted;
 
-  // These belong to the timers' thread.
+  // Only the timer thread uses the following fields.
   private long ticks;
   private long nextWarningTick;
   private long hitsWhenIdle;
@@ -84,7 +93,7 @@ public final class Reclaimer implements DirectReclaim {
   private boolean isPurging;
 
   /**
-   * @param timers a thread that never waits for a shard
+   * @param timers the scheduler for background work, whose thread never blocks on a shard lock
    */
   public Reclaimer(ServerContext context, Eviction eviction, Scheduler timers) {
     this.context = context;
@@ -97,7 +106,7 @@ public final class Reclaimer implements DirectReclaim {
     displacementWarnings = new LogThrottle(context.clock());
   }
 
-  /** Starts the background work, and follows maxmemory. */
+  /** Starts background reclamation, and listens for changes of maxmemory. */
   public void start() {
     context.settings().addListener(this::applyLimit, MAXMEMORY, WORK_MEMORY);
     context.settings().addListener(eviction::shrinkSoon, MAXMEMORY_POLICY);
@@ -210,7 +219,7 @@ public final class Reclaimer implements DirectReclaim {
   @Override
   public void assist(Worker worker, int bytes) {
     long excess = budget.machineExcess();
-    if (excess > LARGE_BYTES) { // a command has stored much more than it was sent
+    if (excess > LARGE_BYTES) { // a command stored far more than its request size
       eviction.evictBytes(worker, excess);
     }
     keepUp(worker, bytes);
@@ -219,7 +228,8 @@ public final class Reclaimer implements DirectReclaim {
   @Override
   public void assistNested(Request request) {
     long excess = budget.machineExcess();
-    if (excess > 0 && !request.worker().effects().isCollecting()) { // a batch only borrows locks
+    // Parallel replay only borrows its locks.
+    if (excess > 0 && !request.worker().effects().isCollecting()) {
       eviction.evictNested(request, excess + LARGE_BYTES);
       keepUp(request.worker(), LARGE_BYTES);
     }
@@ -230,10 +240,13 @@ public final class Reclaimer implements DirectReclaim {
     return budget.machineExcess() > LARGE_BYTES || budget.isFragmented();
   }
 
-  /** Gives back what evictions and deletions have freed: holes in the slabs, and garbage. */
+  /**
+   * Reclaims the memory freed by evictions and deletions, by defragmenting slabs and collecting
+   * garbage.
+   */
   private void keepUp(Worker worker, int bytes) {
     if (budget.isFragmented()) {
-      // The holes are taking the memory that work is entitled to.
+      // Defragmentation is urgent when fragmentation eats into the space set aside for work-memory.
       boolean isUrgent =
           slabs.availableBytes() < budget.work().limit() / 2
               && wasteBytes() > budget.work().limit() / 2;

@@ -37,7 +37,7 @@ public final class ActiveExpiry {
   private int nextShard;
   private final AtomicInteger suspensions = new AtomicInteger();
 
-  /** Held during a step, within the lock of its shard. */
+  /** The monitor held during one expiry step. It is acquired after the shard's lock. */
   private final Object stepping = new Object();
 
   private volatile boolean active = true;
@@ -59,7 +59,7 @@ public final class ActiveExpiry {
     }
   }
 
-  /** Whether expired keys are to be removed without a command. */
+  /** Whether expired keys are currently removed in the background. */
   public boolean isActive() {
     return isOn() && flags.expiresKeys();
   }
@@ -123,9 +123,9 @@ public final class ActiveExpiry {
   }
 
   /**
-   * Removes expired keys and fields for the time of one cycle, on the timers' thread.
+   * Runs one expiry cycle on the timer thread.
    *
-   * @return whether none are left that this server may remove now
+   * @return whether the cycle removed all expired keys and fields that this server may remove now
    */
   public CompletableFuture<Boolean> catchUp(Scheduler timers) {
     return CompletableFuture.supplyAsync(
@@ -138,7 +138,7 @@ public final class ActiveExpiry {
   }
 
   /** Removes expired keys and fields, for at most this many nanoseconds. */
-  // only the cron thread counts
+  // Only the cron thread updates the counters.
   public void run(long budgetNanos) {
     if (isOn() && flags.expiresLocalKeys()) {
       expireLocalKeys();
@@ -158,7 +158,10 @@ public final class ActiveExpiry {
     worker.forgetValues();
   }
 
-  /** Removes what clients have created on a replica, for a short time. */
+  /**
+   * Removes expired keys that clients have written to a writable replica, within a short time
+   * limit.
+   */
   private void expireLocalKeys() {
     LocalExpiries local = executor.localExpiries();
     long deadline = context.clock().nanos() + LOCAL_NANOS_MAX;
@@ -192,8 +195,8 @@ public final class ActiveExpiry {
   }
 
   /**
-   * Removes expired keys and fields, starting at the shard where the last call stopped; false when
-   * time ran out before all shards had their turn.
+   * Removes expired keys and fields, starting at the shard where the last call stopped. Returns
+   * false if time ran out before all shards were visited.
    */
   private boolean removeUntil(long deadline) {
     Keyspace keyspace = context.keyspace();
@@ -209,8 +212,7 @@ public final class ActiveExpiry {
             return false;
           }
           if (hasMore) {
-            Thread.yield(); // on a single core, clients would otherwise wait for the end of a time
-            // slice
+            Thread.yield(); // let clients run on a single-core machine
           }
         }
       }
@@ -219,12 +221,12 @@ public final class ActiveExpiry {
     return true;
   }
 
-  /** How many runs ended because their time was up. */
+  /** Returns how many expiry cycles ended because they reached their time limit. */
   public long timeCapReached() {
     return timeCapReached;
   }
 
-  /** The total time of all runs, in nanoseconds. */
+  /** Returns the total time spent in expiry cycles, in nanoseconds. */
   public long nanos() {
     return nanos;
   }
@@ -280,7 +282,8 @@ public final class ActiveExpiry {
     try {
       Partition partition = shard.partition(database);
       synchronized (stepping) {
-        if (partition != null && isOn() && mayRun.test(flags)) { // checked again, under the lock
+        // Recheck now that the lock is held.
+        if (partition != null && isOn() && mayRun.test(flags)) {
           Database db = worker.request().db();
           db.select(database);
           looked = step.run(partition, db);

@@ -19,9 +19,15 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 
-/** The latest commands of which one figure reached a threshold, newest first. Thread-safe. */
+/**
+ * The latest commands whose duration, request size or reply size reached a threshold, newest first
+ * (SLOWLOG, COMMANDLOG). Thread-safe.
+ */
 public final class CommandLog {
-  /** What is measured, and the directives with the threshold and the length of the log. */
+  /**
+   * The quantity that a command log measures, with the directives for its threshold and maximum
+   * length.
+   */
   public enum Kind {
     /** The duration in microseconds: the slow log. */
     SLOW("slow", SLOWLOG_LOG_SLOWER_THAN, SLOWLOG_MAX_LEN),
@@ -43,7 +49,7 @@ public final class CommandLog {
       this.most = most;
     }
 
-    /** The name that COMMANDLOG has for it. */
+    /** Returns this log's name in COMMANDLOG. */
     public String label() {
       return label;
     }
@@ -75,10 +81,14 @@ public final class CommandLog {
     trim();
   }
 
-  /** Adds a command if its figure reaches the threshold, and drops the oldest one if need be. */
+  /**
+   * Logs a command if its measured value reaches the threshold, dropping the oldest entry if the
+   * log is full.
+   */
   void add(Arguments command, Session by, long nowMillis, long value) {
     long least = threshold;
-    if (least >= 0 && value >= least && most > 0) { // as in Redis, no id is used up otherwise
+    // As in Redis, a log of length 0 consumes no IDs.
+    if (least >= 0 && value >= least && most > 0) {
       add(arguments(command), by, nowMillis, value);
     }
   }

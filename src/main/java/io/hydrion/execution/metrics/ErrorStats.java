@@ -15,8 +15,8 @@ public final class ErrorStats {
   private static final Logger LOG = LogManager.getLogger(ErrorStats.class);
 
   /**
-   * The most codes. Scripts can make up their own; if they do so without end, codes are no longer
-   * counted until the next reset.
+   * The maximum number of distinct error codes. Scripts can invent codes, so beyond this limit
+   * per-code counting stops until the next reset.
    */
   static final int CODES_MAX = 128;
 
@@ -53,7 +53,10 @@ public final class ErrorStats {
     return unexpected.sum();
   }
 
-  /** The first word of the reply; as in Redis, ERR if that is too long or the only one. */
+  /**
+   * Returns the error code, which is the reply's first word. As in Redis, returns ERR if that word
+   * is too long or is the only one.
+   */
   private static String code(String error) {
     for (int i = 0; i < error.length() && i <= CODE_LENGTH_MAX; i++) {
       char c = error.charAt(i);

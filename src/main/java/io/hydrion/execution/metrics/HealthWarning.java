@@ -1,11 +1,11 @@
 package io.hydrion.execution.metrics;
 
 /**
- * Something that deserves an operator's attention, in sentences.
+ * A human-readable description of a problem that needs an operator's attention.
  *
- * @param id the kind of problem, for programs
- * @param isCritical whether commands fail, or data is at risk
- * @param remedy empty if the problem's text has it
+ * @param id a machine-readable name for the kind of problem
+ * @param isCritical whether commands fail or data is at risk
+ * @param remedy what to do; empty if the problem text already says so
  */
 public record HealthWarning(String id, boolean isCritical, String problem, String remedy) {
   /** The remedy when a file cannot be written. */

@@ -14,14 +14,16 @@ import java.util.TreeMap;
  */
 public final class HeavyHitters {
   /*
-   * The algorithm of Misra and Gries, with weights, and dropping many keys at once: when the table
-   * is full, the floor rises to the median of what the keys have above it, and those at or below
-   * the floor are dropped. So a key is certainly there once its share of all weights exceeds two
-   * in KEYS_MAX. Its sum counts from when it was last added to the table.
+   * A weighted Misra-Gries algorithm that drops many keys at once: when the table is full, a floor
+   * rises to the median count, and keys at or below the floor are dropped. A key is guaranteed to
+   * be present once its share of the total weight exceeds 2 / KEYS_MAX. Its sum covers the time
+   * since it last entered the table.
    */
   static final int KEYS_MAX = 4096;
 
-  /** Longer keys are not tracked: hostile ones would fill the memory. */
+  /**
+   * Keys longer than this are not tracked, since malicious clients could fill the memory with them.
+   */
   static final int KEY_BYTES_MAX = 4096;
 
   /** A key and its sum of weights. */
@@ -40,7 +42,7 @@ public final class HeavyHitters {
     }
   }
 
-  private final Map<ByteBuffer, Sum> sums = new TreeMap<>(); // clients can make hash codes collide
+  private final Map<ByteBuffer, Sum> sums = new TreeMap<>(); // a TreeMap resists hash flooding
   private long floor;
 
   /** Adds a weight to a key's sum. */

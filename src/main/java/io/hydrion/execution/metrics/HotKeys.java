@@ -16,21 +16,21 @@ import org.jspecify.annotations.Nullable;
  */
 public final class HotKeys {
   /**
-   * What to track.
+   * The options of HOTKEYS tracking.
    *
    * @param count how many keys to report for each metric
-   * @param millis after how long to stop; 0: when told to
-   * @param sampleRatio one command in so many is tracked, at random
+   * @param millis the tracking duration, or 0 to run until stopped
+   * @param sampleRatio on average, one in this many commands is sampled
    */
   public record Options(boolean cpu, boolean net, int count, long millis, int sampleRatio) {}
 
   /**
-   * The results.
+   * The results of HOTKEYS tracking.
    *
-   * @param nanos the time of all commands with keys
-   * @param bytes the requests and replies of all commands with keys
-   * @param cpuTime what the process has used meanwhile
-   * @param sampledBytes the requests and replies of the tracked commands
+   * @param nanos the total time of all commands with keys
+   * @param bytes the request and reply bytes of all commands with keys
+   * @param cpuTime the CPU time that the process used during tracking
+   * @param sampledBytes the request and reply bytes of the sampled commands
    */
   public record Report(
       Options options,
@@ -77,7 +77,7 @@ public final class HotKeys {
     this.onSwitch = onSwitch;
   }
 
-  /** Whether commands are to be reported. */
+  /** Whether hot key tracking is on, so that commands must be reported to it. */
   public boolean isActive() {
     return active;
   }
@@ -134,7 +134,7 @@ public final class HotKeys {
     onSwitch.accept(value);
   }
 
-  /** Charges a command to its keys, in equal parts. */
+  /** Divides a command's time and bytes equally among its keys. */
   public void ran(CommandSpec command, Arguments arguments, long elapsedNanos, long bytes) {
     int[] keys = {0};
     command.keys(arguments, (i, flags) -> keys[0]++);

@@ -5,11 +5,11 @@ import java.util.function.Consumer;
 /**
  * A section of INFO, whose metrics also go to Prometheus.
  *
- * @param title such as {@code Stats}; in lower case it selects the section. If another section has
- *     the same, the fields follow those of that one.
+ * @param title such as {@code Stats}; in lower case it selects the section. Sections with the same
+ *     title are merged.
  */
 public record InfoSection(String title, Shown shown, Consumer<MetricSink> report) {
-  /** When a section is shown without being named. */
+  /** When INFO includes a section that was not requested by name. */
   public enum Shown {
     BY_DEFAULT,
     WITH_ALL,

@@ -24,7 +24,7 @@ public final class InstantaneousMetrics {
     }
   }
 
-  /** What has a rate. */
+  /** The counters for which a per-second rate is computed. */
   public enum Counter {
     COMMANDS,
     INPUT_BYTES,

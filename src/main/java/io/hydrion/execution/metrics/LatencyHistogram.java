@@ -3,8 +3,8 @@ package io.hydrion.execution.metrics;
 import java.util.Arrays;
 
 /**
- * A latency histogram of one command: each bucket is a thirty-second of a power of two of
- * nanoseconds, up to a second.
+ * A latency histogram of one command, in nanoseconds up to one second. Each power of two is divided
+ * into 32 buckets.
  */
 public final class LatencyHistogram {
   private static final int PARTS_SHIFT = 5;
@@ -73,11 +73,14 @@ public final class LatencyHistogram {
   /** Receives the steps of a cumulative distribution. */
   @FunctionalInterface
   public interface Step {
-    /** This many calls took at most this many microseconds. */
+    /** Reports that {@code calls} calls took at most {@code micros} microseconds. */
     void upTo(long micros, long calls);
   }
 
-  /** Reports the cumulative counts at powers of two of about a microsecond, where they increase. */
+  /**
+   * Reports the cumulative counts at bounds that start at 1024 ns and double, skipping bounds where
+   * the count does not increase.
+   */
   public void cumulative(Step to) {
     long seen = 0;
     long given = 0;
@@ -88,7 +91,8 @@ public final class LatencyHistogram {
         seen += counts[bucket++];
       }
       if (seen > given) {
-        // Redis labels its steps by the upper end of the last, narrower bucket.
+        // Match Redis, which labels each step with the upper bound of its last histogram bucket;
+        // its buckets are narrower than ours.
         to.upTo((limit + limit / 128 - 1) / 1000, seen);
         given = seen;
       }

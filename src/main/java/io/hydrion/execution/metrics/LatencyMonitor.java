@@ -14,10 +14,10 @@ import java.util.TreeMap;
 public final class LatencyMonitor {
   private static final int SAMPLES_MAX = 160;
 
-  /** The worst spike of one second. */
+  /** The highest latency spike within one second. */
   public record Sample(long seconds, long millis) {}
 
-  /** The spikes of one event. */
+  /** The latency spikes recorded for one kind of event. */
   public record Series(List<Sample> samples, long maxMillis) {}
 
   private static final class Events {

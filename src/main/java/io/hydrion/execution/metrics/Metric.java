@@ -7,7 +7,7 @@ import static io.hydrion.execution.metrics.MetricFamily.Type.SUMMARY;
 import io.hydrion.util.Bytes;
 
 /**
- * The metrics of the core. In lower case, a constant is the field of INFO. For Prometheus it has
+ * The metrics of the core. A constant's lower-case name is its INFO field. For Prometheus it has
  * the name that redis_exporter gives it, so that the same dashboards and alerts work.
  */
 public enum Metric implements MetricFamily {
@@ -217,7 +217,7 @@ public enum Metric implements MetricFamily {
   REPLY_BUFFER_SHRINKS(COUNTER, "reply_buffer_shrinks_total", Metric.UNUSED),
   REPLY_BUFFER_EXPANDS(COUNTER, "reply_buffer_expands_total", Metric.UNUSED),
 
-  // Not fields of INFO:
+  // The following metrics are exported only to Prometheus, not in INFO.
   UP(GAUGE, "1 while the server answers"),
   START_TIME_SECONDS(GAUGE, "When the server started"),
   INSTANCE_INFO(GAUGE, "1, with the server's role, version, mode and policy as labels"),

@@ -11,10 +11,10 @@ public interface MetricFamily {
     SUMMARY
   }
 
-  /** Its name in INFO. */
+  /** Returns the metric's field name in INFO. */
   String field();
 
-  /** Its name for Prometheus, which gets the prefix {@code redis_}. */
+  /** Returns the metric's Prometheus name, without the {@code redis_} prefix. */
   String exportedName();
 
   Type type();
@@ -31,7 +31,7 @@ public interface MetricFamily {
     return new Declared(field, field + "_total", Type.COUNTER, help);
   }
 
-  /** A metric that is no constant of {@link Metric}. */
+  /** A metric declared outside the {@link Metric} enum. */
   record Declared(String field, String exportedName, Type type, String help)
       implements MetricFamily {}
 }

@@ -5,27 +5,27 @@ public interface MetricSink {
   /** The fields that follow belong to this section. */
   default void section(String title) {}
 
-  /** A field of INFO that is no metric. */
+  /** Reports an INFO field that is not exported to Prometheus. */
   default void field(String name, Object value) {}
 
   /**
-   * A sample that is no field of INFO.
+   * Reports a Prometheus sample that does not appear in INFO.
    *
    * @param value a number, or its text
-   * @param labels name, value, name, value
+   * @param labels alternating label names and values
    */
   default void sample(MetricFamily metric, Object value, String... labels) {}
 
-  /** The totals of a summary, after its quantiles. */
+  /** Reports the sum and count of a Prometheus summary, after its quantiles. */
   default void totals(MetricFamily metric, long sum, long count, String... labels) {}
 
-  /** A metric that is both a field and a sample. */
+  /** Reports a metric both as an INFO field and as a Prometheus sample. */
   default void put(MetricFamily metric, Object value) {
     field(metric.field(), value);
     sample(metric, value);
   }
 
-  /** Whether something has worked: ok or err, 1 or 0. */
+  /** Reports a status, as ok or err in INFO and as 1 or 0 for Prometheus. */
   default void status(MetricFamily metric, boolean isOk) {
     field(metric.field(), isOk ? "ok" : "err");
     sample(metric, isOk ? 1 : 0);

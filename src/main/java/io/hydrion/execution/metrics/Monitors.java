@@ -68,7 +68,7 @@ public final class Monitors {
     }
   }
 
-  /** Shows a command. */
+  /** Sends a command to all MONITOR clients. */
   public void feed(MessageSender messenger, Arguments arguments, Session by, int database) {
     long micros = clock.micros();
     StringBuilder line = new StringBuilder("+");
@@ -79,7 +79,8 @@ public final class Monitors {
     if (by.addresses().isUnix()) {
       line.append("unix:");
     }
-    line.append(by.address().isEmpty() ? "lua" : by.address()).append(']'); // scripts have none
+    // Scripts have no address.
+    line.append(by.address().isEmpty() ? "lua" : by.address()).append(']');
     long bytesInAll = byteCount(arguments);
     boolean whole = fits(bytesInAll);
     int shown = whole ? arguments.argc() : Math.min(arguments.argc(), CUT_ARGUMENTS);

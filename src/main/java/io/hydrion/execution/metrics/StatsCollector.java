@@ -11,7 +11,10 @@ public final class StatsCollector {
   private final int commandCount;
   private final List<WorkerStats> threads = new CopyOnWriteArrayList<>();
 
-  /** Guarded by itself; moving a thread's counts here from the list is too. */
+  /**
+   * The counts of threads that have ended. Its monitor guards it, and is also held while a thread's
+   * counts are moved here.
+   */
   private final StatsSnapshot retired;
 
   private volatile StatsSnapshot atReset;
@@ -39,7 +42,7 @@ public final class StatsCollector {
     }
   }
 
-  /** What has been counted since the last reset. */
+  /** Returns the totals of all threads since the last statistics reset. */
   public StatsSnapshot totals() {
     StatsSnapshot base = atReset;
     StatsSnapshot sum = sum();
@@ -71,14 +74,17 @@ public final class StatsCollector {
         .toList();
   }
 
-  /** One counter's sum over all threads, whatever has been reset. */
+  /** Returns one counter's sum over all threads since startup, ignoring statistics resets. */
   public long sinceStart(ToLongFunction<WorkerStats> counter) {
     synchronized (retired) {
       return counter.applyAsLong(retired.sum) + threads.stream().mapToLong(counter).sum();
     }
   }
 
-  /** The latencies of the commands with these ids together, whatever has been reset. */
+  /**
+   * Returns the combined latency histogram of the given commands since startup, ignoring statistics
+   * resets.
+   */
   public LatencyHistogram latenciesSinceStart(BitSet ids) {
     long[] counts = new long[LatencyHistogram.BUCKETS];
     synchronized (retired) {

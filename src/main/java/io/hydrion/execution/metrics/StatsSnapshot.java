@@ -17,12 +17,15 @@ public final class StatsSnapshot {
     add(part, 1);
   }
 
-  /** Adds other sums. */
+  /** Adds the counters of another snapshot to this one. */
   void add(StatsSnapshot part) {
     add(part.sum, 1);
   }
 
-  /** Subtracts all but the changes to keys, which only a snapshot resets. */
+  /**
+   * Subtracts a baseline from all counters except the dirty count, which only saving a snapshot
+   * resets.
+   */
   void subtract(StatsSnapshot base) {
     long dirty = sum.dirty;
     add(base.sum, -1);

@@ -5,7 +5,7 @@ import static io.hydrion.execution.metrics.MetricFamily.Type.GAUGE;
 
 import io.hydrion.util.Bytes;
 
-/** The numbers of STORE.INFO. In lower case, a constant is the field. */
+/** The numeric fields of STORE.INFO. A constant's lower-case name is the field name. */
 enum StoreMetric implements MetricFamily {
   NUMBER(GAUGE, "The database of a store"),
   MAXMEMORY(GAUGE, "A store's limit for memory in bytes; 0: none"),
@@ -40,7 +40,7 @@ enum StoreMetric implements MetricFamily {
     this.help = help;
   }
 
-  /** Whether it is the same for all stores, and so has no label. */
+  /** Whether this metric is shared by all stores, and so has no store label. */
   boolean isShared() {
     return name().startsWith("TIER_");
   }

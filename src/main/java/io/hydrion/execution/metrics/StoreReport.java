@@ -18,20 +18,26 @@ import java.util.regex.Pattern;
 
 /** The settings and statistics of a store, as STORE.INFO shows them. */
 public final class StoreReport {
-  /** How many stores get series. */
+  /** The maximum number of stores for which Prometheus series are exported. */
   private static final int SAMPLED_MAX = 256;
 
-  /** How the fields begin that are the same for all stores. */
+  /** The name prefix of the disk tier's fields, which are the same for all stores. */
   private static final String TIER = "tier_";
 
-  /** How the fields begin that end with a multiple of the limit, and an x. */
+  /**
+   * The name prefix of the hit ratio estimates. The suffix is a multiple of the memory limit, such
+   * as {@code 2x}.
+   */
   private static final String ESTIMATE = "estimated_hit_ratio_";
 
   private static final Pattern NUMBER = Pattern.compile("\\d+(\\.\\d+)?");
 
   private StoreReport() {}
 
-  /** Reports each number of {@link #of} as a metric, for the stores with the lowest numbers. */
+  /**
+   * Reports each numeric field of {@link #of} as a metric. If there are too many stores, only those
+   * with the lowest database numbers are reported.
+   */
   public static void sample(Stores stores, IntPredicate isVisible, MetricSink out) {
     List<NamedStore> visible =
         stores.all().stream().filter(store -> isVisible.test(store.database())).toList();
@@ -101,7 +107,7 @@ public final class StoreReport {
     return fields;
   }
 
-  /** Figures of the tier, which all stores share. */
+  /** Adds the statistics of the disk tier, which all stores share. */
   private static void addTier(NamedStore store, Map<String, Object> fields) {
     DiskTier disk = store.tier();
     TierException failure =

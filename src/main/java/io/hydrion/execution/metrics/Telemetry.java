@@ -64,7 +64,7 @@ public final class Telemetry {
     return hotKeys;
   }
 
-  /** Records the duration of a command that was timed alone. */
+  /** Reports an individually timed command to the slow log and the latency monitor. */
   public void ran(
       CommandSpec command, Arguments arguments, Session by, long nowMillis, long elapsedNanos) {
     if (!command.has(CommandFlags.SKIP_SLOWLOG)) {

@@ -26,7 +26,7 @@ public final class WorkerStats {
   /** The total time that clients' commands have run, including what they waited for locks. */
   public long commandNanos;
 
-  /** How many cycles of an event loop there were, and how long all took without waiting. */
+  /** The number of event loop cycles, and their total duration excluding idle time. */
   public long cycles;
 
   public long cycleNanos;
@@ -36,10 +36,10 @@ public final class WorkerStats {
 
   public long cycleCommandsMax;
 
-  /** The number of the thread among those that serve sockets, from 0; -1: it is none of them. */
+  /** This thread's zero-based index among the I/O threads, or -1 if it is not an I/O thread. */
   public int ioThread = -1;
 
-  // What reads and writes were at the last reset.
+  // The values of reads and writes at the last statistics reset.
   long readsAtReset;
   long writesAtReset;
 
@@ -76,12 +76,12 @@ public final class WorkerStats {
     metrics[Counter.CYCLE_NANOS.ordinal()] += cycleNanos;
   }
 
-  /** The calls of the commands with these ids. */
+  /** Returns the total number of calls of the commands with the given IDs. */
   public long callsOf(BitSet ids) {
     return ids.stream().mapToLong(id -> calls[id]).sum();
   }
 
-  /** Adds the histograms of the commands with these ids to one. */
+  /** Adds the latency histograms of the commands with the given IDs into {@code counts}. */
   void addLatenciesTo(long[] counts, BitSet ids) {
     for (int id = ids.nextSetBit(0); id >= 0; id = ids.nextSetBit(id + 1)) {
       long[] buckets = latencies[id];
@@ -91,7 +91,10 @@ public final class WorkerStats {
     }
   }
 
-  /** Begins those figures anew of which {@link StatsSnapshot} cannot take the difference. */
+  /**
+   * Resets the statistics that {@link StatsSnapshot} cannot reset by subtracting a baseline, such
+   * as maximums.
+   */
   void reset() {
     cycleNanosMax = 0;
     cycleCommandsMax = 0;
@@ -99,7 +102,10 @@ public final class WorkerStats {
     writesAtReset = writes;
   }
 
-  /** Counts the end of a call that was counted when its client blocked. */
+  /**
+   * Records the duration of a blocked command that has now finished. The call itself was counted
+   * when the client blocked.
+   */
   public void served(int command, long elapsedNanos, boolean track) {
     timed(command, elapsedNanos, 1, track);
   }

@@ -158,12 +158,15 @@ public final class PubSub {
     }
   }
 
-  /** Whether a client is subscribed to something of a kind that fits. */
+  /** Whether a client has a subscription of the given kind whose name matches the predicate. */
   public static boolean isSubscribed(Session session, Kind kind, Predicate<byte[]> fits) {
     return all(session, kind).stream().anyMatch(key -> fits.test(key.bytes()));
   }
 
-  /** Ends all subscriptions to a shard channel that has moved to another server, and says so. */
+  /**
+   * Ends all subscriptions to a shard channel that has moved to another server, and notifies the
+   * subscribers.
+   */
   public void unsubscribeShardChannel(byte[] name) {
     Map<Session, Subscription> sessions = shardChannels.get(new ByteKey(name));
     if (sessions == null) {
@@ -180,7 +183,7 @@ public final class PubSub {
             .send(
                 out.toBytes(),
                 () -> {
-                  last.end(); // only now, so that the messages ahead of the confirmation are sent
+                  last.end(); // end it last, so that earlier messages are still sent
                   return true;
                 });
       }
@@ -204,7 +207,10 @@ public final class PubSub {
     }
   }
 
-  /** Stops new messages; queued ones are still sent. Null if there is no such subscription. */
+  /**
+   * Removes a subscription so that it gets no new messages, although queued ones are still sent.
+   * Returns null if there is no such subscription.
+   */
   private @Nullable Subscription detach(Session session, Kind kind, ByteKey key) {
     synchronized (session) {
       Subscription subscription = own(session, kind).remove(key);
@@ -236,15 +242,18 @@ public final class PubSub {
   /**
    * Sends a message to all subscribers.
    *
-   * @param messenger of the thread that runs the publisher's command
-   * @param message is not used after the call
-   * @return how many clients it was sent to
+   * @param messenger the sender of the thread that runs the publisher's command
+   * @param message the payload, which is not retained after the call
+   * @return the number of clients that it was sent to
    */
   public int publish(MessageSender messenger, Kind kind, byte[] channel, ByteBuffer message) {
     return publish(messenger, kind, channel, message, to -> !to.isSentinel());
   }
 
-  /** Sends another node the notifications of changes that begin here, until it disconnects. */
+  /**
+   * Sends another node the keyspace notifications of changes that originate on this node, until it
+   * disconnects.
+   */
   public void addRelay(Session node) {
     relays.add(node);
   }
@@ -252,8 +261,8 @@ public final class PubSub {
   /**
    * Publishes a keyspace notification.
    *
-   * @param isReplayed whether the change has begun on another server, which then tells the clients
-   *     that hear all nodes
+   * @param isReplayed whether the change originated on another server. If so, clients with
+   *     cluster-wide notifications are skipped, since they get it from that server.
    */
   public void notify(MessageSender messenger, byte[] channel, byte[] text, boolean isReplayed) {
     ByteBuffer message = ByteBuffer.wrap(text);
@@ -279,7 +288,10 @@ public final class PubSub {
     }
   }
 
-  /** Publishes a keyspace notification of another node, to the clients that hear all nodes. */
+  /**
+   * Publishes another node's keyspace notification to the clients that receive cluster-wide
+   * notifications.
+   */
   public void notifyFromOtherNode(byte[] channel, byte[] message) {
     publishTo(to -> to.cluster().hearsAllNodes(), channel, message);
   }
@@ -347,9 +359,11 @@ public final class PubSub {
     return receivers;
   }
 
-  /** A message encoded on first use for each protocol version, pooled or not. */
+  /** A pub/sub message, lazily encoded once per RESP version and buffer kind (pooled or not). */
   private static final class Encoded {
-    /** The bytes of the kind, of all headers and of the line ends. */
+    /**
+     * An upper bound on a message's RESP framing in bytes: the message kind, headers and line ends.
+     */
     private static final int FRAMING_MAX = 64;
 
     private final Kind kind;
@@ -365,7 +379,10 @@ public final class PubSub {
       this.message = message;
     }
 
-    /** Null when there is no memory. The receiver is closed then, so it knows of the loss. */
+    /**
+     * Returns the encoded message. If there is no memory, returns null and closes the receiver, so
+     * that the message is not lost silently.
+     */
     @Nullable OwnedBytes bytesOrClose(Session receiver, boolean resp3) {
       try {
         boolean isLarge = message.remaining() >= BufferPool.POOLED_MIN;
@@ -408,7 +425,7 @@ public final class PubSub {
       return out;
     }
 
-    /** Leaves the bytes to their receivers. */
+    /** Releases the publisher's references to the encoded message. Receivers keep their own. */
     void release() {
       for (OwnedBytes form : forms) {
         if (form != null) {

@@ -20,12 +20,12 @@ import org.jspecify.annotations.Nullable;
 public final class Cursors {
   private static final long SWEEP_MILLIS = 1000;
 
-  /** What a cursor takes besides what its query has reserved. */
+  /** A cursor's fixed overhead in bytes, in addition to the memory that its query has reserved. */
   private static final int CURSOR_BYTES = 2048;
 
   /** The state of a query between two reads. It belongs to whoever has taken it. */
   public interface Cursor {
-    /** Whether it can still be read. While it is idle, this is asked once a second. */
+    /** Whether the cursor can still be read. Checked once a second while it is idle. */
     default boolean isValid() {
       return true;
     }

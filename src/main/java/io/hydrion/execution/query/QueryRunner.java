@@ -46,13 +46,13 @@ public final class QueryRunner implements AutoCloseable {
   /** A query may use this much memory before it asks for work-memory. */
   private static final int UNRESERVED_MAX = 32 * 1024;
 
-  /** How many parallel queries have a thread; further ones wait for one. */
+  /** The maximum number of parallel queries that run at once. Further queries wait for a thread. */
   public static final int PARALLEL_QUERIES_MAX = 256;
 
   private static final int HELPERS_QUEUED_MAX = 1024;
   private static final int IDLE_SECONDS = 10;
 
-  /** About how much of a command is listed. */
+  /** The approximate maximum length of the command text shown when running queries are listed. */
   private static final int TEXT_MAX = 1024;
 
   /** Computes a reply, and writes it row by row. It changes no key. */
@@ -67,7 +67,10 @@ public final class QueryRunner implements AutoCloseable {
     void run(Request request, RespWriter out, T result);
   }
 
-  /** A task throws it to let a handler run the command again, as when its index was replaced. */
+  /**
+   * Thrown by a query task to have a handler run the command again, for example after its index was
+   * replaced.
+   */
   public static final class Restart extends RuntimeException {
     private static final long serialVersionUID = 1;
 
@@ -81,9 +84,9 @@ public final class QueryRunner implements AutoCloseable {
 
   /** How a query runs in the background. */
   public enum Mode {
-    /** On a virtual thread, so that any number can wait for other nodes. */
+    /** Runs on a virtual thread, so that any number of queries can wait for other nodes. */
     SERIAL,
-    /** On a platform thread, from which it may use {@link #helpers} and native code. */
+    /** Runs on a platform thread, from which the query may use {@link #helpers} and native code. */
     PARALLEL,
     /** As {@link #PARALLEL}, for a write, which is completed even if its client leaves. */
     PARALLEL_WRITE
@@ -101,7 +104,8 @@ public final class QueryRunner implements AutoCloseable {
 
   public QueryRunner(ServerContext server) {
     this.server = server;
-    // Time slices divide the real processors, so they are measured in real time.
+    // Use the system clock, not the server's replaceable one, because time slices share out real
+    // CPU time.
     scheduler =
         new QueryScheduler(
             Math.max(2, cores), Clock.system(), server.budget().work(), this::holdsLocks);
@@ -142,7 +146,10 @@ public final class QueryRunner implements AutoCloseable {
     return cursors;
   }
 
-  /** Runs the further threads of a parallel query. It may reject a task, or begin it late. */
+  /**
+   * Returns the executor for a parallel query's helper tasks. It may reject a task or start it
+   * late.
+   */
   public Executor helpers() {
     return task -> helpers.execute(() -> scheduler.run(task));
   }
@@ -154,18 +161,18 @@ public final class QueryRunner implements AutoCloseable {
 
   // ---- queries that only read
 
-  /** As below, with a new budget and nothing to clean up. */
+  /** Runs a query with a new budget and no cleanup action, and replies. */
   public void reply(Request request, RespWriter out, long inlineSteps, Task task) {
     reply(request, out, newBudget(), inlineSteps, task, () -> {});
   }
 
   /**
-   * Runs a query and replies. It begins on the calling thread, since most take less time than a
-   * change of threads. If it turns out to be long, it begins again in the background.
+   * Runs a query and replies. The query starts on the calling thread, since most take less time
+   * than a thread handoff. If it turns out to be long, it restarts in the background.
    *
-   * @param inlineSteps how much it may {@linkplain Budget#spend spend} on the calling thread; with
-   *     0 it runs only once
-   * @param last runs in any case, when the query has ended
+   * @param inlineSteps how many steps it may {@linkplain Budget#spend spend} on the calling thread;
+   *     0 skips that attempt, so the task runs only once
+   * @param last always runs when the query has ended
    */
   public void reply(
       Request request, RespWriter out, Budget budget, long inlineSteps, Task task, Runnable last) {
@@ -209,12 +216,15 @@ public final class QueryRunner implements AutoCloseable {
     }
   }
 
-  /** Other clients wait for the locks meanwhile, so the queries of one command share a limit. */
+  /**
+   * Runs a query inside a transaction or script. Other clients wait for the locks meanwhile, so all
+   * of its queries share one time limit.
+   */
   private void runNested(Request request, RespWriter out, Budget budget, Task task) {
     long limitMillis = server.settings().get(ATOMIC_QUERY_TIMEOUT);
     long leftNanos = MILLISECONDS.toNanos(limitMillis) - request.worker().nestedQueryNanos();
     long began = server.clock().nanos();
-    Session session = request.session(); // a script has one of its own, and is never cut short
+    Session session = request.session(); // a script's own session never closes
     budget.setSupervisor(
         () -> {
           if (session.isClosing()) {
@@ -250,7 +260,7 @@ public final class QueryRunner implements AutoCloseable {
         last);
   }
 
-  // ---- in the background
+  // ---- background queries
 
   /**
    * Lets the client wait while a task runs without locks, and then completes its command. The
@@ -307,7 +317,8 @@ public final class QueryRunner implements AutoCloseable {
     switch (result.exceptionNow()) {
       case Restart restart -> restart.handler.handle(request, out);
       case RuntimeException failure -> throw failure;
-      case OutOfMemoryError full -> throw NoMemoryException.forWork(0); // in an embedded server
+      // Only an embedded server gets here.
+      case OutOfMemoryError full -> throw NoMemoryException.forWork(0);
       case Throwable failure -> throw new IllegalStateException(failure);
     }
   }
@@ -337,7 +348,10 @@ public final class QueryRunner implements AutoCloseable {
       command = text.toString();
     }
 
-    /** Runs a task that throws nothing. If it cannot be run, the result gets the reason. */
+    /**
+     * Runs a task that does not throw. If the task cannot be started, {@code result} is completed
+     * with the exception.
+     */
     private void run(Runnable task, CompletableFuture<?> result) {
       background.put(id, this);
       try {
@@ -377,7 +391,10 @@ public final class QueryRunner implements AutoCloseable {
       }
     }
 
-    /** An interrupt cancels the task, which uses its memory until it has noticed that. */
+    /**
+     * Waits for the task to end. An interrupt cancels the task but still waits, because the task
+     * uses its memory until it notices the cancellation.
+     */
     private void awaitEnd(CountDownLatch done) throws InterruptedException {
       try {
         done.await();
@@ -431,18 +448,21 @@ public final class QueryRunner implements AutoCloseable {
       return database;
     }
 
-    /** The beginning of its command. */
+    /** Returns the query's command text, truncated if it is long. */
     public String command() {
       return command;
     }
 
-    /** Whether it waits for a thread, a time slice or memory. */
+    /** Whether the query is waiting for a thread, a time slice or memory. */
     public boolean isQueued() {
       return !hasThread || usage.isQueued();
     }
   }
 
-  /** Ends the threads. The queries have been cancelled before, with the commands that wait. */
+  /**
+   * Shuts down the query threads. The queries have already been cancelled, along with their waiting
+   * commands.
+   */
   @Override
   public void close() {
     parallelThreads.shutdown();

@@ -22,18 +22,18 @@ import org.jspecify.annotations.Nullable;
 final class QueryScheduler {
   /*
    * A thread gets its first time slice at once, so most queries never queue. After each slice it
-   * queues for one of the slots, of which there are as many as cores. Its place is the present time
-   * plus the time that its query has used, up to a limit: short queries come first, and long ones do
-   * not starve.
+   * queues for one of the slots, of which there are as many as cores. Its queue priority is the
+   * current time plus the time that its query has used, up to a limit: short queries come first,
+   * and long ones do not starve.
    *
    * A thread that is blocked, on a lock, the network or its helpers, does not occupy its slot. So a
-   * query may wait for anything without telling the scheduler, and nothing can deadlock here. Nor does
-   * a thread that has run far beyond its slice, in code that has no checks.
+   * query may wait for anything without telling the scheduler, and nothing can deadlock here. Nor
+   * does a thread that has run far beyond its slice, in code that never yields.
    *
-   * Queries that advance together need their memory together, and could all fail although each would
-   * fit alone. So once queries hold a quarter of what they could have, one at a time gets a head
-   * start, and the others wait before they grow beyond a fair share. The head start is limited, since
-   * that query may never end, or may wait for the others.
+   * Queries that advance together need their memory together, and could all fail although each
+   * would fit alone. So once queries hold a quarter of what they could have, one at a time gets a
+   * head start, and the others wait before they grow beyond a fair share. The head start is
+   * limited, since that query may never end, or may wait for the others.
    */
   static final long SLICE_NANOS = 2_000_000;
 
@@ -46,15 +46,18 @@ final class QueryScheduler {
   /** How often a waiting thread checks its query's deadline, and looks for blocked threads. */
   static final long POLL_NANOS = 20_000_000;
 
-  /** What a query has used of the cores, with all its threads. */
+  /** The CPU time used by all threads of one query, and its scheduling state. */
   static final class Usage {
     private final AtomicLong nanos = new AtomicLong();
     private volatile boolean isQueued;
 
-    /** Once it has had its head start, it never waits for memory again. */
+    /**
+     * Whether the query has been given priority for memory (its head start). From then on it never
+     * waits for memory.
+     */
     private volatile boolean mayGrow;
 
-    /** Whether one of its threads waits for a time slice or for memory. */
+    /** Whether one of the query's threads is waiting for a time slice or for memory. */
     boolean isQueued() {
       return isQueued;
     }
@@ -68,7 +71,7 @@ final class QueryScheduler {
     long sequence;
     boolean hasQueued;
 
-    /** Set when it gets a slot, until it has woken up. */
+    /** True from when the thread is granted a CPU slot until it has woken up. */
     volatile boolean isWaking;
 
     boolean occupiesSlot(long now) {
@@ -83,10 +86,10 @@ final class QueryScheduler {
   private final BooleanSupplier holdsLocks;
   private final AtomicInteger participants = new AtomicInteger();
 
-  @SuppressWarnings("ThreadLocalUsage") // each server has its own, and removes what it sets
+  @SuppressWarnings("ThreadLocalUsage") // one per server; values are removed after use
   private final ThreadLocal<@Nullable Participant> current = new ThreadLocal<>();
 
-  /** The query that has the head start, and until when. */
+  /** The query that currently has priority for memory, and when that priority ends. */
   @GuardedBy("this")
   private @Nullable Usage leader;
 
@@ -115,7 +118,10 @@ final class QueryScheduler {
     this.holdsLocks = holdsLocks;
   }
 
-  /** Runs a task on the calling thread, which the methods below may pause meanwhile. */
+  /**
+   * Runs a task on the calling thread, and registers the thread so that this scheduler can pause
+   * it.
+   */
   void run(Runnable task) {
     Participant self = new Participant();
     self.sliceBeganNanos = clock.nanos();
@@ -133,9 +139,9 @@ final class QueryScheduler {
   }
 
   /**
-   * Waits for the next time slice if the present one is over.
+   * Waits for the next time slice if the current one is over.
    *
-   * @param check is called while it waits, and may throw to end that
+   * @param check called periodically during the wait; may throw to abort it
    */
   void yieldIfDue(Usage usage, Runnable check) {
     Participant self = current.get();
@@ -154,8 +160,8 @@ final class QueryScheduler {
       usage.isQueued = false;
     }
     if (self.thread.isVirtual()) {
-      // After Thread.yield, a carrier takes the same thread again. Only an idle one looks for new
-      // ones.
+      // Park instead of yielding: after Thread.yield, the carrier resumes the same virtual thread.
+      // Only an idle carrier picks up new ones.
       LockSupport.parkNanos(IDLE_NANOS);
     }
     self.sliceBeganNanos = clock.nanos();
@@ -170,7 +176,7 @@ final class QueryScheduler {
 
   private synchronized void enqueue(Participant self, long priority) {
     running.remove(self);
-    queue.remove(self); // it is still there if its last wait has ended with an exception
+    queue.remove(self); // still queued if its last wait threw an exception
     self.isWaking = false;
     self.hasQueued = true;
     self.priority = priority;
@@ -204,7 +210,7 @@ final class QueryScheduler {
   /**
    * Waits until a query may take more work-memory.
    *
-   * @param check is called while it waits, and may throw to end that
+   * @param check called periodically during the wait; may throw to abort it
    */
   void awaitMemory(Usage usage, long heldBytes, long moreBytes, Runnable check) {
     Participant self = current.get();
@@ -231,7 +237,7 @@ final class QueryScheduler {
     long wanted = heldBytes + moreBytes;
     return ofQueries + moreBytes <= most / 4
         || wanted <= most / 8 / Math.max(1, participants.get())
-        || wanted > most // it fails at once
+        || wanted > most // can never fit, so fail without waiting
         || tryLead(usage);
   }
 

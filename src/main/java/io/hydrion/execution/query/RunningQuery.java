@@ -8,11 +8,13 @@ import io.hydrion.protocol.RespWriter;
 public final class RunningQuery {
   /** Where a query runs. */
   public enum Place {
-    /** On its client's event loop, where it gives up rather than wait or work for long. */
+    /**
+     * The query runs on its client's event loop, and gives up if it would block or run for long.
+     */
     EVENT_LOOP,
-    /** On a thread of its own, while only its client waits. */
+    /** The query runs on its own thread, and only its client waits. */
     BACKGROUND,
-    /** In a transaction or script, which holds locks and cannot wait. */
+    /** The query runs in a transaction or script, which holds locks and cannot wait. */
     NESTED
   }
 

@@ -22,25 +22,35 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Consecutive commands from the primary that several threads apply at once, each to its own shards.
- * Belongs to the follower's thread.
+ * Belongs to the thread that applies the replication stream.
  */
 public final class ParallelBatch {
   /*
-   * The follower locks all shards of the batch, and lends each lock to the thread that runs the
-   * shard's lane. It releases them when all lanes are done, and logs their effects as one record.
-   * So clients, snapshots and the append log see the whole batch or none of it.
+   * Commands are split by shard into lanes. The replication thread locks all shards of the batch,
+   * and lends each lock to the thread that runs the shard's lane. It releases them when all lanes
+   * are done, and logs their effects as one record. So clients, snapshots and the append log see
+   * the whole batch or none of it.
    *
-   * The follower runs every lane that no other thread has started, so it never waits for a thread
-   * to wake up.
+   * The replication thread itself runs every lane that no other thread has started, so it never
+   * waits for a thread to wake up.
    */
 
-  /** The follower's thread splits the stream, and cannot keep more threads busy. */
+  /**
+   * The maximum number of parallel lanes. One thread splits the replication stream, and it cannot
+   * keep more threads busy.
+   */
   private static final int LANES_MAX = 8;
 
-  /** A smaller batch is done before another thread is awake. */
+  /**
+   * Batches below this size run on one thread, since they finish before another thread could wake
+   * up.
+   */
   private static final int SHARED_BYTES_MIN = 8 * 1024;
 
-  /** Copying a longer command to its lane costs as much as running it. */
+  /**
+   * Commands above this size are not run in parallel, since copying one to another thread's queue
+   * costs as much as running it.
+   */
   private static final int COMMAND_BYTES_MAX = 16 * 1024;
 
   private static final int IDLE_SECONDS = 10;
@@ -54,10 +64,13 @@ public final class ParallelBatch {
   private long shards;
   private int length;
 
-  /** How many locks there were when the batch began. Shards with one lock have one lane. */
+  /**
+   * The number of lock stripes when the batch began. Shards that share a lock are assigned to the
+   * same lane.
+   */
   private int stripes;
 
-  /** For a server with at least two I/O threads. */
+  /** Creates an empty batch. The server must have at least two I/O threads. */
   ParallelBatch(
       ServerContext context,
       CommandExecutor executor,
@@ -94,7 +107,7 @@ public final class ParallelBatch {
         || !command.has(CommandFlags.WRITE)
         || request.hasFlag(
             CommandFlags.UNDECLARED_KEYS
-                | CommandFlags.FOLLOWS_LINKS // an earlier command of the batch may make the link
+                | CommandFlags.FOLLOWS_LINKS // an earlier command may link keys across shards
                 | CommandFlags.LONG
                 | CommandFlags.BLOCKING
                 | CommandFlags.ALL_SHARDS)) {
@@ -162,7 +175,7 @@ public final class ParallelBatch {
       }
       owner.effects().takeOver(lane.worker.effects());
       owner.changes().takeOver(lane.worker.changes());
-      lane.worker.forgetValues(); // the next batch may never come
+      lane.worker.forgetValues(); // do not pin slabs while waiting for the next batch
       lane.input.clear();
       lane.ownShards = 0;
     }

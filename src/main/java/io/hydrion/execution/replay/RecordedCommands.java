@@ -23,19 +23,19 @@ public final class RecordedCommands {
   private final RespDecoder decoder;
   private boolean prefetches = true;
 
-  /** Gets the commands in order. */
+  /** Receives the decoded commands in order. */
   public interface Target {
     /**
      * Runs a command.
      *
-     * @param end the offset after it
+     * @param end the buffer offset just after the command
      */
     void run(Request request, int end) throws IOException;
 
     /** Called for a command that does not exist here or does not take such arguments. */
     void refuse(String why) throws IOException;
 
-    /** As {@link #refuse}, for the former. */
+    /** Called for a command that does not exist on this server. Defaults to {@link #refuse}. */
     default void refuseUnknown(String why) throws IOException {
       refuse(why);
     }
@@ -58,10 +58,10 @@ public final class RecordedCommands {
   }
 
   /**
-   * Passes all whole commands in a range on.
+   * Passes all complete commands in a byte range to the target.
    *
-   * @return the offset after the last one; the bytes from there on must be passed again, unless the
-   *     session's decoder has an error: then they are no commands
+   * @return the offset after the last complete command. The remaining bytes must be passed again,
+   *     unless the session's decoder reports a protocol error.
    */
   public int read(byte[] a, int from, int end, Target target) throws IOException {
     CommandBatch batch = worker.batch();

@@ -33,16 +33,16 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Applies the changes of this server's primary: its commands pass all checks, and they run as they
- * did there, whatever the time is. The first that fails ends the stream, before it is acknowledged.
- * Belongs to one thread.
+ * Applies the replication stream from this server's primary. Its commands bypass all checks, and
+ * run as they did on the primary regardless of the current time. The first command that fails ends
+ * the stream before it is acknowledged. Belongs to one thread.
  */
 public final class ReplicationApplier implements RecordedCommands.Target {
   /*
-   * The buffer holds the bytes from `start` on, the first that have not been passed on to this
-   * server's own replicas. Bytes are passed on under the locks of the keys that they have changed,
-   * and those of a transaction all at once: so whoever takes a snapshot finds keys and offset in
-   * step.
+   * The buffer holds the bytes from `start` on, which have not yet been forwarded to this server's
+   * own replicas. A command's bytes are forwarded under the locks of the keys it changed, and a
+   * transaction's all at once. A snapshot therefore always sees data that matches the replication
+   * offset.
    */
   private static final Logger LOG = LogManager.getLogger(ReplicationApplier.class);
   private static final int BUFFER_MIN = 64 * 1024;
@@ -59,13 +59,16 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   private final Worker worker;
   private final RecordedCommands commands;
 
-  /** Whether the stream becomes that of this server, and not only its effects. */
+  /**
+   * Whether the incoming replication stream is forwarded verbatim to this server's replicas, rather
+   * than re-encoded from its effects.
+   */
   private final boolean passesOn;
 
   /** The commands from {@link #start} on that have not run yet; created on first use. */
   private @Nullable ParallelBatch batch;
 
-  /** Whether the bytes before the next command hold one that cannot run here. */
+  /** Whether a skipped unknown command lies in the buffer before the next command. */
   private boolean hasSkipped;
 
   private boolean isBatching;
@@ -76,21 +79,24 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   private byte[] buffer = Bytes.EMPTY;
   private int start;
 
-  /** Up to where commands have been decoded. */
+  /** The buffer offset up to which commands have been decoded. */
   private int decoded;
 
   private int end;
 
-  /** The large arguments that belong between those bytes, each with a reference of its own. */
+  /**
+   * Large arguments that are part of the stream but held outside the buffer. Each holds a reference
+   * to its memory span.
+   */
   private final Inserts inserts = new Inserts();
 
-  /** What has not arrived yet of the last one. */
+  /** The part of the latest large argument that is still to be received. */
   private ByteBuffer unfilled = Buffers.EMPTY;
 
   /**
-   * @param session represents the primary; keeps its database between connections
-   * @param passesOn whether this server is a replica, whose own replicas get the same stream; if
-   *     not, the commands become part of its own
+   * @param session represents the primary; keeps its selected database between connections
+   * @param passesOn whether this server is a replica that forwards the stream verbatim to its own
+   *     replicas. If false, the commands become part of this server's own replication stream.
    */
   public ReplicationApplier(
       ServerContext context,
@@ -117,7 +123,8 @@ public final class ReplicationApplier implements RecordedCommands.Target {
 
   private void failed(Request request, String text) {
     String name = request.command().fullName();
-    // REPLCONF changes no key, and the clients of a writable replica may cause any error.
+    // Most errors mean that the replica has diverged. The exceptions are REPLCONF, which changes no
+    // key, and errors that local writes on a writable replica could have caused.
     if (Errors.isOutOfMemory(text)
         || text.equals(Errors.DB_INDEX)
         || text.startsWith(TierException.PREFIX)
@@ -164,9 +171,9 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   }
 
   /**
-   * Receives bytes of the primary's stream, and applies all whole commands.
+   * Receives bytes of the replication stream, and applies all complete commands.
    *
-   * @throws IOException when the bytes are no commands, or a command is too long
+   * @throws IOException on a protocol error, or if a command is too long
    */
   public void receive(byte[] a, int off, int len) throws IOException {
     session.totals().inputBytes += len;
@@ -180,7 +187,10 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     }
   }
 
-  /** Moves a large argument that has begun to a span, which the store can adopt. */
+  /**
+   * Moves a partly received large argument into its own memory span, which the store can adopt
+   * without copying.
+   */
   private void detachLargeArgument() {
     RespDecoder decoder = session.decoder();
     int length = decoder.awaitedLength();
@@ -195,7 +205,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       if (large != null) {
         end -= arrived;
         unfilled = large.bytes().duplicate().put(buffer, end, arrived);
-        moveTo(buffer); // so that its position stays
+        moveTo(buffer); // compact now, so that the insert's offset stays valid
         inserts.add(end, large.bytes(), large.span().retain());
         decoder.detach(large);
       }
@@ -214,7 +224,8 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     worker.begin(session, end - decoded, buffer.length - end);
     worker.out().setMuted(true);
     isBatching = len >= BEHIND_BYTES && mayBatch();
-    commands.setPrefetches(!isBatching || batchedBytes < len / 2); // judged by the previous read
+    // batchedBytes is from the previous read.
+    commands.setPrefetches(!isBatching || batchedBytes < len / 2);
     batchedBytes = 0;
     try {
       decoded = commands.read(buffer, decoded, end, this);
@@ -226,7 +237,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       session.totals().commands += worker.commandsInTurn();
       worker.end();
     }
-    if (passesOn) { // the primary's writers do, or this heap would be the more fragmented one
+    if (passesOn) { // help to defragment, as the primary's writers do
       executor.assistReclaim(worker, len);
     }
     String misuse = session.decoder().error();
@@ -238,10 +249,13 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     }
   }
 
-  /** Monitors and subscribers to keyspace events get the changes in the primary's order. */
+  /**
+   * Whether commands may be applied in parallel. Not with MONITOR clients or keyspace
+   * notifications, which need the primary's order.
+   */
   private boolean mayBatch() {
     return passesOn
-        && !context.keyspace().slabs().isFull() // a batch cannot fail as a whole
+        && !context.keyspace().slabs().isFull() // a batch could run out of memory halfway
         && context.settings().ioThreads() > 1
         && context.telemetry().monitors().isEmpty()
         && context.flags().notifiedClasses() == 0;
@@ -255,7 +269,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     return batch.add(request, buffer, from, after - from);
   }
 
-  /** Runs the commands that wait in the batch; the next command may run after that. */
+  /** Runs the pending parallel batch, which must finish before the next command runs. */
   private void runBatch() throws IOException {
     if (batch != null && batch.length() > 0) {
       int length = batch.length();
@@ -336,26 +350,29 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     hasSkipped = false;
     boolean begins = request.command().name().equals("multi");
     boolean mayBePutOff =
-        request.command().name().equals("replconf"); // with events, for a full disk
+        request.command().name().equals("replconf"); // may carry events, which a full disk defers
     if (!begins && !mayBePutOff && passesOn) {
       worker.effects().setSource(buffer, start, after - start, inserts);
     }
     execute(request);
-    if (session.isClosing()) { // the primary sends again what has not been passed on
+    if (session.isClosing()) { // the primary resends it after reconnecting
       throw new IOException("'" + request.command().fullName() + "' cannot be applied now");
     }
     if (mayBePutOff && passesOn) {
       context.journal().pass(buffer, start, after - start, inserts);
     }
     if (!begins) {
-      worker.effects().passSource(); // of a command without effects
+      worker.effects().passSource(); // in case the command had no effects
       start = after;
       releaseInserts();
     }
     checkNotDiverged();
   }
 
-  /** Waits for a failed disk by ending the connection: its stores would fill the heap. */
+  /**
+   * Ends the replication connection while the disk tier has failed, since tiered stores would
+   * otherwise fill the heap.
+   */
   private void requireDisk() throws IOException {
     Stores stores = context.keyspace().stores();
     TierException failure = stores.tierFailure();
@@ -379,7 +396,10 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     return hasFailed;
   }
 
-  /** Why a change was lost, so that only a full sync restores the primary's data; null: none. */
+  /**
+   * Returns why a change was lost, so that only a full sync can restore the primary's data, or null
+   * if none was lost.
+   */
   public @Nullable String divergence() {
     return divergence.get();
   }
@@ -391,7 +411,10 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     checkNotDiverged();
   }
 
-  /** Who skips the values of unknown modules wants their commands skipped too. */
+  /**
+   * Skips an unknown command if rdb-skip-unknown-types is set, since skipping an unknown module's
+   * values implies skipping its commands.
+   */
   @Override
   public void refuseUnknown(String why) throws IOException {
     if (context.settings().get(RDB_SKIP_UNKNOWN_TYPES)) {
@@ -403,9 +426,9 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   }
 
   /**
-   * Swaps all keys with those that have been loaded into the databases beside them.
+   * Swaps all keys with those that a full sync has loaded into hidden databases.
    *
-   * @param before runs first, while no command does; if it throws, the keys stay
+   * @param before runs first, while no command is running; if it throws, nothing is swapped
    */
   public void replaceKeys(Runnable before) throws IOException {
     Keyspace keyspace = context.keyspace();
@@ -421,9 +444,9 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   }
 
   /**
-   * Runs a task while no command, script or function does.
+   * Runs a task exclusively, while no command, script or function is running.
    *
-   * @throws IOException when the applier is stopped while it waits for them
+   * @throws IOException if the applier is stopped while waiting for them to end
    */
   public void runAlone(Runnable task) throws IOException {
     while (!worker.locks().holdAll(context.keyspace().allShards(), true)) {

@@ -36,12 +36,15 @@ public final class AdmissionControl {
   public static final String TOO_MANY = "ERR max number of clients reached";
 
   /**
-   * What another node sends before its first command, to get one of the places beyond maxclients.
-   * It is an empty line, which servers ignore otherwise.
+   * The greeting that another node sends before its first command, to get one of the connections
+   * reserved beyond maxclients. It is an empty line, which servers otherwise ignore.
    */
   public static final String NODE_GREETING = "\n";
 
-  /** The same for a replica, which also gets the places that nodes do not. */
+  /**
+   * The greeting that a replica sends to get a connection reserved beyond maxclients. Replicas may
+   * use all reserved connections, other nodes only some.
+   */
   public static final String REPLICA_GREETING = "\r\n";
 
   private static final int NODE_PLACES = 32;
@@ -60,7 +63,7 @@ public final class AdmissionControl {
   private final AuditLog audit;
   private final PendingLogins logins;
 
-  /** The connections beyond maxclients that have yet to show who they are. */
+  /** Connections beyond maxclients that have not yet identified themselves as a node or replica. */
   private final Set<Session> provisional = ConcurrentHashMap.newKeySet();
 
   public AdmissionControl(
@@ -73,22 +76,22 @@ public final class AdmissionControl {
   }
 
   /**
-   * Admits a connection unless its address is refused or there are too many. It takes the place of
-   * one that has not logged in, if need be.
+   * Admits a connection unless its address is refused or there are too many clients. If necessary,
+   * closes an unauthenticated connection to admit it.
    *
-   * @param address the client's, as CLIENT LIST shows it
-   * @param begin adds the session, so that the next connection is counted after this one
-   * @return null, or the error for a refused client
+   * @param address the client's address, as CLIENT LIST shows it
+   * @param begin registers the session, so that it counts before the next connection is checked
+   * @return the error for a refused client, or null
    */
   public @Nullable String admit(String address, boolean isLoopback, Runnable begin) {
     return admit(address, isLoopback, begin, null);
   }
 
   /**
-   * As above, on a port that nodes and replicas use too.
+   * Admits a connection on a port that cluster nodes and replicas also use.
    *
    * @param beginProvisionally adds a session beyond maxclients, which runs no command before {@link
-   *     #confirm}; null: it is refused
+   *     #confirm}; if null, such a connection is refused
    */
   public synchronized @Nullable String admit(
       String address,
@@ -127,10 +130,11 @@ public final class AdmissionControl {
   }
 
   /**
-   * Decides on a provisional session.
+   * Decides whether a session that was provisionally admitted beyond maxclients may stay.
    *
-   * @param firstByte of its input; negative if none has come in time
-   * @return whether it stays; otherwise it gets {@link #TOO_MANY}, and {@link #forget} follows
+   * @param firstByte the first byte that it sent, or negative if none arrived in time
+   * @return true if it stays; otherwise the caller sends {@link #TOO_MANY} and calls {@link
+   *     #forget}
    */
   public synchronized boolean confirm(Session session, int firstByte) {
     boolean stays =
@@ -145,7 +149,7 @@ public final class AdmissionControl {
     return stays;
   }
 
-  /** Whether reserved places are in use. */
+  /** Whether any of the connections reserved beyond maxclients are in use. */
   public boolean isOverLimit() {
     return excess() > 0;
   }
@@ -188,12 +192,13 @@ public final class AdmissionControl {
   /**
    * Closes the clients whose addresses are no longer allowed.
    *
-   * @param author has changed the lists; it stays, so that it can undo a mistake
+   * @param author the client that changed ip-allow or ip-deny; it stays connected, so that it can
+   *     undo a mistake
    * @param close closes a client
    */
   public void closeDenied(Session author, Consumer<Session> close) {
     List<Session> clients;
-    synchronized (this) { // has all that were admitted by the old lists
+    synchronized (this) { // wait for admissions that still use the old lists
       clients = List.copyOf(sessions.all());
     }
     for (Session client : clients) {
@@ -205,7 +210,7 @@ public final class AdmissionControl {
     }
   }
 
-  /** Makes the default user a new client's, unless that has to log in. */
+  /** Logs a new client in as the default user, unless authentication is required. */
   public void begin(Session session) {
     if (users.needLogin() && session.isSentinel() && !settings.get(SENTINEL_AUTH)) {
       session.login(users.sentinelGuest());
@@ -218,8 +223,9 @@ public final class AdmissionControl {
   }
 
   /**
-   * What another node must prove to know; null: it is refused. A node can read and change all data,
-   * so without {@code cluster-secret} it needs whatever a client needs for that.
+   * Returns the secret that another node must prove it knows, or null if the node is refused. A
+   * node can read and change all data, so without {@code cluster-secret} it needs the password that
+   * gives a client full access.
    */
   public @Nullable String nodeSecret(boolean isLocal) {
     String secret = settings.get(CLUSTER_SECRET);

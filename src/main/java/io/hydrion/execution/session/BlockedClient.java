@@ -7,26 +7,32 @@ import java.util.function.Consumer;
 
 /** A blocked client: its command, the keys it waits for, and its deadline. */
 public final class BlockedClient {
-  /** Up to this size, its memory is counted only by the periodic check of all clients. */
+  /**
+   * A blocked client up to this size in bytes is accounted for only by the periodic check of all
+   * clients.
+   */
   public static final int UNCOUNTED_MAX = 4096;
 
   public final Session session;
   public final QueuedCommand command;
 
-  /** The keys it waits for, in the order in which they are checked; empty: only for time. */
+  /**
+   * The keys that the client waits for, in the order in which they are checked. Empty if it only
+   * waits for its timeout.
+   */
   public final List<DatabaseKey> keys;
 
   /** All shards that the command touches. */
   public final long shardSet;
 
-  /** When it times out, in ms since the epoch; {@link Long#MAX_VALUE}: never. */
+  /** When the wait times out, in ms since the epoch, or {@link Long#MAX_VALUE} for never. */
   public final long deadlineMillis;
 
   /** Writes the reply after a timeout. */
   public final Consumer<RespWriter> timeoutReply;
 
   /**
-   * Whether it has been served, has timed out or has disconnected: only the first of these counts.
+   * Set when the client is served, times out or disconnects. Only the first of these takes effect.
    */
   public final AtomicBoolean done = new AtomicBoolean();
 

@@ -74,7 +74,7 @@ public final class BlockedClients {
     return byShard.get(keyspace.shardIndexOfSlot(Slots.of(bytes, 0, bytes.length)));
   }
 
-  /** A copy of a key's queue; the lock of its shard is held. */
+  /** Returns a copy of the queue of clients blocked on a key. The key's shard lock must be held. */
   public List<BlockedClient> of(DatabaseKey key) {
     Deque<BlockedClient> waiters = map(key).get(key);
     return waiters == null ? List.of() : List.copyOf(waiters);

@@ -13,18 +13,24 @@ public final class BufferStats {
   /** Whether the server waits for more of a large request. */
   public volatile boolean awaitsInput;
 
-  /** Whether its input is a large RESP request, which work-memory has admitted or queued. */
+  /**
+   * Whether the client is sending a large RESP request, which has been granted work-memory or is
+   * queued for it.
+   */
   public volatile boolean hasLargeRequest;
 
   /** How many bytes of large requests have arrived so far. Only the client's thread writes it. */
   public volatile long receivedBytes;
 
-  /** What the TLS layer holds of the input. */
+  /** The input bytes buffered in the TLS layer. */
   public volatile long tlsBytes;
 
   public volatile long outputBytesMax;
 
-  /** Not volatile: it is written on every read, and other threads only need a rough value. */
+  /**
+   * The recent peak of reply bytes per read. Not volatile: it is written on every read, and other
+   * threads only need a rough value.
+   */
   private long replyPeak;
 
   private long replyPeakMillis;

@@ -8,7 +8,7 @@ public final class ClientLabels {
 
   private volatile String libraryVersion = "";
 
-  /** The name that was set without a command. */
+  /** The client name assigned by the connection itself rather than by CLIENT SETNAME. */
   private volatile String initialName = "";
 
   public String name() {
@@ -19,13 +19,13 @@ public final class ClientLabels {
     name = value;
   }
 
-  /** Sets the name on behalf of the connection, so that it does not count as a command's change. */
+  /** Sets the client's initial name. Unlike CLIENT SETNAME, this leaves the session pristine. */
   public void setInitialName(String value) {
     initialName = value;
     name = value;
   }
 
-  /** Whether no command has changed a label. */
+  /** Whether the client name, library name and library version still have their initial values. */
   boolean isPristine() {
     return name.equals(initialName) && libraryName.isEmpty() && libraryVersion.isEmpty();
   }

@@ -48,14 +48,16 @@ public final class ClientMemory {
   /** What an idle client takes on the heap: its connection and its session. */
   private static final int CLIENT_BYTES = 2048;
 
-  /** What {@link Session#heldBytes} says of a client that counts no more. */
+  /** The value of {@link Session#heldBytes} for a client that is no longer counted. */
   private static final long GONE = -1;
 
   private static final int NAMES_PER_CHECK = 512;
 
   private static final int LOGGED_NAME_MAX = 128;
 
-  /** While memory is short, a client that holds some is closed after so long without progress. */
+  /**
+   * Under memory pressure, a client that holds memory is closed after this long without progress.
+   */
   public static final long STALL_MILLIS = 5000;
 
   private static final String IDLE = "others need the memory that it keeps";
@@ -63,14 +65,18 @@ public final class ClientMemory {
 
   private record Holder(Session session, long bytes) {}
 
-  /** A longer time between two checks was the server's delay, and counts as this much. */
+  /**
+   * The most stall time charged to a client between two checks. A longer gap means that the server
+   * itself was delayed.
+   */
   private static final long GAP_MILLIS_MAX = 500;
 
   /**
-   * What a client had received, and had left to read, when it last made progress.
+   * A client's received and unsent byte counts when it last made progress.
    *
-   * @param stalledMillis for how long since then its thread has been free to serve it
-   * @param ping has been sent to that thread
+   * @param stalledMillis how long it has stalled since, counting only time when its I/O thread was
+   *     responsive
+   * @param ping a no-op task sent to that thread to see whether it is responsive
    */
   private record Progress(
       long receivedBytes, long unsentBytes, long stalledMillis, Future<?> ping) {}
@@ -82,12 +88,12 @@ public final class ClientMemory {
   private final WorkMemory work;
   private final PendingLogins logins;
 
-  /** Of the clients that have held memory since it has become short; guarded by this. */
+  /** The progress of each client that holds memory during the current shortage. Guarded by this. */
   private Map<Session, Progress> progress = Map.of();
 
   private long checkedMillis;
 
-  /** Stand for connections that hold memory besides that of their clients. */
+  /** Placeholder sessions for connections that hold memory in addition to that of their clients. */
   private final Set<Session> tracked = ConcurrentHashMap.newKeySet();
 
   private final AtomicLong total = new AtomicLong();
@@ -141,7 +147,7 @@ public final class ClientMemory {
     return evicted.get();
   }
 
-  /** Counts one more of those. */
+  /** Counts a client that was closed for holding too much memory. */
   public void countEvicted() {
     evicted.incrementAndGet();
     evictedAtMillis = clock.monotonicMillis();
@@ -157,7 +163,7 @@ public final class ClientMemory {
     logins.resetCount();
   }
 
-  /** Updates what a client holds; closes clients if the sum is now too high. */
+  /** Updates a client's memory usage, and closes clients if the total now exceeds the limit. */
   public void update(Session session) {
     long before = total.get();
     count(session);
@@ -174,15 +180,17 @@ public final class ClientMemory {
     }
   }
 
-  /** What clients may keep besides the requests that have been admitted, whoever has the rest. */
+  /**
+   * Returns the share of work-memory guaranteed to clients, in addition to admitted large requests.
+   */
   private long share() {
     return work.limit() / 3;
   }
 
   /**
-   * How much clients have to give up.
+   * Returns how many bytes must be freed by closing clients.
    *
-   * @param retainedBytes what deleted values take that their replies refer to
+   * @param retainedBytes the size of deleted values that unsent replies still reference
    */
   private long excess(long retainedBytes) {
     long beyondShare = total.get() + retainedBytes - share();
@@ -191,14 +199,16 @@ public final class ClientMemory {
         : Math.min(beyondShare - Math.min(work.admittedBytes(), work.limit() / 2), work.excess());
   }
 
-  /** What a client's replies refer to in the store. */
+  /**
+   * Returns the bytes of stored values that a client's unsent replies reference without copying.
+   */
   private static long referencedBytes(Session session) {
     return Math.max(0, session.output().pendingBytes() - session.output().chargedBytes());
   }
 
   /**
-   * Closes the clients that make no progress while others lack their memory, and the largest if
-   * there is too little. To be called ten times a second.
+   * Under memory pressure, closes stalled clients, and then the largest ones if memory is still
+   * short. Call this ten times a second.
    */
   public synchronized void closeIfShort() {
     Map<Session, Progress> next = new HashMap<>();
@@ -217,15 +227,15 @@ public final class ClientMemory {
     }
   }
 
-  /** All that a client holds, except for a request that is arriving and so is not at fault. */
+  /** Returns the memory that a client holds, excluding a request that is still arriving. */
   private static long settledBytes(Session session) {
     BufferStats buffers = session.buffers();
     return session.heldBytes.get() - (buffers.awaitsInput ? buffers.queryCapacity : 0);
   }
 
   /**
-   * What a client keeps however long others wait. Replies, large requests and HTTP requests end, or
-   * have timeouts of their own.
+   * Returns the memory that a client can hold indefinitely. Excludes replies, large requests and
+   * HTTP requests, which complete or have their own timeouts.
    */
   private static long idleBytes(Session session) {
     BufferStats buffers = session.buffers();
@@ -247,8 +257,7 @@ public final class ClientMemory {
     long received = session.buffers().receivedBytes;
     Progress last = progress.get(session);
     if (last != null && !last.ping.isDone()) {
-      next.put(
-          session, last); // its thread waits, as for a slow disk, which is not the client's fault
+      next.put(session, last); // a blocked I/O thread is not the client's fault
     } else if (last == null
         || received - last.receivedBytes + Math.abs(unsent - last.unsentBytes)
             >= WorkMemory.LARGE_BYTES) {
@@ -267,8 +276,8 @@ public final class ClientMemory {
   }
 
   /**
-   * Whether a client may watch or subscribe to one more name. If not, it has been closed. For the
-   * thread that runs its command.
+   * Whether there is memory for a client to watch another key or add another subscription. If not,
+   * the client has been closed. Call this on the thread that runs its command.
    */
   public boolean mayKeepName(Session session) {
     if (++session.namesAsked % NAMES_PER_CHECK == 0) {
@@ -358,15 +367,15 @@ public final class ClientMemory {
   private synchronized void closeLargest() {
     holders().forEach(this::count);
     long wanted = wantedLimit();
-    // Redis's limit does not know of users.
+    // As in Redis, maxmemory-clients does not group clients by user.
     evict(
         total.get() - wanted,
         each ->
             each.modes().isNoEvict || each.peer() != Session.Peer.CLIENT ? 0 : each.heldBytes.get(),
         each -> "",
         "maxmemory-clients is exceeded");
-    // A reply keeps a deleted value alive. So do the log, snapshots and the backlog, within their
-    // own limits.
+    // Unsent replies can keep deleted values in memory; charge clients only for that part. The
+    // append log, snapshots and the backlog also retain values, but have their own limits.
     long retained =
         Math.min(
             budget.bytes(Part.RETAINED), holders().mapToLong(ClientMemory::referencedBytes).sum());
@@ -381,8 +390,8 @@ public final class ClientMemory {
   }
 
   /**
-   * Closes the largest clients of the group that holds most, until this many bytes are free: a
-   * user's many small connections give way before another's large one.
+   * Closes the largest clients of the group that holds the most memory, until {@code bytes} are
+   * freed. So one user's many small connections are closed before another user's single large one.
    */
   private void evict(
       long bytes, ToLongFunction<Session> size, Function<Session, String> groupOf, String reason) {

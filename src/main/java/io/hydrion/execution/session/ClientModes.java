@@ -4,16 +4,16 @@ package io.hydrion.execution.session;
  * What a client has switched on for its connection. Part of a {@link Session}; any thread reads it.
  */
 public final class ClientModes {
-  /** CLIENT NO-EVICT: its connection is not closed for its memory. */
+  /** CLIENT NO-EVICT: the client is exempt from maxmemory-clients eviction. */
   public volatile boolean isNoEvict;
 
-  /** CLIENT NO-TOUCH: its commands do not mark keys as used. */
+  /** CLIENT NO-TOUCH: the client's commands do not update the LRU/LFU data of keys. */
   public volatile boolean isNoTouch;
 
-  /** CLIENT IMPORT-SOURCE: it copies keys from another server. */
+  /** CLIENT IMPORT-SOURCE: the client copies keys from another server. */
   public volatile boolean isImportSource;
 
-  /** It has sent MONITOR. */
+  /** Whether the client is in MONITOR mode. */
   public volatile boolean isMonitor;
 
   boolean isPristine() {

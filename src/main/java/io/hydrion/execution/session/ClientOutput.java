@@ -11,9 +11,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Sends replies and messages to a client. Any thread may call it. */
 public interface ClientOutput {
-  /** The place of a reply that is still to come. */
+  /** A placeholder in the client's output for a reply that will arrive later. */
   interface Slot {
-    /** Puts the reply there. Any thread may call it. */
+    /** Fills the placeholder with the reply. Any thread may call this. */
     void fill(OwnedBytes reply);
   }
 
@@ -35,7 +35,10 @@ public interface ClientOutput {
   /** Sends bytes after all that were sent before. */
   void send(byte[] bytes);
 
-  /** Whether it sends {@link OwnedBytes} without a copy on the heap, and releases them. */
+  /**
+   * Whether this output sends {@link OwnedBytes} without copying them on the heap, and releases
+   * them afterwards.
+   */
   default boolean takesPooled() {
     return false;
   }
@@ -45,18 +48,25 @@ public interface ClientOutput {
     return false;
   }
 
-  /** Sends bytes without waiting for other tasks. For the client's thread, between its commands. */
+  /**
+   * Sends bytes immediately, ahead of queued tasks. Call this only on the client's thread, between
+   * commands.
+   */
   default void sendNow(byte[] bytes) {
     send(bytes);
   }
 
   /**
-   * Lets the latest replies wait for a short task of another thread, unless they could then wait
-   * for ever new ones. Called by the thread that runs the client's commands.
+   * Delays flushing the latest replies until a short task on another thread completes. Ignored if a
+   * succession of such tasks could delay them indefinitely. Called by the thread that runs the
+   * client's commands.
    */
   default void flushAfter(CompletionStage<?> task) {}
 
-  /** Completes once the connection's thread has had time for it. */
+  /**
+   * Submits a no-op task to the connection's thread. The future completes once that thread has run
+   * it.
+   */
   default Future<?> ping() {
     return CompletableFuture.runAsync(() -> {}, this::execute);
   }
@@ -67,10 +77,11 @@ public interface ClientOutput {
   }
 
   /**
-   * Takes over and sends the reply to a command that was blocked; {@link #resume} follows.
+   * Sends the reply to a blocked command, taking ownership of the bytes. {@link #resume} is called
+   * next.
    *
-   * @param position the append log position that the reply has to wait for; 0: none
-   * @param pending what it has to wait for from replicas; null: nothing
+   * @param position the append log position that the reply must wait for, or 0 for none
+   * @param pending the replica acknowledgement that the reply must wait for, or null
    */
   default void reply(OwnedBytes bytes, long position, @Nullable PendingReplies pending) {
     send(bytes.toBytes());
@@ -84,15 +95,14 @@ public interface ClientOutput {
     send(bytes);
   }
 
-  /** As above, and takes over the bytes. */
+  /** Sends bytes if they are still wanted at send time, and takes ownership of them. */
   default void send(OwnedBytes bytes, BooleanSupplier wanted) {
     send(bytes.toBytes(), wanted);
   }
 
   /**
-   * As {@link #send(byte[], BooleanSupplier)}, and says when the bytes have left for the client, so
-   * that whoever has much to send can keep what is on its way small. Bytes that are dropped never
-   * leave.
+   * Like {@link #send(byte[], BooleanSupplier)}, but runs {@code sent} once the bytes have been
+   * transmitted, so that a producer can limit the data in flight. It is not run for dropped bytes.
    */
   default void send(byte[] bytes, BooleanSupplier wanted, Runnable sent) {
     send(bytes, wanted);
@@ -110,7 +120,10 @@ public interface ClientOutput {
   /** How many bytes are still to be transmitted. */
   long pendingBytes();
 
-  /** As above, with only this client's part of the messages that it shares with others. */
+  /**
+   * Returns the unsent bytes charged to this client. A message shared with other clients counts
+   * only in part.
+   */
   default long chargedBytes() {
     return pendingBytes();
   }
@@ -123,7 +136,7 @@ public interface ClientOutput {
     execute(task);
   }
 
-  /** In how many buffers these bytes are kept. */
+  /** Returns the number of buffers that hold the unsent output. */
   default int pendingPieces() {
     return 0;
   }
@@ -156,11 +169,10 @@ public interface ClientOutput {
   default void moveToReplicationLoop() {}
 
   /**
-   * Ends the session of another node, and admits a client that the node relays on the same
-   * connection. The node gets OK, or the error for a refused client. An output that cannot do that
-   * is closed.
+   * Turns another node's connection into that of a client which the node relays. The node gets OK,
+   * or the error if the client is refused. An output that does not support this is closed.
    *
-   * @param userNames those in the client's certificate
+   * @param userNames the user names in the client's TLS certificate
    */
   default void handOverTo(SessionAddresses client, List<String> userNames) {
     close(false);

@@ -5,8 +5,8 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a client has asked of the cluster, and what other nodes do for it. Part of a {@link
- * Session}.
+ * A client's cluster options, and the state of its commands forwarded to other nodes. Part of a
+ * {@link Session}.
  */
 public final class ClusterState {
   /** For {@link #onlySlot}: the client's commands may use any slot. */
@@ -15,32 +15,38 @@ public final class ClusterState {
   /** For {@link #onlySlot}: the next command decides which slot it is. */
   public static final int NEXT_SLOT = -2;
 
-  /** Who must have a change before the client is told of it (CLIENT ACKS). */
+  /** Which replicas must have a write before it is acknowledged to the client (CLIENT ACKS). */
   public enum Acks {
-    /** What cluster-acks says. */
+    /** Uses the cluster-acks setting. */
     DEFAULT,
     ASYNC,
     IN_SYNC
   }
 
-  /** What other nodes of a cluster do for a client. */
+  /** A client's forwarded commands and watches on other cluster nodes. */
   public interface Forwarding {
-    /** Ends the client's watches there. */
+    /** Removes the client's watches on other nodes. */
     void unwatch();
 
-    /** Runs CLIENT UNBLOCK where the client waits; completes with the reply. */
+    /** Runs CLIENT UNBLOCK on the node where the client is blocked. Completes with the reply. */
     CompletableFuture<byte[]> unblock(boolean withError);
 
-    /** Has a command that waits there checked again, if the client's permissions have changed. */
+    /**
+     * Has a command that is blocked on another node checked again, if the client's ACL permissions
+     * have changed.
+     */
     void checkPermissions();
 
-    /** Whether it waits there for something that may never happen. */
+    /** Whether the client waits in a blocking command on another node. */
     boolean isBlocked();
 
-    /** The memory of its commands that have no replies yet, and of incomplete replies. */
+    /**
+     * Returns the memory held by the client's unanswered forwarded commands and partly received
+     * replies.
+     */
     long heldBytes();
 
-    /** Ends its waits there, because it has disconnected. */
+    /** Cancels the client's waits on other nodes, because the client has disconnected. */
     void close();
   }
 
@@ -89,7 +95,8 @@ public final class ClusterState {
   }
 
   /**
-   * Whether the client has come to a port that answers as Redis Cluster does, and never forwards.
+   * Whether the client is connected to a port that redirects like Redis Cluster and never forwards
+   * commands.
    */
   public boolean isDirect() {
     return isDirect;
@@ -110,7 +117,7 @@ public final class ClusterState {
     isRelayed = value;
   }
 
-  /** Whether the connection has been relayed, and not to the node with this id. */
+  /** Whether the connection is relayed to a node other than the given one. */
   public boolean isRelayedToOtherThan(String node) {
     String target = relayTarget;
     return target != null && !target.equals(node);
@@ -138,7 +145,7 @@ public final class ClusterState {
     hasEndedInput = true;
   }
 
-  /** Who must have a change before the client is told of it. */
+  /** Returns which replicas must have a write before it is acknowledged to this client. */
   public Acks acks() {
     return acks;
   }
@@ -156,7 +163,7 @@ public final class ClusterState {
     onlySlot = value;
   }
 
-  /** Null until a command of the client is forwarded. */
+  /** Returns the state of the client's forwarded commands, or null until one has been forwarded. */
   public @Nullable Forwarding forwarding() {
     return forwarding;
   }
@@ -170,7 +177,10 @@ public final class ClusterState {
     forwarding = value;
   }
 
-  /** Null unless the peer is a node that forwards commands. */
+  /**
+   * Returns the topology epoch last reported by the peer, or null unless the peer is a node that
+   * forwards commands.
+   */
   public @Nullable Epoch peerEpoch() {
     return peerEpoch;
   }
@@ -179,7 +189,10 @@ public final class ClusterState {
     peerEpoch = value;
   }
 
-  /** What marks the changes of the client with NOLOOP for which another node asks; else 0. */
+  /**
+   * Returns the writer ID of the NOLOOP tracking client whose command another node is forwarding,
+   * or 0 if there is none.
+   */
   public long forwardedWriter() {
     return forwardedWriter;
   }
@@ -197,12 +210,12 @@ public final class ClusterState {
     broadcast = value;
   }
 
-  /** Remembers a login of another node until its proof comes. */
+  /** Stores another node's pending login until it answers the authentication challenge. */
   public void beginLogin(NodeLogin value) {
     login = value;
   }
 
-  /** Returns that login once; null: there is none. */
+  /** Returns and clears the pending node login, or returns null if there is none. */
   public @Nullable NodeLogin takeLogin() {
     NodeLogin taken = login;
     login = null;

@@ -10,8 +10,8 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
 /**
- * Cuts a client off that does not read its output, by the limits of its class. Belongs to the
- * thread that writes to the client.
+ * Disconnects a client that does not read its output, according to client-output-buffer-limit.
+ * Belongs to the thread that writes to the client.
  */
 public final class OutputBufferLimiter {
   private static final Logger LOG = LogManager.getLogger(OutputBufferLimiter.class);
@@ -36,9 +36,9 @@ public final class OutputBufferLimiter {
   }
 
   /**
-   * Cuts the client off when more output waits for it than its class may have.
+   * Marks the client as cut off if its pending output exceeds client-output-buffer-limit.
    *
-   * @return whether that has happened now, so that the connection must be closed
+   * @return true if this call did so, in which case the caller must close the connection
    */
   public boolean cutsOff(long waitingBytes) {
     session.buffers().outputBytesMax = Math.max(session.buffers().outputBytesMax, waitingBytes);
@@ -46,7 +46,8 @@ public final class OutputBufferLimiter {
       return false;
     }
     LOG.log(
-        session.isAuthenticated() ? Level.WARN : Level.DEBUG, // strangers must not fill the log
+        // Unauthenticated clients must not flood the log.
+        session.isAuthenticated() ? Level.WARN : Level.DEBUG,
         "Client {} scheduled to be closed ASAP for overcoming of output buffer limits.",
         session.address());
     sessions.countClosedForOutput();
@@ -70,7 +71,7 @@ public final class OutputBufferLimiter {
     return beyond;
   }
 
-  /** The limits of the client's class. */
+  /** Returns the output buffer limits for the client's class: normal, replica or pubsub. */
   public OutputBufferLimits.Limit limit() {
     OutputBufferLimits limits = settings.get(CLIENT_OUTPUT_BUFFER_LIMIT);
     if (session.peer() == Session.Peer.REPLICA) {

@@ -12,26 +12,26 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
 /**
- * The connections that have not logged in yet. They share a small part of the memory, have a
- * deadline, and give way to newer ones, so they cost the clients that have logged in nothing.
+ * Tracks connections that have not authenticated yet. They share a small memory quota, have a
+ * deadline, and are closed in favor of newer ones, so they cannot starve authenticated clients.
  * Thread-safe.
  */
 public final class PendingLogins {
   /*
-   * A login is short and takes one round trip. So those who hold much are closed first, and then
-   * the oldest. A closed connection counts until its event loop has freed it. While the loops are
-   * behind with that, the sum exceeds the share, and reads are refused: first long ones, and
-   * at four times the share all.
+   * A real login is small and takes one round trip, so connections that hold much memory are closed
+   * first, then the oldest. A closed connection counts until its event loop has freed it. If the
+   * event loops fall behind, the total exceeds the quota and reads are refused: first long reads,
+   * and at four times the quota all reads.
    */
   private static final Logger LOG = LogManager.getLogger(PendingLogins.class);
 
-  /** More than a login needs. */
+  /** A connection that holds more than this exceeds what a login needs, and is closed first. */
   private static final int LARGE_BYTES = 64 * 1024;
 
-  /** A read of this size has space for a login. */
+  /** A read size that is large enough for a normal login command. */
   private static final int SHORT_READ_BYTES = 1024;
 
-  /** What a connection holds while it logs in with short reads. */
+  /** The memory that a connection holds during a normal login with small reads. */
   private static final int SHORT_LOGIN_BYTES = 16 * 1024;
 
   private static final long WARNING_MILLIS = 60_000;
@@ -39,7 +39,7 @@ public final class PendingLogins {
   private final Clock clock;
   private final long share;
 
-  /** Those that have not been closed, oldest first. */
+  /** The unauthenticated connections that are still open, oldest first. */
   @GuardedBy("this")
   private final SequencedSet<Login> open = new LinkedHashSet<>();
 
@@ -55,10 +55,10 @@ public final class PendingLogins {
   @GuardedBy("this")
   private long nextWarningMillis = Long.MIN_VALUE;
 
-  /** With those that are being closed. */
+  /** The bytes held by all unauthenticated connections, including those being closed. */
   private volatile long total;
 
-  /** With a thirty-second of the heap, from 4 to 64 MB. */
+  /** Creates an instance whose memory quota is 1/32 of the heap, clamped to between 4 and 64 MB. */
   public PendingLogins(Clock clock) {
     this(clock, Math.clamp(Heap.capacity() / 32, 4L << 20, 64L << 20));
   }
@@ -83,12 +83,15 @@ public final class PendingLogins {
       this.isAdmitted = isAdmitted;
     }
 
-    /** Sets what the connection holds. This may close it, or others. */
+    /**
+     * Updates the bytes that this connection holds. Exceeding the quota closes this or other
+     * unauthenticated connections.
+     */
     void hold(long newBytes) {
       resize(this, newBytes).forEach(Login::close);
     }
 
-    /** Starts the deadline again. */
+    /** Restarts the connection's login timeout. */
     public void renew() {
       restart(this);
     }
@@ -104,7 +107,7 @@ public final class PendingLogins {
   }
 
   /**
-   * Makes a session one that has to log in.
+   * Registers a session as waiting for authentication.
    *
    * @param isAdmitted whether it counts towards maxclients
    */
@@ -114,12 +117,15 @@ public final class PendingLogins {
     session.setPendingLogin(login);
   }
 
-  /** How many bytes all of them hold. */
+  /** Returns the bytes held by all unauthenticated connections. */
   public long bytes() {
     return total;
   }
 
-  /** How many have been closed for their memory, their time or their place. */
+  /**
+   * Returns how many unauthenticated connections were closed because of memory, auth-timeout or
+   * maxclients.
+   */
   public synchronized long closedCount() {
     return closed;
   }
@@ -128,7 +134,10 @@ public final class PendingLogins {
     closed = 0;
   }
 
-  /** Whether there is space for what one of them may make us build from a read of this size. */
+  /**
+   * Whether there is enough memory to process a read of this size from an unauthenticated
+   * connection.
+   */
   public boolean mayRead(int bytes) {
     return total <= (bytes <= SHORT_READ_BYTES ? 4 * share : share + share / 2);
   }
@@ -200,9 +209,10 @@ public final class PendingLogins {
   }
 
   /**
-   * Closes the oldest, so that a new client can have its place; false when there is none.
+   * Closes the oldest unauthenticated connection so that a new client can be admitted. Returns
+   * false if there is none.
    *
-   * @param placeless those that have no place to give
+   * @param placeless sessions to skip, because they do not count towards maxclients
    */
   boolean closeOldest(Set<Session> placeless) {
     Login oldest;
@@ -221,7 +231,7 @@ public final class PendingLogins {
     return true;
   }
 
-  /** Closes those that have taken this long. */
+  /** Closes connections that have not authenticated within the timeout. */
   public void closeOverdue(long timeoutMillis) {
     List<Login> overdue = new ArrayList<>();
     synchronized (this) {

@@ -7,8 +7,9 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which of some replies tell of changes that replicas have not confirmed yet. They have to wait for
- * that, and become errors if it takes too long. Belongs to one thread at a time.
+ * Marks the replies in a buffer that depend on writes that replicas have not acknowledged yet.
+ * These replies are held until the acknowledgement arrives, and become errors on timeout. Belongs
+ * to one thread at a time.
  */
 public final class PendingReplies {
   /** What a client gets instead of a reply that has waited for too long. */
@@ -28,12 +29,12 @@ public final class PendingReplies {
   private boolean isTorn;
 
   /**
-   * Adds the next reply.
+   * Marks the next reply as waiting for replicas.
    *
-   * @param from where it begins among the replies; negative: its beginning has been sent already
-   * @param upTo how much of the replication stream it tells of, in bytes
-   * @param isChange whether its command has changed something, not only read
-   * @param needsAll whether all replicas in sync have to confirm it
+   * @param from its start offset in the reply buffer; negative if its start has already been sent
+   * @param upTo the replication offset that replicas must acknowledge
+   * @param isChange whether its command wrote data
+   * @param needsAll whether all in-sync replicas must acknowledge
    */
   public void add(int from, int to, long upTo, boolean isChange, boolean needsAll) {
     isTorn |= from < 0;
@@ -51,7 +52,7 @@ public final class PendingReplies {
     ranges[length++] = to;
   }
 
-  /** Adds other replies, which follow after so many bytes. */
+  /** Adds the pending replies of another buffer, which is appended at offset {@code after}. */
   public void add(PendingReplies next, int after) {
     for (int i = 0; i < next.length; i += 2) {
       add(
@@ -65,8 +66,8 @@ public final class PendingReplies {
   }
 
   /**
-   * Joins what replies wait for with what the next ones do, which follow after so many bytes; null:
-   * nothing.
+   * Merges the pending replies of two buffers, the second of which starts at offset {@code after}.
+   * Null stands for no pending replies.
    */
   public static @Nullable PendingReplies join(
       @Nullable PendingReplies first, @Nullable PendingReplies next, int after) {
@@ -78,7 +79,7 @@ public final class PendingReplies {
     return all;
   }
 
-  /** Waits for what others wait for, too. */
+  /** Makes these replies also wait for the acknowledgements that {@code others} wait for. */
   public void include(PendingReplies others) {
     offset = Math.max(offset, others.offset);
     hasChanges |= others.hasChanges;
@@ -95,7 +96,7 @@ public final class PendingReplies {
     return hasChanges;
   }
 
-  /** Whether all replicas in sync have to confirm it. */
+  /** Whether all in-sync replicas must acknowledge before the replies are sent. */
   public boolean isInSync() {
     return isInSync;
   }
@@ -115,7 +116,7 @@ public final class PendingReplies {
       while (at < ranges[i + 1]) {
         int end = Replies.end(replies, at, ranges[i + 1]);
         assert end > 0 : "a reply is not whole";
-        if (replies[at] == '>') { // a message that has come in between
+        if (replies[at] == '>') { // keep an interleaved push message
           out.write(replies, at, end - at);
         } else {
           out.writeBytes(ERROR_REPLY);

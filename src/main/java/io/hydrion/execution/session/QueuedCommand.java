@@ -9,9 +9,9 @@ import io.hydrion.protocol.spec.CommandSpec;
  */
 public record QueuedCommand(
     CommandSpec command, int flags, byte[] bytes, int[] offsets, int[] lengths) {
-  /** Its size in bytes. */
+  /** Returns the queued command's estimated size in bytes. */
   public long memory() {
-    int last = offsets.length - 1; // the array may be a longer one from the pool
+    int last = offsets.length - 1; // not bytes.length: a pooled array may be longer
     return 64L + offsets[last] + lengths[last] + offsets.length * 8L;
   }
 }

@@ -47,7 +47,10 @@ public final class ReplyControl {
     return replyMode != ReplyMode.ON;
   }
 
-  /** Ends what {@link #beginReply} began; a blocked client's reply is still to come. */
+  /**
+   * Updates the CLIENT REPLY SKIP state after a command, unless the client is blocked and its reply
+   * is still to come.
+   */
   public void endReply() {
     if (replyMode == ReplyMode.SKIPPING && session.halt() != Session.Halt.BLOCKED) {
       setReplyMode(session.halt() == Session.Halt.POSTPONED ? ReplyMode.SKIP_NEXT : ReplyMode.ON);
@@ -59,7 +62,7 @@ public final class ReplyControl {
     session.restrict(Session.MUTED, mode != ReplyMode.ON);
   }
 
-  /** A blocking command has replied. */
+  /** Ends CLIENT REPLY SKIP once a blocking command has replied. */
   void resume() {
     if (replyMode == ReplyMode.SKIPPING) {
       setReplyMode(ReplyMode.ON);

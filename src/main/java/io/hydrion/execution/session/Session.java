@@ -18,7 +18,10 @@ import org.jspecify.annotations.Nullable;
  * fields, which other threads may set, or read for CLIENT LIST.
  */
 public final class Session implements LogTags.Source {
-  /** Bits that keep a command from running at once; 0 for an ordinary client. */
+  /**
+   * The first of the restriction bits, which send a client's commands through the full checks. An
+   * ordinary client has none set.
+   */
   public static final int UNAUTHENTICATED = 1;
 
   public static final int IN_MULTI = 1 << 1;
@@ -28,16 +31,16 @@ public final class Session implements LogTags.Source {
   /** The next command, or transaction, is for a slot that is still being moved here. */
   public static final int ASKING = 1 << 4;
 
-  /** The client's user may not do everything. */
+  /** The client's user has restricted ACL permissions. */
   public static final int LIMITED = 1 << 5;
 
-  /** The client receives this server's changes, and has to leave its keys alone. */
+  /** The client is a replica, and may not run commands that access keys. */
   public static final int REPLICATING = 1 << 6;
 
   /** The client may get invalidations of keys, which go between its replies. */
   public static final int TRACKING = 1 << 7;
 
-  /** The client has come to {@code sentinel-port}, which has only a few commands. */
+  /** The client is connected to {@code sentinel-port}, which supports only a few commands. */
   public static final int SENTINEL = 1 << 8;
 
   /**
@@ -59,7 +62,7 @@ public final class Session implements LogTags.Source {
 
   /** Why the client's commands are not running. */
   public enum Halt {
-    /** Commands run. */
+    /** The client is not halted: its commands run normally. */
     NONE,
     /** A blocking command is waiting. */
     BLOCKED,
@@ -89,33 +92,41 @@ public final class Session implements LogTags.Source {
   private volatile int database;
   private volatile boolean resp3;
 
-  /** Null for the server itself, which may do everything. */
+  /** The client's ACL user. Null for the server's internal sessions, which are unrestricted. */
   private volatile @Nullable User account;
 
   private volatile long lastActiveMillis;
 
-  /** See {@link ClientMemory#setRestoring}. */
+  /** Whether the client is restoring a backup; see {@link ClientMemory#setRestoring}. */
   volatile boolean isRestoring;
 
   private volatile Peer peer = Peer.CLIENT;
   private volatile @Nullable CommandSpec lastCommand;
 
-  /** Whether its memory counts as that of the HTTP port; set before it holds any. */
+  /**
+   * Whether this session's memory is accounted to the HTTP port. Must be set before it holds any.
+   */
   public volatile boolean isHttp;
 
-  /** The ids of the HTTP request that it serves; null: none. */
+  /** The IDs of the HTTP request that this session serves, or null if there is none. */
   public volatile @Nullable RequestIds requestIds;
 
-  /** Whether the rate limits have been charged for its current command, which may be postponed. */
+  /**
+   * Whether the current command has been charged to the rate limits, so that a postponed command is
+   * not charged twice.
+   */
   public boolean isCharged;
 
-  /** The user for whom its HTTP request has been admitted as a whole; null: it serves none. */
+  /**
+   * The user for whom this session's whole HTTP request passed the rate limits, or null if it
+   * serves no such request.
+   */
   public @Nullable String admittedUser;
 
-  /** Whether its current command is a login that has waited for the back-off. */
+  /** Whether the current command is a login that has already waited out its back-off delay. */
   public boolean hasWaitedToLogIn;
 
-  /** Whether its current command has waited for the disk tier. */
+  /** Whether the current command has already waited for the disk tier. */
   public boolean hasWaitedForDisk;
 
   /** The memory of the client's watched keys and subscriptions, in bytes. */
@@ -135,7 +146,8 @@ public final class Session implements LogTags.Source {
   private volatile @Nullable TrackingState tracking;
 
   /**
-   * Does background work that the client waits for, such as MIGRATE's exchange with another server.
+   * The thread doing background work that the client waits for, such as MIGRATE's exchange with
+   * another server.
    */
   private volatile @Nullable Thread backgroundThread;
 
@@ -180,7 +192,10 @@ public final class Session implements LogTags.Source {
     return watched;
   }
 
-  /** Null until the client tracks keys, or gets the invalidations of one that does. */
+  /**
+   * Returns the client-side caching state, or null until the client enables tracking or becomes a
+   * REDIRECT target.
+   */
   public @Nullable TrackingState tracking() {
     return tracking;
   }
@@ -222,12 +237,15 @@ public final class Session implements LogTags.Source {
     return ip == null && !addresses.isUnix();
   }
 
-  /** Whether this is a client, and no other server, that speaks RESP on a connection of its own. */
+  /**
+   * Whether the peer is an ordinary client, not another server, and speaks RESP on its own
+   * connection.
+   */
   public boolean isRespClient() {
     return peer == Peer.CLIENT && output.takesPushes();
   }
 
-  /** Whether the client has come to {@code sentinel-port}. */
+  /** Whether the client is connected to {@code sentinel-port}. */
   public boolean isSentinel() {
     return (restrictions & SENTINEL) != 0;
   }
@@ -236,7 +254,7 @@ public final class Session implements LogTags.Source {
     restrict(SENTINEL, true);
   }
 
-  /** The client as logs name it. */
+  /** Returns the client's identity for the server log and the audit log. */
   @Override
   public Actor actor() {
     return new Actor(id, address(), ip, isAuthenticated() ? user() : null, requestIds);
@@ -246,7 +264,10 @@ public final class Session implements LogTags.Source {
     return createdMillis;
   }
 
-  /** What keeps commands from running at once, as bits; 0: nothing. */
+  /**
+   * Returns the restriction bits that send this client's commands through the full checks, or 0 if
+   * there are none.
+   */
   public int restrictions() {
     return restrictions;
   }
@@ -269,7 +290,8 @@ public final class Session implements LogTags.Source {
   }
 
   /**
-   * Its user and its address, by which clients are queued in a {@link io.hydrion.util.FairQueue}.
+   * Returns the client's user and IP address, which form its key in a {@link
+   * io.hydrion.util.FairQueue}.
    */
   public List<String> flow() {
     return List.of(user(), String.valueOf(ip()));
@@ -286,7 +308,10 @@ public final class Session implements LogTags.Source {
     return account;
   }
 
-  /** Makes a user the client's, which has logged in or, as the default user, need not. */
+  /**
+   * Marks the client as authenticated as the given user, either after a login or because the
+   * default user needs none.
+   */
   public void login(User user) {
     account = user;
     endPendingLogin();
@@ -294,7 +319,10 @@ public final class Session implements LogTags.Source {
     updatePermissions();
   }
 
-  /** Null once the client has logged in for the first time, or if it need not. */
+  /**
+   * Returns the state of the pending first login, or null if the client has logged in or does not
+   * need to.
+   */
   public PendingLogins.@Nullable Login pendingLogin() {
     return pendingLogin;
   }
@@ -303,7 +331,7 @@ public final class Session implements LogTags.Source {
     pendingLogin = value;
   }
 
-  /** Frees the client from the limits of those that have not logged in. */
+  /** Lifts the memory and time limits that apply to unauthenticated clients. */
   public void endPendingLogin() {
     PendingLogins.Login login = pendingLogin;
     if (login != null) {
@@ -312,14 +340,14 @@ public final class Session implements LogTags.Source {
     }
   }
 
-  /** Gives this session of a script the user of the client that runs the script. */
+  /** Makes this script session run as the ACL user of the calling client. */
   public void impersonate(Session client) {
     if (account != client.account) {
       account = client.account;
     }
   }
 
-  /** Makes the client one that must log in first. */
+  /** Marks the client as unauthenticated, so that it must log in before running commands. */
   public void logout(User defaultUser) {
     account = defaultUser;
     setAuthenticated(false);
@@ -332,12 +360,15 @@ public final class Session implements LogTags.Source {
     restrict(LIMITED, current != null && current.isLimited());
   }
 
-  /** Whether the client's user may not do everything. */
+  /** Whether the client's user has restricted ACL permissions. */
   public boolean isLimited() {
     return (restrictions & LIMITED) != 0;
   }
 
-  /** False for the keyspace notifications of a database that the client may not use. */
+  /**
+   * Whether the client may receive messages from a channel. False for keyspace notifications of a
+   * database that it may not use.
+   */
   public boolean mayHear(byte[] channel) {
     User current = account;
     return current == null || !isLimited() || current.mayHear(channel);
@@ -403,7 +434,10 @@ public final class Session implements LogTags.Source {
     lastActiveMillis = nowMillis;
   }
 
-  /** Applies proto-max-bulk-len. A payload for RESTORE is longer than its value. */
+  /**
+   * Applies proto-max-bulk-len, except while restoring a backup, because a RESTORE payload is
+   * longer than its value.
+   */
   public void limitBulkLength(long bytes) {
     decoder.setBulkLengthMax(isRestoring ? Integer.MAX_VALUE : bytes);
   }
@@ -431,7 +465,9 @@ public final class Session implements LogTags.Source {
     restrict(REPLICATING, value == Peer.REPLICA);
   }
 
-  /** Whether the commands are those of this server's primary, which pass all checks. */
+  /**
+   * Whether this session carries the commands of this server's primary, which bypass all checks.
+   */
   public boolean isPrimary() {
     return peer == Peer.PRIMARY;
   }
@@ -445,8 +481,8 @@ public final class Session implements LogTags.Source {
   }
 
   /**
-   * Whether no command has changed how later ones run: another user of the connection would notice
-   * nothing of this one, once it has logged in.
+   * Whether the session is still in its initial state, apart from the login, so that it can be
+   * reused for another user.
    */
   public boolean isPristine() {
     return (restrictions & ~LIMITED) == 0
@@ -488,8 +524,8 @@ public final class Session implements LogTags.Source {
   }
 
   /**
-   * The memory of the client's own names, watched and awaited keys, subscriptions and prefixes, in
-   * bytes.
+   * Returns the bytes held for the client's name and library info, watched and awaited keys,
+   * subscriptions and tracking prefixes.
    */
   public long namesBytes() {
     BlockedClient blocked = waiter;
@@ -517,7 +553,7 @@ public final class Session implements LogTags.Source {
     return waiter != null;
   }
 
-  /** Whether its next command, which has not begun, waits for the disk tier. */
+  /** Whether the client's next command is postponed until the disk tier is ready. */
   public boolean awaitsDisk() {
     return hasWaitedForDisk && halt() == Halt.POSTPONED;
   }
@@ -541,7 +577,10 @@ public final class Session implements LogTags.Source {
     restrict(IN_MULTI, value != null);
   }
 
-  /** Synchronized because another thread may end the client's subscriptions. */
+  /**
+   * Sets or clears a restriction bit. Synchronized because another thread may end the client's
+   * subscriptions.
+   */
   synchronized void restrict(int bit, boolean on) {
     restrictions = on ? restrictions | bit : restrictions & ~bit;
   }

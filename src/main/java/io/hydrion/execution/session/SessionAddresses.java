@@ -8,20 +8,20 @@ import java.nio.file.Path;
 
 /** The two addresses of a connection, as CLIENT LIST shows them. */
 public record SessionAddresses(String remote, String local, boolean isLoopback, boolean isUnix) {
-  /** Those of a client without a socket. */
+  /** The addresses of a client without a socket. */
   public static final SessionAddresses NONE = new SessionAddresses("?:0", "?:0", true, false);
 
-  /** Those of a connection to the Unix socket at this path. */
+  /** Returns the addresses of a connection to the Unix socket at this path. */
   public static SessionAddresses unix(Path path) {
     return new SessionAddresses(path + ":0", path + ":0", true, true);
   }
 
-  /** Whether the client has come to this TCP port; never for 0. */
+  /** Whether the client is connected to this TCP port. Always false for port 0. */
   public boolean isOnPort(int port) {
     return port != 0 && local.endsWith(":" + port);
   }
 
-  /** Those of a TCP connection. */
+  /** Returns the addresses of a TCP connection. */
   public static SessionAddresses of(Channel channel) {
     SocketAddress remote = channel.remoteAddress();
     SocketAddress local = channel.localAddress();

@@ -19,8 +19,8 @@ public final class Sessions {
   private final Map<Long, Session> byId = new ConcurrentHashMap<>();
 
   /**
-   * By {@link Addresses#network}; null while no limit needs it. A set is changed only under the
-   * map's lock for its key.
+   * The sessions grouped by {@link Addresses#network}, or null while maxclients-per-ip is off. Each
+   * set is changed only under the map's lock for its key.
    */
   private volatile @Nullable Map<InetAddress, Set<Session>> byNetwork;
 
@@ -68,14 +68,14 @@ public final class Sessions {
     }
   }
 
-  /** Stops the bookkeeping that {@link #hasClients} has begun. */
+  /** Drops the per-network index of sessions that {@link #hasClients} builds. */
   void forgetNetworks() {
     byNetwork = null;
   }
 
   /**
-   * Whether an address has at least so many clients, not counting replicas and other nodes. For one
-   * thread at a time.
+   * Whether an address has at least {@code count} clients, not counting replicas and other nodes.
+   * Must not be called concurrently.
    */
   boolean hasClients(InetAddress ip, int count) {
     Map<InetAddress, Set<Session>> networks = byNetwork;

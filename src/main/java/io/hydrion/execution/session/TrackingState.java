@@ -2,9 +2,12 @@ package io.hydrion.execution.session;
 
 /** What a {@link Session} needs to know of its client-side caching. */
 public interface TrackingState {
-  /** The reply that the client has waited for is on its way. Called by the client's thread. */
+  /**
+   * Called on the client's thread once the reply that it was waiting for has been queued for
+   * sending.
+   */
   void resume();
 
-  /** The memory of its prefixes, in bytes. */
+  /** Returns the memory used by the client's BCAST prefixes, in bytes. */
   long prefixBytes();
 }

@@ -13,7 +13,7 @@ public final class Transaction {
   private boolean failed;
   private int flags;
 
-  /** The permissions that at least one queued command lacks. */
+  /** Those of the STALE and LOADING flags that at least one queued command lacks. */
   private int lacking;
 
   private volatile long memory;
@@ -21,7 +21,7 @@ public final class Transaction {
   private final int firstDatabase;
   private int database;
 
-  /** By database, the bytes of the writes that need memory in others than the first. */
+  /** The bytes of queued DENYOOM writes per database, excluding the database selected at MULTI. */
   private final Map<Integer, Long> bytesElsewhere = new TreeMap<>();
 
   /** Begins a transaction of a client that has selected a database. */
@@ -44,7 +44,7 @@ public final class Transaction {
     return bytesElsewhere;
   }
 
-  // only the session's own thread writes it
+  // Only the session's own thread writes the volatile fields.
   public void add(QueuedCommand command) {
     commands.add(command);
     flags |= command.flags() | (command.command().has(CommandTrait.QUERY) ? CommandFlags.LONG : 0);

@@ -13,7 +13,7 @@ public final class WatchState {
   /** A watched key has changed: EXEC will fail. Set by the thread that changed the key. */
   private volatile boolean dirty;
 
-  /** Whether all keys that the client watches on this server are in a slot. */
+  /** Whether all keys that the client watches on this server are in the given slot. */
   public boolean watchesOnly(int slot) {
     return watches.stream()
         .map(watch -> watch.key.key().bytes())

@@ -20,7 +20,10 @@ public final class Pause {
     ALL
   }
 
-  /** The end is checked for at least this often: the clock may be set. */
+  /**
+   * The longest interval between checks for the end of a pause, since the wall clock may be
+   * adjusted.
+   */
   private static final long TIMER_STEP_MILLIS = 100;
 
   private final Clock clock;
@@ -108,7 +111,7 @@ public final class Pause {
    * Ends the pause for CLIENT UNPAUSE. Redis runs the postponed commands before the caller's next
    * one; here they run on their own threads, so the caller has to wait.
    *
-   * @return completes when each postponed client has had its turn
+   * @return completes when the thread of each postponed client has resumed it
    */
   public synchronized CompletableFuture<Void> unpause() {
     List<Session> resumed = List.copyOf(postponed);
@@ -135,7 +138,7 @@ public final class Pause {
     }
   }
 
-  /** Postpones a client's command for a reason of the caller's, until {@link #tryAgain}. */
+  /** Postpones a client's command until {@link #tryAgain}, independently of CLIENT PAUSE. */
   public synchronized void postpone(Session session) {
     session.setHalt(Session.Halt.POSTPONED);
     postponed.add(session);
@@ -164,7 +167,7 @@ public final class Pause {
   }
 
   /**
-   * Blocks until writes are allowed; only for threads on which nobody else depends.
+   * Blocks until writes are allowed. Must not be called on a shared thread such as an event loop.
    *
    * @throws IllegalStateException when the server has been closed
    */

@@ -24,8 +24,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the settings and the server's state require of every command, in fields that are quick to
- * read: they are recomputed when a setting or the state changes, not by each command. Thread-safe.
+ * The settings and server state that every command checks, cached in fields that are quick to read.
+ * They are recomputed when a setting or the state changes. Thread-safe.
  */
 public final class ServerFlags {
   /** Bits of {@link #restrictions}: why commands have to go through all checks. */
@@ -66,12 +66,15 @@ public final class ServerFlags {
   /** Commands are charged to rate limits. */
   public static final int RATE_LIMITED = 1 << 28;
 
-  /** What the time, and the request or reply, of a command in a run stay below. */
+  /**
+   * Upper bounds on the duration and the request or reply size of commands that are timed in
+   * groups. A lower log threshold forces individual timing.
+   */
   private static final long TIMED_IN_RUNS_MICROS = 1000;
 
   private static final long TIMED_IN_RUNS_BYTES = 8192;
 
-  /** For {@link #setLagDeadline}: no replica may take over. */
+  /** The value for {@link #setLagDeadline} when no replica is eligible for failover. */
   public static final long NO_DEADLINE = Long.MIN_VALUE;
 
   private final Settings settings;
@@ -156,7 +159,10 @@ public final class ServerFlags {
     return writeError(~(CANNOT_LOG | CANNOT_SAVE));
   }
 
-  /** The error reply to writes because of the disk; null: none. */
+  /**
+   * Returns the error for writes while the append log or the last snapshot has failed, or null if
+   * there is none.
+   */
   public @Nullable String diskError() {
     return writeError(CANNOT_LOG | CANNOT_SAVE);
   }
@@ -174,16 +180,19 @@ public final class ServerFlags {
   }
 
   /**
-   * Whether expired keys are removed and others evicted. While clients are paused or keys are
-   * imported, expired keys are only hidden; during loading, commands may follow that ran when these
-   * keys existed, and on a replica always.
+   * Whether keys may be expired and evicted now. While clients are paused or keys are imported,
+   * expired keys are only hidden. During loading and on a replica they are kept, because later
+   * commands may have run while those keys still existed.
    */
   public boolean expiresKeys() {
     return (restrictions & (PAUSED | KEEPS_EXPIRED | REPLICA | IMPORTING)) == 0
         && !awaitsRole.getAsBoolean();
   }
 
-  /** Sets what tells that the server may still turn out to be a replica: no key expires then. */
+  /**
+   * Sets the check for whether the server's role is still undecided. No key expires while it might
+   * turn out to be a replica.
+   */
   public void setAwaitsRole(BooleanSupplier value) {
     awaitsRole = value;
   }
@@ -193,7 +202,10 @@ public final class ServerFlags {
     return (restrictions & (REPLICA | READ_ONLY)) == REPLICA;
   }
 
-  /** Whether nothing but being a replica keeps keys from expiring. */
+  /**
+   * Whether keys written locally to a replica may expire, i.e. being a replica is the only reason
+   * that expiry is off.
+   */
   public boolean expiresLocalKeys() {
     return (restrictions & (PAUSED | KEEPS_EXPIRED | REPLICA | IMPORTING)) == REPLICA;
   }
@@ -209,7 +221,10 @@ public final class ServerFlags {
     holdsReplies = holdsChanges || holdsAll || isHoldingForClients;
   }
 
-  /** Makes replies wait for replicas if their clients want that. */
+  /**
+   * Enables holding replies for replica acknowledgement, for clients that request it with CLIENT
+   * ACKS.
+   */
   public void holdForClients() {
     isHoldingForClients = true;
     updateHolding();
@@ -226,14 +241,17 @@ public final class ServerFlags {
   }
 
   /**
-   * Sets the time on the monotonic clock from which changes wait for the replicas that may take
-   * over, unless these catch up and it is set again.
+   * Sets the monotonic time after which writes must wait for the replicas that are eligible for
+   * failover. The deadline is set again when they catch up.
    */
   public void setLagDeadline(long nanos) {
     lagDeadlineNanos = nanos;
   }
 
-  /** Whether a failover would lose too much if another change were acknowledged at once. */
+  /**
+   * Whether replicas lag so far that a failover would lose too much if another write were
+   * acknowledged immediately.
+   */
   public boolean areReplicasLagging() {
     long deadline = lagDeadlineNanos;
     return deadline != NO_DEADLINE && clock.nanos() - deadline >= 0;
@@ -278,8 +296,8 @@ public final class ServerFlags {
   }
 
   /**
-   * Whether each command is timed alone: a client monitors, hot keys are tracked, or the threshold
-   * of a command log or the latency monitor is below what the commands of a run may reach.
+   * Whether each command is timed individually rather than in groups. This is needed for MONITOR,
+   * hot key tracking, the latency monitor, and low command log thresholds.
    */
   public boolean timesEachCommand() {
     return timesEachCommand;
@@ -316,7 +334,7 @@ public final class ServerFlags {
     return skipsChecksums;
   }
 
-  /** Whether scripts may run commands that are not for them, for tests. */
+  /** Whether scripts may call commands that are normally forbidden in scripts. Used by tests. */
   public boolean areScriptChecksDisabled() {
     return areScriptChecksDisabled;
   }

@@ -47,11 +47,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * The directory of the disk tier, which is opened when a store first needs it. Thread-safe.
  *
- * <p>It is only a cache of the snapshot and the log, and is emptied at each start. The exception is
- * a <i>checkpoint</i>, which a clean stop leaves: if the files are still those that it names, the
- * stores with ENGINE disk are taken from the tier, and their keys in the files are skipped. Its
- * lines are the seed of the hashes, the names, sizes and times of the files, and for each partition
- * its database, shard, number on disk and count of keys; then {@code end}.
+ * <p>It is only a cache of the snapshot and the append log, and is emptied at each start. The
+ * exception is a <i>checkpoint</i>, which a clean stop leaves: if the files are still those that it
+ * names, the stores with ENGINE disk are taken from the tier, and their keys in the files are
+ * skipped. The checkpoint's lines are the seed of the hashes, the names, sizes and times of the
+ * files, and for each partition its database, shard, number on disk and count of keys; then {@code
+ * end}.
  */
 public final class TierDirectory implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(TierDirectory.class);
@@ -62,10 +63,16 @@ public final class TierDirectory implements AutoCloseable {
   private static final String END = "end";
   private static final int CHECKPOINT_MAX = 4 << 20;
 
-  /** To be raised when records, bodies or hashes change their form. */
+  /**
+   * The version of the disk tier's format. Increment it when the encoding of records or values, or
+   * the key hash, changes.
+   */
   private static final int FORMAT = 2;
 
-  /** Each takes tier-memory, and a disk that breaks so many engines will break the next. */
+  /**
+   * How many times a broken storage engine is overlaid with a new one. Each overlay takes
+   * tier-memory, and a disk that has broken this many engines will break the next too.
+   */
   private static final int OVERLAYS_MAX = 3;
 
   private final Settings settings;
@@ -94,7 +101,10 @@ public final class TierDirectory implements AutoCloseable {
     return settings.resolve(settings.get(TIER_DIRNAME));
   }
 
-  /** The seed that a server needs to use its checkpoint; empty if there is none. */
+  /**
+   * Returns the hash seed that the server must use to reopen the disk tier's checkpoint, or empty
+   * if there is no checkpoint.
+   */
   public static OptionalLong savedSeed(Settings settings, Disk disk) {
     List<String> lines = checkpoint(settings, disk);
     return lines.isEmpty()
@@ -102,7 +112,9 @@ public final class TierDirectory implements AutoCloseable {
         : OptionalLong.of(Long.parseLong(lines.getFirst()));
   }
 
-  /** Empty if there is no whole one. */
+  /**
+   * Reads the lines of the checkpoint file. Returns an empty list if it is missing or incomplete.
+   */
   private static List<String> checkpoint(Settings settings, Disk disk) {
     Path file = path(settings).resolve(CHECKPOINT);
     if (!Files.isRegularFile(file)) {
@@ -123,7 +135,10 @@ public final class TierDirectory implements AutoCloseable {
     }
   }
 
-  /** All that has to be the same for a checkpoint to hold. */
+  /**
+   * Returns a fingerprint of the version, settings and data files, which must be unchanged for a
+   * checkpoint to be valid.
+   */
   private String fingerprint() throws IOException {
     StringBuilder text = new StringBuilder();
     text.append(List.of(FORMAT, Version.text(), keyspace.seed(), keyspace.shardCount()));
@@ -165,7 +180,7 @@ public final class TierDirectory implements AutoCloseable {
       }
     } else if (Files.exists(root.resolve(LOCK))) {
       return root;
-    } else if (lock != null) { // somebody has deleted it
+    } else if (lock != null) { // the lock file was deleted externally
       lock.close();
     }
     lock = new FileDisk().lock(Files.createDirectories(root).resolve(LOCK));
@@ -196,7 +211,10 @@ public final class TierDirectory implements AutoCloseable {
     }
   }
 
-  /** Goes on in new files if the engine will never take a write again. */
+  /**
+   * If the storage engine has permanently stopped accepting writes, opens a new engine on top of it
+   * in new files.
+   */
   synchronized void overlayIfBroken() {
     Stores.Tier open = tier;
     if (open != null && overlays < OVERLAYS_MAX && open.disk().isBroken()) {
@@ -218,8 +236,8 @@ public final class TierDirectory implements AutoCloseable {
   }
 
   /**
-   * Prepares a server that keeps files for loading them. {@link Stores#adoptReopened} must follow
-   * the loading.
+   * Prepares the disk tier before a persistent server loads its data. Call {@link
+   * Stores#adoptReopened} after loading.
    */
   public synchronized void start() {
     isTemporary = false;
@@ -229,7 +247,7 @@ public final class TierDirectory implements AutoCloseable {
     try {
       Path root = lockDirectory();
       List<String> lines = checkpoint(settings, disk);
-      Files.deleteIfExists(root.resolve(CHECKPOINT)); // the tier is about to change
+      Files.deleteIfExists(root.resolve(CHECKPOINT)); // writes will invalidate the checkpoint
       new FileDisk().syncDirectory(root);
       if (lines.isEmpty() || !reopen(root, lines)) {
         empty(root);
@@ -279,10 +297,10 @@ public final class TierDirectory implements AutoCloseable {
   }
 
   /**
-   * Closes the tier with a checkpoint. To be called when the files have all that is in memory, and
-   * nothing changes any more.
+   * Closes the disk tier and writes a checkpoint. Call this once all data has been persisted and no
+   * more changes can occur.
    *
-   * @param isLogged whether the files include a log
+   * @param isLogged whether the server has an append log
    */
   public void checkpoint(boolean isLogged) {
     Stores.Tier open = stores.tier();
@@ -293,7 +311,8 @@ public final class TierDirectory implements AutoCloseable {
     try {
       List<String> partitions = new ArrayList<>();
       for (NamedStore store : stores.all()) {
-        // A log could not be replayed without keys that it moves to other databases.
+        // Skip stores that share keys with other databases: the append log could not be replayed
+        // without the keys that it moves between them.
         if (store.options().engine() == StoreOptions.Engine.DISK
             && store.options().persists()
             && !(isLogged && stores.hasSharedKeys(store.database()))

@@ -40,7 +40,9 @@ import org.apache.logging.log4j.Logger;
 public final class Tiering implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(Tiering.class);
 
-  /** Each client has one task at most, and the rest are queued. */
+  /**
+   * The number of disk tier threads. Each client has at most one task, and excess tasks are queued.
+   */
   private static final int THREADS =
       Math.clamp(2L * Runtime.getRuntime().availableProcessors(), 4, 64);
 
@@ -48,12 +50,12 @@ public final class Tiering implements AutoCloseable {
   private static final long TICK_MILLIS = 100;
   private static final int TICKS_PER_COMPACTION = 50;
 
-  /** Compactions of everything take this share of the time at most. */
+  /** Full compactions take at most 1 / COMPACTION_PARTS of the time. */
   private static final int COMPACTION_PARTS = 10;
 
   private static final long WAIT_NANOS = 1_000_000;
 
-  /** Values that are loaded ahead for a pipeline take this share of the store at most. */
+  /** Values prefetched for a pipeline take at most 1 / AHEAD_PARTS of the store's memory. */
   private static final int AHEAD_PARTS = 16;
 
   private static final long AHEAD_MAX = 8 << 20;
@@ -80,7 +82,7 @@ public final class Tiering implements AutoCloseable {
           TimeUnit.SECONDS,
           new LinkedBlockingQueue<>(),
           Thread.ofPlatform().name("hydrion-tier-", 0).daemon().factory(),
-          new ThreadPoolExecutor.DiscardPolicy()); // only when the server has been closed
+          new ThreadPoolExecutor.DiscardPolicy()); // tasks are rejected only after shutdown
 
   private final AtomicBoolean isTicking = new AtomicBoolean();
   private final AtomicBoolean isCompacting = new AtomicBoolean();
@@ -89,7 +91,7 @@ public final class Tiering implements AutoCloseable {
   /** Held while keys on disk are expired, so that a purge can wait for those under way. */
   private final Object expiring = new Object();
 
-  // These belong to whoever ticks.
+  // Only the periodic tick, which never runs concurrently, uses these fields.
   private long ticks;
   private long liveBytesMax;
 
@@ -124,7 +126,7 @@ public final class Tiering implements AutoCloseable {
         });
   }
 
-  /** Halts a client until some keys are in memory, and its store has space. */
+  /** Suspends a client until the given keys are loaded from disk and its store has free memory. */
   public void postpone(Session session, List<StoreRules.Wanted> keys) {
     NamedStore store = stores.of(session.database());
     session.hasWaitedForDisk = true;
@@ -143,7 +145,10 @@ public final class Tiering implements AutoCloseable {
                 session.output()::resume));
   }
 
-  /** What fails here fails again in the command that needs it, whose client gets the error. */
+  /**
+   * Runs a disk tier task and only logs its failure. A command that needs the result will hit the
+   * same error and report it to its client.
+   */
   private void attempt(Runnable task, Runnable last) {
     try {
       task.run();
@@ -168,10 +173,14 @@ public final class Tiering implements AutoCloseable {
     }
   }
 
-  /** Moves values to disk, at its pace, until event loops have some space to spare. */
+  /**
+   * Moves values to disk as fast as the disk allows, until the store has some headroom for new
+   * writes.
+   */
   private void demote(NamedStore store) {
     long target = store.memoryTarget();
-    // Only what is too much now: others may add more as fast as this takes it away.
+    // Move only the current excess. Otherwise concurrent writers could keep this loop running
+    // forever.
     for (long owed = store.memory() - target; owed > 0 && !threads.isShutdown(); ) {
       DiskTier disk = stores.openTier().disk();
       if (disk.isBehind() && !store.hasOutrunDisk()) {
@@ -213,7 +222,8 @@ public final class Tiering implements AutoCloseable {
               .sorted(Comparator.comparingLong(Scored::score).reversed())
               .map(Scored::stub)
               .toList();
-      // A value in memory is hotter than its stub on disk says.
+      // Prefer not to evict keys whose values are in memory: they were used more recently than
+      // their metadata on disk shows.
       boolean sparesHot = futile < FUTILE_SAMPLES_MAX / 2;
       int[] evicted = {0};
       for (int i = 0; i < victims.size() && evicted[0] < EVICTED_PER_SAMPLE; i++) {
@@ -247,7 +257,7 @@ public final class Tiering implements AutoCloseable {
         && !threads.isShutdown();
   }
 
-  /** Runs a change that no command makes, under the lock of a key. */
+  /** Applies a background change, such as expiry or eviction, under the lock of the key's shard. */
   private void withKey(
       Worker worker, int database, byte[] name, BiConsumer<Database, Entry> change) {
     Entry key = new Entry().key(name, 0, name.length, keyspace.seed());
@@ -306,7 +316,7 @@ public final class Tiering implements AutoCloseable {
             database,
             due.get(seen),
             (db, key) -> {
-              // It may have been swapped into another database meanwhile.
+              // The partition may have been swapped into another database in the meantime.
               Partition partition = keyspace.shardOfSlot(key.slot()).partition(database);
               isDone[0] &= expiry.isActive() && partition != null && partition.cold() == cold;
               if (isDone[0] && db.peek(key) && key.hasFieldExpiry()) {
@@ -322,7 +332,10 @@ public final class Tiering implements AutoCloseable {
     return due.isEmpty();
   }
 
-  /** Writes make the engine drop its garbage. Without them, deleted data would keep its space. */
+  /**
+   * Compacts the disk tier if the live data has shrunk a lot. The storage engine reclaims space
+   * only as it is written to, so deleted data would otherwise stay on disk.
+   */
   private void compactIfShrunk(DiskTier disk) {
     long[] live = {0};
     stores.forEachCold((database, cold) -> live[0] += cold.diskBytes());
@@ -343,7 +356,7 @@ public final class Tiering implements AutoCloseable {
       disk.compact();
     } catch (IOException e) {
       throw new TierException("cannot be compacted: " + OsErrors.text(e), e);
-    } finally { // it has no effect while a snapshot holds the garbage
+    } finally { // back off, since compaction is futile during a snapshot
       nextCompactionNanos = began + COMPACTION_PARTS * (System.nanoTime() - began);
     }
   }
@@ -356,7 +369,10 @@ public final class Tiering implements AutoCloseable {
     }
   }
 
-  /** Ends the threads, but for one that compacts: closing the engine ends that. */
+  /**
+   * Shuts down the threads, without waiting for a running compaction, which ends when the storage
+   * engine is closed.
+   */
   @Override
   public void close() {
     threads.shutdown();

@@ -8,31 +8,40 @@ import java.util.concurrent.CompletionStage;
  * @param writer the {@link Tracker#writerId} of the client that has made it; 0: none
  */
 public record Cause(Kind kind, long writer, AfterCommand afterCommand) {
-  /** Sends at once, for changes without a command. */
+  /** Sends invalidations immediately. Used for changes that no command makes. */
   public static final AfterCommand NOW = Sending::start;
 
   /** Sends a client's invalidations. */
   @FunctionalInterface
   public interface Sending {
-    /** Completes when the client's thread has sent what it can. */
+    /**
+     * Starts sending. The stage completes when the client's thread has sent all invalidations that
+     * it currently may.
+     */
     CompletionStage<?> start();
   }
 
-  /** Starts a sending once the command has ended, and has written its reply. */
+  /** Defers sending invalidations until the current command has ended and written its reply. */
   @FunctionalInterface
   public interface AfterCommand {
     void execute(Sending sending);
   }
 
-  /** Decides who hears of a change, so that a client of a cluster hears of it once. */
+  /**
+   * The origin of a change. It determines which clients are notified, so that a cluster client is
+   * notified only once.
+   */
   public enum Kind {
-    /** It begins on this server. */
+    /** The change originates on this server. */
     LOCAL,
-    /** It concerns only this server's copy of the keys, such as a change by its primary. */
+    /**
+     * The change concerns only this server's copy of the keys, such as a write replicated from its
+     * primary.
+     */
     COPY,
-    /** Another node has reported it. */
+    /** Another node has reported the change. */
     REMOTE,
-    /** Keys have another owner, or this node can no longer tell whether they change. */
+    /** The keys have moved to another node, or this node can no longer observe their changes. */
     TOPOLOGY
   }
 

@@ -5,14 +5,17 @@ import io.hydrion.protocol.RespWriter;
 import java.util.Collection;
 import java.util.List;
 
-/** A message to a client that caches, or to another node that has such clients. */
+/**
+ * An invalidation message for a client that uses client-side caching, or for another node that has
+ * such clients.
+ */
 sealed interface Invalidation {
   Invalidation ALL = new All();
 
-  /** Writes it as a push in RESP3, and as a message of pub/sub in RESP2. */
+  /** Writes this invalidation as a RESP3 push, or as a pub/sub message in RESP2. */
   void write(RespWriter out);
 
-  /** These keys have changed. */
+  /** Invalidates the listed keys. */
   record Keys(Collection<byte[]> keys) implements Invalidation {
     @Override
     public void write(RespWriter out) {
@@ -21,7 +24,7 @@ sealed interface Invalidation {
     }
   }
 
-  /** Any key may have changed. */
+  /** Invalidates the client's whole cache. */
   record All() implements Invalidation {
     @Override
     public void write(RespWriter out) {
@@ -52,7 +55,10 @@ sealed interface Invalidation {
       out.integer(writer);
     }
 
-    /** Reads another node's push. Whatever else it is counts as {@link #ALL}. */
+    /**
+     * Parses an invalidation push from another node. Any unrecognized message is treated as {@link
+     * #ALL}.
+     */
     static Invalidation read(byte[] push) {
       if (push.length <= 4 * Tracking.NAME_MAX
           && new RespReader(push, push.length).next() instanceof List<?> parts

@@ -19,14 +19,15 @@ import org.jspecify.annotations.Nullable;
 /** The invalidations that a connection has yet to send. Thread-safe. */
 final class InvalidationQueue {
   /*
-   * A client would keep a stale value for ever if an invalidation overtook the reply with that value.
-   * So only the connection's own thread empties the queue, between commands, and what it sends lines
-   * up behind all replies so far, also those that wait for the log, for replicas or for other nodes.
-   * While another thread has a reply that is not in that line yet, the queue is held.
+   * A client would cache a stale value forever if an invalidation overtook the reply carrying that
+   * value. So only the connection's own thread drains the queue, between commands, and
+   * invalidations go out after all earlier replies, including those waiting for the append log,
+   * replicas or other nodes. The queue is held while another thread is still producing a reply for
+   * the client.
    */
   private static final int ENTRY_BYTES = 96;
 
-  /** A queue may always take this much, whatever the others do. */
+  /** The bytes that each queue may use even when the limit shared by all queues is exceeded. */
   private static final int BYTES_MIN = 1024;
 
   private static final int BYTES_MAX = 16 << 20;
@@ -46,7 +47,7 @@ final class InvalidationQueue {
   private volatile boolean isHeld;
   private volatile boolean isForNode;
 
-  // Guarded by this.
+  // The following fields are guarded by this queue's monitor.
   private List<Invalidation> queued = new ArrayList<>();
 
   /** The keys of queued messages that the running command may add to, by topic. */
@@ -58,10 +59,15 @@ final class InvalidationQueue {
   private @Nullable CompletableFuture<?> scheduled;
   private boolean isClosed;
 
-  /** Who has been asked to {@link #wake} the queue, and has not done so yet. */
+  /**
+   * The post-command hook that has been asked to {@link #wake} the queue and has not done so yet,
+   * or null.
+   */
   private Cause.@Nullable AfterCommand waker;
 
-  /** When to stop waiting for that; 0: not decided yet. */
+  /**
+   * The tick at which the queue is flushed even if the command has not ended, or 0 if not set yet.
+   */
   private long dueTick;
 
   InvalidationQueue(Session session, Account account) {
@@ -69,7 +75,7 @@ final class InvalidationQueue {
     this.account = account;
   }
 
-  /** Lets it send to another node, which has asked for that. */
+  /** Allows this queue to send to another cluster node that has subscribed to invalidations. */
   void setForNode() {
     isForNode = true;
   }
@@ -80,7 +86,7 @@ final class InvalidationQueue {
     }
   }
 
-  /** Queues a message whose keys take so many bytes. */
+  /** Queues an invalidation whose key names total {@code keyBytes}. */
   synchronized void add(Invalidation message, int keyBytes, Cause.AfterCommand afterCommand) {
     boolean isRepeated =
         message instanceof Invalidation.All
@@ -92,7 +98,10 @@ final class InvalidationQueue {
     wakeBy(afterCommand);
   }
 
-  /** Queues a key in one message with the others of its command and topic, in sorted order. */
+  /**
+   * Queues a key for invalidation. Keys from the same command and topic are sorted and sent in one
+   * message.
+   */
   synchronized void addToBatch(
       Object topic,
       byte[] key,
@@ -114,7 +123,10 @@ final class InvalidationQueue {
     wakeBy(afterCommand);
   }
 
-  /** Counts an entry. Without space for it, one message that invalidates all replaces the queue. */
+  /**
+   * Reserves memory for a queue entry. On overflow, replaces the whole queue with one message that
+   * invalidates all keys.
+   */
   private boolean reserve(int keyBytes) {
     if (isClosed || hasOverflowed) {
       return false;
@@ -162,7 +174,7 @@ final class InvalidationQueue {
     return scheduled == null || isForNode ? DONE : scheduled;
   }
 
-  /** Wakes the queue for a command that takes long, or has failed before it could. */
+  /** Flushes the queue if the command that should have done so is taking too long or has failed. */
   synchronized void wakeIfOverdue(long tick) {
     if (waker != null && dueTick == 0) {
       dueTick = tick + OVERDUE_TICKS;
@@ -186,7 +198,10 @@ final class InvalidationQueue {
     return bytes == 0;
   }
 
-  /** Passes on what is queued, in RESP. For the connection's thread, between its commands. */
+  /**
+   * Passes the queued invalidations to a consumer, encoded as RESP. Call this on the connection's
+   * thread, between commands.
+   */
   void drainTo(Consumer<byte[]> to) {
     List<Invalidation> taken;
     synchronized (this) {
@@ -195,7 +210,8 @@ final class InvalidationQueue {
       }
       taken = takeAll();
     }
-    // To any other connection, a push would be a reply or a part of the replication stream.
+    // Send only to connections that expect pushes. Others would mistake a push for a reply or for
+    // part of the replication stream.
     if ((session.peer() == Session.Peer.CLIENT || isForNode)
         && (session.isResp3() || session.subscriptions().isSubscribed())) {
       RespWriter out = new RespWriter();
@@ -219,7 +235,7 @@ final class InvalidationQueue {
     return taken;
   }
 
-  /** Drops what is queued, and all that follows. */
+  /** Discards the queued invalidations and all future ones. */
   synchronized void close() {
     isClosed = true;
     takeAll();

@@ -28,7 +28,10 @@ final class PrefixIndex {
     }
   }
 
-  /** Passes on each prefix of a key with each of its clients, without visiting all prefixes. */
+  /**
+   * Calls the action for each registered prefix that matches a key and each of its clients, without
+   * scanning all prefixes.
+   */
   void forEachMatch(byte[] key, BiConsumer<byte[], Tracker> action) {
     Map.Entry<byte[], Set<Tracker>> entry = trackers.floorEntry(key);
     while (entry != null) {
@@ -37,7 +40,7 @@ final class PrefixIndex {
       if (common < 0 || common == prefix.length) {
         entry.getValue().forEach(tracker -> action.accept(prefix, tracker));
         entry = trackers.lowerEntry(prefix);
-      } else { // the remaining matches are prefixes of what the two have in common
+      } else { // skip to the common prefix of the key and this entry
         entry = trackers.floorEntry(Arrays.copyOf(key, common));
       }
     }

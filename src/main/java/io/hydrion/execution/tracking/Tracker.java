@@ -17,35 +17,38 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One connection's client-side caching: what it has asked for, and what it has yet to be told. Its
- * own commands change it; any thread may tell it of changes.
+ * One connection's client-side caching state: its CLIENT TRACKING options and its pending
+ * invalidations. Only its own commands change the options; any thread may report changed keys.
  */
 public final class Tracker implements TrackingState {
-  /** What a prefix takes besides its bytes. */
+  /** The memory overhead of a BCAST prefix, excluding the prefix bytes. */
   private static final int PREFIX_BYTES = 360;
 
   private static final int UNTRACKED_MAX = 1024;
 
-  /** Which keys a client hears of. */
+  /** The tracking mode, which determines the keys that a client gets invalidations for. */
   public enum Mode {
     OFF,
-    /** Those that it has read. */
+    /** Tracks all keys that the client reads. */
     DEFAULT,
-    /** Those that it has read just after CLIENT CACHING YES. */
+    /** Tracks only keys read right after CLIENT CACHING YES. */
     OPTIN,
-    /** Those that it has read, except just after CLIENT CACHING NO. */
+    /** Tracks all keys read, except right after CLIENT CACHING NO. */
     OPTOUT,
-    /** All with its prefixes. */
+    /** Tracks all keys that match the client's prefixes. */
     BCAST
   }
 
-  /** Whose changes a client hears of. */
+  /** Which nodes' changes a client gets invalidations for. */
   public enum Scope {
-    /** Those of this server's keys. */
+    /** Changes to this server's keys only. */
     SERVER,
-    /** Those of all nodes: it is a client of the proxy port. */
+    /** Changes on all cluster nodes. Used for clients of the proxy port. */
     CLUSTER,
-    /** Those that begin here: it is another node, which tells its own clients. */
+    /**
+     * Changes that originate on this server. Used for another node, which relays them to its own
+     * clients.
+     */
     RELAY
   }
 
@@ -75,7 +78,7 @@ public final class Tracker implements TrackingState {
   /** The ACL rules under which the client has filled its cache. */
   private volatile @Nullable AclRules cachedUnder;
 
-  /** Whether CLIENT CACHING is in force, and whether its command has run. */
+  /** Whether CLIENT CACHING is in force, and whether the command that it applies to has run. */
   private volatile boolean hasCaching;
 
   private boolean isCachingUsed;
@@ -89,7 +92,10 @@ public final class Tracker implements TrackingState {
     queue = new InvalidationQueue(session, account);
   }
 
-  /** Null if a client has never tracked keys, nor been the target of a redirection. */
+  /**
+   * Returns a session's tracker, or null if it has never enabled tracking or been a REDIRECT
+   * target.
+   */
   public static @Nullable Tracker of(Session session) {
     return (Tracker) session.tracking();
   }
@@ -105,7 +111,9 @@ public final class Tracker implements TrackingState {
     return options.mode == Mode.OFF ? -1 : options.redirect == null ? 0 : options.redirect.id();
   }
 
-  /** What marks the changes of a client with NOLOOP, on all nodes; 0 for other clients. */
+  /**
+   * Returns the cluster-wide ID that tags the writes of a NOLOOP client, or 0 for other clients.
+   */
   public static long writerId(Session session) {
     Tracker tracker = of(session);
     return tracker != null && tracker.options.isNoLoop
@@ -134,7 +142,7 @@ public final class Tracker implements TrackingState {
     return isRedirectBroken;
   }
 
-  /** The prefixes in order, for the client's own commands. */
+  /** Returns the client's sorted BCAST prefixes. Only the client's own commands may call this. */
   public NavigableSet<byte[]> prefixes() {
     return Collections.unmodifiableNavigableSet(prefixes);
   }
@@ -171,9 +179,13 @@ public final class Tracker implements TrackingState {
     };
   }
 
-  /** Precedes each command, whose reply thus follows the invalidations of all earlier changes. */
+  /**
+   * Called before each command. Sends pending invalidations, so that they precede the command's
+   * reply.
+   */
   public void beginCommand(MessageSender sender) {
-    // Not earlier: the last command may have run, and ended its transaction, on another thread.
+    // Reset CLIENT CACHING only now, because the previous command may have run, and ended its
+    // transaction, on another thread.
     if (hasCaching && isCachingUsed && !session.isInTransaction()) {
       hasCaching = false;
     }
@@ -185,9 +197,9 @@ public final class Tracker implements TrackingState {
   }
 
   /**
-   * Follows each command, whether or not it has replied.
+   * Called after each command, whether or not it has replied.
    *
-   * @param command its row, not that of a subcommand; null: unknown
+   * @param command the top-level command rather than the subcommand, or null if unknown
    */
   public void endCommand(MessageSender sender, @Nullable CommandSpec command) {
     isCachingUsed =
@@ -211,7 +223,10 @@ public final class Tracker implements TrackingState {
     queue.wake();
   }
 
-  /** For the client's own thread. */
+  /**
+   * Invalidates a key right after the current command's reply. Call this only on the client's own
+   * thread.
+   */
   void invalidateAfterReply(byte[] key) {
     if (untracked.size() <= UNTRACKED_MAX) {
       untracked.add(key);
@@ -238,16 +253,17 @@ public final class Tracker implements TrackingState {
     };
   }
 
-  /** Whether NOLOOP leaves a change out. */
+  /** Whether this client made the change itself, so that NOLOOP suppresses the invalidation. */
   boolean hasWritten(Cause cause) {
     return cause.writer() == writerId;
   }
 
-  /** Whether the client's user may know of a key. */
+  /** Whether the user's ACL permissions allow the client to see a key's name. */
   boolean maySee(int database, byte[] key) {
     if (session.isLimited() && session.account() != null) {
       AclRules rules = session.account().rules();
-      // The rules can't be applied to a name that has been cut, and it is not going to be sent.
+      // Skip the ACL check for a truncated key name. It cannot be matched, and is never sent to the
+      // client.
       if (key.length <= Tracking.NAME_MAX && !rules.allowKey(database, key)) {
         invalidateIfRulesChanged();
         return false;
@@ -261,7 +277,10 @@ public final class Tracker implements TrackingState {
     return user != null ? user.rules() : null;
   }
 
-  /** The old rules may have hidden changes, and the new ones may hide those of cached keys. */
+  /**
+   * Invalidates the client's whole cache if its ACL rules have changed. The old rules may have
+   * suppressed invalidations, and the new ones may suppress those of cached keys.
+   */
   private void invalidateIfRulesChanged() {
     if (options.mode != Mode.OFF
         && options.scope != Scope.RELAY
@@ -270,13 +289,15 @@ public final class Tracker implements TrackingState {
         AclRules current = rules();
         if (!Objects.equals(current, cachedUnder)) {
           invalidateAll(Cause.NOW);
-          cachedUnder = current; // last, or the client's next reply could overtake the message
+          cachedUnder = current; // set last, or a reply could overtake the invalidation
         }
       }
     }
   }
 
-  /** Sends what a slow or failed command has left behind, and notices new ACL rules. */
+  /**
+   * Sends invalidations left queued by a slow or failed command, and checks for changed ACL rules.
+   */
   void tick(long tick) {
     Session target = options.redirect;
     Tracker receiver = target != null ? of(target) : this;
@@ -300,7 +321,7 @@ public final class Tracker implements TrackingState {
     }
   }
 
-  /** Tells of a changed key that has one of the client's prefixes. */
+  /** Queues an invalidation for a changed key that matches one of the client's prefixes. */
   void broadcast(byte[] prefix, int database, byte[] key, Cause cause) {
     if (options.scope == Scope.RELAY) {
       queue.addToBatch(
@@ -317,7 +338,10 @@ public final class Tracker implements TrackingState {
     }
   }
 
-  /** Where an invalidation goes; null: nowhere. The client learns of a broken redirection. */
+  /**
+   * Returns the queue that receives this client's invalidations, or null if there is none. Notifies
+   * the client if its REDIRECT target is gone.
+   */
   private @Nullable InvalidationQueue receiver(Cause.AfterCommand afterCommand) {
     Session target = options.redirect;
     if (target == null) {

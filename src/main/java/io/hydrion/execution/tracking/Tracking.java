@@ -30,18 +30,21 @@ import java.util.function.Consumer;
 /** Knows which clients may have cached which keys, and tells them of changes. Thread-safe. */
 public final class Tracking implements KeyListener {
   /*
-   * A read is recorded, and a change reported, under the lock of the key's shard. So each change
-   * either precedes the read or finds its client. A read that another node runs is recorded before
-   * it is sent there. Wherever a bound is reached, clients are told too much, never too little.
+   * Reads are recorded, and changes reported, under the lock of the key's shard. So a change either
+   * precedes a read or finds the reader in the table. A read forwarded to another node is recorded
+   * before it is sent. When a limit is reached, clients get extra invalidations but never miss one.
    */
 
-  /** The longest name that is kept or sent, in bytes. A longer one invalidates all keys. */
+  /**
+   * The longest key name that is tracked or sent, in bytes. A longer one invalidates the client's
+   * whole cache.
+   */
   public static final int NAME_MAX = 256 * 1024;
 
   private static final long TICK_MILLIS = 100;
   private static final int EVICTIONS_PER_TICK = 10_000;
 
-  /** The table may take this much however small maxmemory is, if the heap allows. */
+  /** The tracking table may use this many bytes however small maxmemory is, if the heap allows. */
   private static final long TABLE_BYTES_MIN = 16 << 20;
 
   private final Settings settings;
@@ -60,7 +63,7 @@ public final class Tracking implements KeyListener {
   private volatile long keysMax;
   private volatile long tableBytesMax;
 
-  // Guarded by this.
+  // Whether the periodic tick is scheduled. Guarded by this.
   private boolean isTicking;
 
   public Tracking(
@@ -88,7 +91,7 @@ public final class Tracking implements KeyListener {
     }
     Tracker tracker = attach(session);
     if (session.isClosing()) {
-      return; // it may have been forgotten already
+      return; // the session may already have been cleaned up
     }
     tracker.setOptions(options);
     trackers.put(session.id(), tracker);
@@ -111,7 +114,10 @@ public final class Tracking implements KeyListener {
     }
   }
 
-  /** Tells another node of all changes that begin here, for {@link #receive}. */
+  /**
+   * Subscribes another node to invalidations for all changes that originate here. That node handles
+   * them in {@link #receive}.
+   */
   public synchronized void addRelay(Session node) {
     attach(node).queue.setForNode();
     enable(node, new Options(Mode.BCAST, Scope.RELAY, false, null));
@@ -163,15 +169,17 @@ public final class Tracking implements KeyListener {
   public void forwards(Session client, CommandSpec command, Arguments arguments) {
     record(client, command, arguments, command.has(CommandFlags.READONLY) || command.runsScript());
     if (command.has(CommandFlags.WRITE)) {
-      // The other node's report may come after its reply, and clients expect to read their writes.
+      // Invalidate the written keys now. The other node's invalidation may arrive after its reply,
+      // and clients expect to read their own writes.
       Cause cause = new Cause(Cause.Kind.REMOTE, Tracker.writerId(client), Cause.NOW);
       forEachKey(command, arguments, key -> tellReaders(client.database(), key, cause));
     }
   }
 
   /**
-   * Records a command that is about to block, on the client's own thread. Invalidations can't wait
-   * for its reply, so what another node may read for it is not left in the client's cache.
+   * Records a command that is about to block, on the client's own thread. Invalidations cannot be
+   * held until it replies, so keys that another node may read for it are invalidated right after
+   * the reply.
    */
   public void blocks(Session client, CommandSpec command, Arguments arguments) {
     Tracker tracker = Tracker.of(client);
@@ -198,8 +206,9 @@ public final class Tracking implements KeyListener {
   }
 
   /**
-   * Event streams are no keys, and clients can't tell which keys a pattern of SORT_RO stands for.
-   * Nor does this node learn what a forwarded script reads, or a client where a value links to.
+   * Whether a command's reply depends on data that cannot be tracked by its declared keys: event
+   * streams, SORT_RO patterns, undeclared reads of a forwarded script, or keys that a value links
+   * to.
    */
   private static boolean readsMoreThanItsKeys(CommandSpec command, Arguments arguments) {
     if (command.runsScript()) {
@@ -224,7 +233,10 @@ public final class Tracking implements KeyListener {
             to.accept(name(arguments.bytes(i), arguments.offset(i), arguments.length(i))));
   }
 
-  /** Copies a name, or enough of it to see that it is too long. */
+  /**
+   * Copies a key name, truncating an overlong one to just above the limit so that it is still
+   * recognized as too long.
+   */
   private static byte[] name(byte[] a, int off, int len) {
     return Bytes.copy(a, off, Math.min(len, NAME_MAX + 1));
   }
@@ -234,7 +246,7 @@ public final class Tracking implements KeyListener {
       tracker.invalidateAll(Cause.NOW);
     } else {
       table.add(key, tracker.session.id());
-      evict(2 + key.length / 64); // enough to free more than it takes
+      evict(2 + key.length / 64); // frees more than the new key takes
     }
   }
 
@@ -252,7 +264,10 @@ public final class Tracking implements KeyListener {
     invalidateAll(cause(origin, why == Replacement.FULL_SYNC, 0));
   }
 
-  /** Invalidations leave before the writer's reply: both clients may be in one application. */
+  /**
+   * Creates a cause whose invalidations are sent before the writer's reply, since the writer and
+   * the caching client may be in the same application.
+   */
   private static Cause cause(ChangeOrigin origin, boolean isOnlyHere, long writer) {
     Cause.Kind kind = isOnlyHere || origin.isReplaying() ? Cause.Kind.COPY : Cause.Kind.LOCAL;
     return new Cause(kind, writer, sending -> origin.beforeReply(sending::start));
@@ -292,7 +307,8 @@ public final class Tracking implements KeyListener {
 
   /** Reports that any key may have changed. */
   public void invalidateAll(Cause cause) {
-    // Otherwise some readers are not told, and have to stay in the table.
+    // Do not clear the table for a remote change: some clients are not notified of it, and must
+    // stay tracked.
     boolean isForAll = cause.kind() != Cause.Kind.REMOTE;
     if (isActive && isForAll) {
       table.clear();
@@ -328,7 +344,7 @@ public final class Tracking implements KeyListener {
     }
   }
 
-  /** Tells a client of a key that is no longer in the table. */
+  /** Sends a client an invalidation for a key that was removed from the tracking table. */
   private void untrack(byte[] key, long id) {
     Tracker tracker = trackers.get(id);
     if (tracker != null && tracker.options().mode() != Mode.BCAST) {
@@ -344,7 +360,7 @@ public final class Tracking implements KeyListener {
 
   private void evict(int most) {
     for (int i = 0; i < most && isTableFull(); i++) {
-      synchronized (table) { // or two threads would evict a key each for the same excess
+      synchronized (table) { // so that two threads do not evict for the same excess
         if (isTableFull()) {
           evictedKeys.incrementAndGet();
           table.evict(this::untrack);
@@ -403,7 +419,10 @@ public final class Tracking implements KeyListener {
     return evictedKeys.get();
   }
 
-  /** How often a client has been told to drop all keys because there was no memory to name them. */
+  /**
+   * Returns how often a client's whole cache was invalidated because its invalidation queue
+   * overflowed.
+   */
   public long overflows() {
     return queues.overflows.get();
   }

@@ -15,21 +15,24 @@ import java.util.function.LongPredicate;
 import java.util.function.ObjLongConsumer;
 
 /**
- * The IDs of the clients that may have cached a key, by its name. As in Redis, the databases share
- * it. Thread-safe: each stripe of slots has a lock, under which the callbacks run.
+ * Maps each key name to the IDs of the clients that may have cached it. As in Redis, all databases
+ * share one table. Thread-safe: each stripe of slots has a lock, under which the callbacks run.
  */
 final class TrackingTable {
   private static final int STRIPES = 256;
 
-  // What a key takes besides its name, and what each of its clients adds.
+  // The memory overhead per tracked key, excluding its name, and per client of a key.
   private static final int KEY_BYTES = 128;
   private static final int ITEM_BYTES = 24;
 
-  /** From this many clients on, a key has them in a hash table. */
+  /** The number of clients at which a key's client set switches to a hash table. */
   private static final int HASHED_FROM = 8;
 
   private static final class Stripe {
-    /** The key that was read longest ago comes first. Unlike the JDK's maps, it shrinks. */
+    /**
+     * The clients of each key, least recently read key first. A fastutil map is used because,
+     * unlike the JDK's maps, it shrinks.
+     */
     Object2ObjectLinkedOpenHashMap<ByteKey, LongSet> readers =
         new Object2ObjectLinkedOpenHashMap<>(1);
 
@@ -81,7 +84,7 @@ final class TrackingTable {
       }
       int before = clients.size();
       if (clients.add(client) && before >= HASHED_FROM && Integer.bitCount(before) == 1) {
-        clients.removeIf(isGone); // or a key that never changes would collect them
+        clients.removeIf(isGone); // or stale IDs pile up on a key that never changes
         clients = new LongOpenHashSet(clients);
         stripe.readers.put(name, clients);
       }
@@ -110,7 +113,10 @@ final class TrackingTable {
     }
   }
 
-  /** Removes the oldest key of the next stripe that has any, and passes on each of its clients. */
+  /**
+   * Removes the oldest key of the next non-empty stripe, and calls {@code removed} for each client
+   * that tracked it.
+   */
   void evict(ObjLongConsumer<byte[]> removed) {
     for (int i = 0; i < STRIPES; i++) {
       Stripe stripe = stripes[Math.floorMod(nextEvicted.getAndIncrement(), STRIPES)];
@@ -123,7 +129,10 @@ final class TrackingTable {
     }
   }
 
-  /** Removes the keys of some slots, and passes on each of their clients. */
+  /**
+   * Removes the keys of the given slots, and calls {@code removed} for each client that tracked
+   * them.
+   */
   void removeSlots(BitSet slots, ObjLongConsumer<byte[]> removed) {
     for (int index : slots.stream().map(slot -> slot % STRIPES).distinct().toArray()) {
       Stripe stripe = stripes[index];
@@ -136,7 +145,7 @@ final class TrackingTable {
     }
   }
 
-  /** Takes the same time however many keys there are. */
+  /** Removes all keys, in constant time. */
   void clear() {
     for (Stripe stripe : stripes) {
       synchronized (stripe) {

@@ -4,15 +4,18 @@ package io.hydrion.module.event;
 public final class AppendException extends RuntimeException {
   private static final long serialVersionUID = 1;
 
-  /** The kinds of reasons. */
+  /** The reasons why a write to the event store can fail. */
   public enum Reason {
-    /** The stream does not have the expected number of events. */
+    /** The event stream does not have the expected number of events. */
     WRONG_VERSION,
-    /** No stream was expected, and there is one. */
+    /** The caller expected the event stream not to exist, but it does. */
     STREAM_EXISTS,
-    /** A stream was expected, and there is none. */
+    /** The caller expected the event stream to exist, but it does not. */
     STREAM_NOT_FOUND,
-    /** The stream has had some of the ids of an append, but not all, or the append repeats one. */
+    /**
+     * Some but not all of the appended event IDs already exist in the event stream, or the append
+     * repeats an ID.
+     */
     DUPLICATE_ID,
 
     /** Too much is waiting to be written: try again later. Nothing was appended. */
@@ -30,7 +33,10 @@ public final class AppendException extends RuntimeException {
     READ_ONLY,
     /** The server has too few replicas. Nothing was appended. */
     NO_REPLICAS,
-    /** It was appended, but replicas have not confirmed it in time: a failover may lose it. */
+    /**
+     * The events were appended, but replicas did not acknowledge them in time, so a failover may
+     * lose them.
+     */
     UNCONFIRMED,
     /** The primary's records do not follow the last local event. Occurs only on replicas. */
     DIVERGED
@@ -40,7 +46,7 @@ public final class AppendException extends RuntimeException {
   private final long currentVersion;
 
   /**
-   * @param currentVersion -1 if not applicable
+   * @param currentVersion the event stream's current version, or -1 if not applicable
    */
   public AppendException(Reason reason, String message, long currentVersion) {
     super(message, null, false, false);
@@ -58,7 +64,10 @@ public final class AppendException extends RuntimeException {
     return reason;
   }
 
-  /** The version to expect now: how many events the stream has had, 0 without one; else -1. */
+  /**
+   * Returns the event stream's current version: the number of events that it has had, or 0 if it
+   * does not exist. Returns -1 if not applicable.
+   */
   public long currentVersion() {
     return currentVersion;
   }

@@ -6,8 +6,8 @@ package io.hydrion.module.event;
  * @param position its place among all events of the store; positions increase, but deletions,
  *     snapshots and scavenging may leave gaps
  * @param stream the stream's name
- * @param version its replication offset, starting at 0; for a deletion, the version that the next
- *     event would get
+ * @param version its position in its event stream, starting at 0; for a deletion, the version that
+ *     the next event would get
  * @param id the id as appended; empty if there is none
  * @param type the type as appended
  * @param timeMillis when it was appended, in ms since the epoch
@@ -16,10 +16,10 @@ package io.hydrion.module.event;
  * @param isDeletion whether this marks the deletion of the stream; visible to subscribers, and to
  *     readers of all events that include deleted ones. For subscribers of one stream, a deletion
  *     has the position -1 and the time 0.
- * @param isTruncation whether this tells a reader that {@link Retention} has taken the stream's
+ * @param isTruncation whether this tells a reader that {@link Retention} has removed the stream's
  *     events before {@code version}. For readers of one stream, it has the position -1.
- * @param checkpoint if not empty, this is nothing but the place from which to resume; only readers
- *     with a filter and subscribers of a cluster get these
+ * @param checkpoint if not empty, this is not an event, only a position from which to resume; only
+ *     readers with a filter and subscribers of a cluster get these
  */
 public record Event(
     long position,
@@ -50,12 +50,14 @@ public record Event(
     this(position, stream, version, id, type, timeMillis, data, metadata, isDeletion, false, "");
   }
 
-  /** The notice that a stream now begins at a version. */
+  /**
+   * Creates a notice that an event stream was truncated and now begins at version {@code first}.
+   */
   public static Event truncation(long position, String stream, long first) {
     return new Event(position, stream, first, "", "", 0, new byte[0], "", false, true, "");
   }
 
-  /** The notice of where to resume. */
+  /** Creates a checkpoint notice, which tells a reader where to resume. */
   public static Event ofCheckpoint(String checkpoint) {
     return new Event(-1, "", -1, "", "", 0, new byte[0], "", false, false, checkpoint);
   }

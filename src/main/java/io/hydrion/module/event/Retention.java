@@ -1,10 +1,10 @@
 package io.hydrion.module.event;
 
 /**
- * Which events a stream keeps. An event expires as soon as it exceeds either limit.
+ * Limits which events an event stream keeps. An event expires as soon as it exceeds either limit.
  *
- * @param maxCount how many of the newest events; 0 for any number
- * @param maxAgeMillis for how long after they were appended; 0 for ever
+ * @param maxCount how many of the newest events to keep, or 0 for no limit
+ * @param maxAgeMillis how long to keep events after they are appended, or 0 for no limit
  */
 public record Retention(long maxCount, long maxAgeMillis) {
   /** Keeps all events. */

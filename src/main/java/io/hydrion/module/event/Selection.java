@@ -5,17 +5,17 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which events to read. With a filter, a read looks at a bounded number of events; if it has passed
- * over the last of them, it ends with a {@link Event#checkpoint checkpoint}.
+ * Specifies which events to read. A filtered read scans a bounded number of events; if the last
+ * ones scanned did not match, it ends with a {@link Event#checkpoint checkpoint}.
  *
- * @param stream the stream; null for all
- * @param from the first version of the stream, or the first position of all
+ * @param stream the event stream, or null for all
+ * @param from the first version to read or, for all streams, the first global position
  * @param includesDeleted whether to include events of deleted streams that have not been scavenged;
  *     when reading all events, deletions are included too
- * @param isBackward whether to go from {@code from} down; not for subscriptions
- * @param types only events of these types; empty for any
- * @param prefix among all events, only streams whose names begin with this
- * @param clusterFrom see {@link #cluster}; null for other selections
+ * @param isBackward whether to read backward from {@code from}; not allowed for subscriptions
+ * @param types the event types to include; empty for all
+ * @param prefix when reading all events, the required prefix of stream names
+ * @param clusterFrom the checkpoint of a {@link #cluster} subscription, or null
  */
 public record Selection(
     @Nullable String stream,
@@ -25,13 +25,13 @@ public record Selection(
     Set<String> types,
     String prefix,
     @Nullable String clusterFrom) {
-  /** To read backward from the newest event. */
+  /** The start position for reading backward from the newest event. */
   public static final long END = Long.MAX_VALUE;
 
-  /** How many types a filter may have. */
+  /** The maximum number of event types in a filter. */
   public static final int TYPES_MAX = 100;
 
-  /** How many characters the types and the prefix may have together. */
+  /** The maximum total length of a filter's event types and stream name prefix, in characters. */
   private static final int FILTER_MAX = 8192;
 
   public Selection {
@@ -47,7 +47,7 @@ public record Selection(
     types = Set.copyOf(types);
   }
 
-  /** Forward, and without a filter. */
+  /** Creates a selection that reads forward, without a filter. */
   public Selection(@Nullable String stream, long from, boolean includesDeleted) {
     this(stream, from, includesDeleted, false, Set.of(), "", null);
   }
@@ -63,8 +63,8 @@ public record Selection(
   }
 
   /**
-   * For a subscription to the events of all nodes of a cluster. It misses none, but may repeat some
-   * after a slot has moved or a primary has failed.
+   * Selects the events of all cluster nodes, for a subscription. The subscription misses no event,
+   * but may repeat some after a slot has moved or a primary has failed.
    *
    * @param from a checkpoint of such a subscription; "0" for all events, "$" for new ones
    */
@@ -72,7 +72,9 @@ public record Selection(
     return all(0).inCluster(from);
   }
 
-  /** The same filter, as for {@link #cluster}. */
+  /**
+   * Returns this selection as a {@link #cluster} subscription that starts at the given checkpoint.
+   */
   public Selection inCluster(String checkpoint) {
     return new Selection(stream, from, includesDeleted, isBackward, types, prefix, checkpoint);
   }
@@ -82,18 +84,21 @@ public record Selection(
     return new Selection(stream, from, true, isBackward, types, prefix, clusterFrom);
   }
 
-  /** The same selection, from {@code from} down. */
+  /** Returns a copy of this selection that reads backward, starting at {@code from}. */
   public Selection backward() {
     return new Selection(stream, from, includesDeleted, true, types, prefix, clusterFrom);
   }
 
-  /** Only events of some types; deletions and truncations pass. */
+  /**
+   * Restricts this selection to events of the given types. Deletion and truncation notices are not
+   * filtered out.
+   */
   public Selection ofTypes(List<String> wanted) {
     return new Selection(
         stream, from, includesDeleted, isBackward, Set.copyOf(wanted), prefix, clusterFrom);
   }
 
-  /** Only streams whose names begin with a text. */
+  /** Restricts this selection to event streams whose names have the given prefix. */
   public Selection withPrefix(String start) {
     return new Selection(stream, from, includesDeleted, isBackward, types, start, clusterFrom);
   }
@@ -106,7 +111,7 @@ public record Selection(
     return !types.isEmpty() || !prefix.isEmpty();
   }
 
-  /** What is left of this selection after an event or a notice that it has yielded. */
+  /** Returns the selection that resumes after the given event or notice. */
   public Selection after(Event event) {
     if (clusterFrom != null) {
       return event.isCheckpoint() ? inCluster(event.checkpoint()) : this;

@@ -4,18 +4,21 @@ import java.time.Duration;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Says when an application should save a snapshot of a stream. */
+/** Says when an application should save a snapshot of an event stream. */
 @FunctionalInterface
 public interface SnapshotStrategy {
   /**
-   * Whether to save one now.
+   * Whether to save a snapshot now.
    *
    * @param event the stream's newest event
    * @param last the stream's newest snapshot; null without one
    */
   boolean isDue(Event event, @Nullable StoredSnapshot last);
 
-  /** Due once the given number of events has been appended since the last snapshot. */
+  /**
+   * Returns a strategy that saves a snapshot once {@code count} events have been appended since the
+   * last one.
+   */
   static SnapshotStrategy everyEvents(long count) {
     if (count < 1) {
       throw new IllegalArgumentException("count: " + count);
@@ -23,13 +26,16 @@ public interface SnapshotStrategy {
     return (event, last) -> event.version() - (last == null ? -1 : last.version()) >= count;
   }
 
-  /** After each event of one of these types. */
+  /** Returns a strategy that saves a snapshot after each event of one of the given types. */
   static SnapshotStrategy onTypes(String... types) {
     Set<String> wanted = Set.of(types);
     return (event, last) -> wanted.contains(event.type());
   }
 
-  /** Due when the newest event was appended the given time after the last snapshot was saved. */
+  /**
+   * Returns a strategy that saves a snapshot when an event is appended at least {@code time} after
+   * the last snapshot.
+   */
   static SnapshotStrategy every(Duration time) {
     long millis = time.toMillis();
     return (event, last) -> last == null || event.timeMillis() - last.timeMillis() >= millis;
@@ -39,7 +45,7 @@ public interface SnapshotStrategy {
     return (event, last) -> false;
   }
 
-  /** Due when any of the given strategies is due. */
+  /** Returns a strategy that saves a snapshot whenever any of the given strategies would. */
   static SnapshotStrategy anyOf(SnapshotStrategy... strategies) {
     SnapshotStrategy[] all = strategies.clone();
     return (event, last) -> {

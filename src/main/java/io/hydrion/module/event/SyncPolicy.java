@@ -11,7 +11,10 @@ import java.time.Duration;
  * @param bytes if not, how much data may remain unsynced
  */
 public record SyncPolicy(boolean isSyncedEach, Duration interval, long bytes) {
-  /** {@link #everyWrite} and {@link #everySecond} have no additional byte limit. */
+  /**
+   * A byte threshold that is effectively unlimited, used by {@link #everyWrite} and {@link
+   * #everySecond}.
+   */
   private static final long ANY_BYTES = 1L << 40;
 
   public SyncPolicy {

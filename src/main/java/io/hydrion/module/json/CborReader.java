@@ -37,10 +37,10 @@ public final class CborReader {
   }
 
   /**
-   * Reads the whole of a stream.
+   * Reads the entire input stream as one CBOR value.
    *
-   * @throws IOException when it is not one value that JSON has
-   * @throws JsonException when that exceeds a limit
+   * @throws IOException if the input is not exactly one value that JSON can represent
+   * @throws JsonException if the value exceeds a limit
    */
   public static Json read(InputStream in, Budget budget) throws IOException {
     Json value = new CborReader(in, budget).value(0);
@@ -176,7 +176,10 @@ public final class CborReader {
     return elements.build();
   }
 
-  /** A float with its own fewest digits: 1.1, not 1.100000023841858. */
+  /**
+   * Converts a float to a JSON number using the float's shortest decimal form: 1.1, not
+   * 1.100000023841858.
+   */
   private static Json narrow(float value) {
     return JsonNumbers.ofDouble(Double.parseDouble(Float.toString(value)));
   }

@@ -6,13 +6,16 @@ import io.hydrion.util.SeededHash;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
-/** A short value, or the name of a member: a range of canonical text. Equal if the text is. */
+/**
+ * A short JSON value or member name, stored as a range of canonical JSON text. Two instances are
+ * equal if their text is equal.
+ */
 public final class FlatJson implements Json {
   static final FlatJson TRUE = ascii("true");
   static final FlatJson FALSE = ascii("false");
   static final FlatJson NULL = ascii("null");
 
-  /** This object, and the header and padding of its array. */
+  /** The heap overhead in bytes: this object, plus the header and padding of its array. */
   static final int OVERHEAD = 44;
 
   private static final long SEED = SeededHash.newSeed();
@@ -35,7 +38,9 @@ public final class FlatJson implements Json {
     return new FlatJson(Bytes.of(text));
   }
 
-  /** Where the string ends that begins at an offset, after its quote. */
+  /**
+   * Returns the offset just past the closing quote of the JSON string that begins at {@code start}.
+   */
   static int endOfString(byte[] text, int start) {
     int at = start + 1;
     for (byte c; (c = text[at++]) != '"'; ) {
@@ -46,7 +51,10 @@ public final class FlatJson implements Json {
     return at;
   }
 
-  /** Where a member ends, given its start or its value's: at the next comma outside it. */
+  /**
+   * Returns the end offset of a JSON member, which is the next comma outside nested values and
+   * strings. {@code start} is the offset of the member or of its value.
+   */
   static int endOfMember(byte[] text, int start, int limit) {
     int at = start;
     for (int depth = 0; at < limit; ) {

@@ -11,7 +11,10 @@ public sealed interface Json permits FlatJson, LongJson {
   /** How many arrays and objects may be nested in an argument. */
   int ARGUMENT_DEPTH_MAX = 128;
 
-  /** The same for a document, which grows by arguments. A stack of 512 KB is enough for it. */
+  /**
+   * The maximum nesting depth of a stored document, which can grow deeper than any single argument
+   * as values are inserted. A 512 KB thread stack is enough for this depth.
+   */
   int DEPTH_MAX = 3 * ARGUMENT_DEPTH_MAX;
 
   /** The maximum length of a value's text, in bytes. */
@@ -20,18 +23,23 @@ public sealed interface Json permits FlatJson, LongJson {
   /** The maximum length of a member's name, in UTF-16 units. */
   int NAME_MAX = 64 * 1024;
 
-  /** The steps of a {@link Budget} for visiting a value, besides one for each of its bytes. */
+  /**
+   * The {@link Budget} steps charged for visiting a JSON value, in addition to one step per byte.
+   */
   int VISIT_STEPS = 16;
 
-  /** An operation may take this many steps, and {@link #STEPS_PER_BYTE} for its input. */
+  /**
+   * The base work limit of a JSON operation, in budget steps. Each byte of input adds {@link
+   * #STEPS_PER_BYTE} to the limit.
+   */
   long STEPS_FREE = 1 << 26;
 
   long STEPS_PER_BYTE = 64;
 
-  /** Why an operation has exceeded those. */
+  /** The error message for a JSON operation that exceeds its work limit. */
   String TOO_COSTLY = "the path or its result is too costly for a document of this size";
 
-  /** Receives text in pieces, which may end anywhere. */
+  /** Receives JSON text in chunks, which may be split at any byte. */
   @FunctionalInterface
   interface Sink {
     void write(byte[] a, int off, int len);
@@ -51,39 +59,44 @@ public sealed interface Json permits FlatJson, LongJson {
 
   JsonKind kind();
 
-  /** The length of its text in bytes. */
+  /** Returns the length of this value's JSON text in bytes. */
   int length();
 
-  /** The heap that it takes as a document of its own, in bytes. */
+  /** Returns the heap size of this value in bytes, if stored as a separate document. */
   long bytes();
 
-  /** The members of an object, the elements of an array, or the UTF-8 bytes of a string. */
+  /**
+   * Returns the number of members of an object, elements of an array, or UTF-8 bytes of a string.
+   */
   int size(Budget budget);
 
   void writeTo(Sink out);
 
-  /** Its text in one array, which the caller has made sure there is space for. */
+  /**
+   * Returns the JSON text as a single array. The caller must ensure that there is enough memory for
+   * it.
+   */
   default byte[] toBytes() {
     byte[] text = new byte[length()];
     writeTo(ByteBuffer.wrap(text)::put);
     return text;
   }
 
-  /** How many arrays and objects are nested in it, including itself. */
+  /** Returns the nesting depth of arrays and objects in this value, counting the value itself. */
   default int depth() {
     return kind().isContainer() ? JsonFormat.depthOf(this) : 0;
   }
 
   /**
-   * Checks a depth.
+   * Checks a document's nesting depth.
    *
-   * @throws JsonException when it exceeds {@link #DEPTH_MAX}
+   * @throws JsonException if it exceeds {@link #DEPTH_MAX}
    */
   static void checkDepth(int depth) {
     checkDepth(depth, DEPTH_MAX);
   }
 
-  /** As above, with another limit. */
+  /** Throws a {@link JsonException} if the nesting depth exceeds {@code max}. */
   static void checkDepth(int depth, int max) {
     if (depth > max) {
       throw new JsonException("recursion limit exceeded: more than " + max + " levels");

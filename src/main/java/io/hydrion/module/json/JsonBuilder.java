@@ -6,7 +6,10 @@ import java.util.Arrays;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Makes one object, array or string. Short parts are copied, and long ones shared. */
+/**
+ * Builds one JSON object, array or string. Short parts are copied, while long parts are shared with
+ * their source.
+ */
 public final class JsonBuilder {
   private static final int INITIAL = 32;
 
@@ -14,7 +17,7 @@ public final class JsonBuilder {
   private final Budget budget;
   private @Nullable Rope finished;
 
-  // The next leaf.
+  // The buffer for the rope leaf that is being filled.
   private byte[] text = Bytes.EMPTY;
   private int length;
   private int size;
@@ -54,7 +57,10 @@ public final class JsonBuilder {
     }
   }
 
-  /** Adds the content of a value of the same kind. */
+  /**
+   * Appends all members, elements or characters of a JSON value of the same kind as the one being
+   * built.
+   */
   public void addAll(Json value) {
     assert value.kind() == kind;
     switch (value) {
@@ -64,7 +70,8 @@ public final class JsonBuilder {
   }
 
   /**
-   * Adds members with the commas between them, or a part of a string; {@code count} is their size.
+   * Appends raw JSON text: comma-separated members, or part of a string. {@code count} is the
+   * number of members, or of unescaped string bytes.
    */
   void addText(byte[] a, int from, int to, int count) {
     if (count > 0) {
@@ -114,9 +121,9 @@ public final class JsonBuilder {
   }
 
   /**
-   * Ends the value.
+   * Returns the finished JSON value.
    *
-   * @throws JsonException when it is too long, as adding to it may
+   * @throws JsonException if the value is too long, which the add methods may also detect
    */
   public Json build() {
     if (finished == null && length <= Rope.LEAF_MAX) {

@@ -11,7 +11,10 @@ public final class JsonCursor {
   private final boolean hasNames;
   private final Budget budget;
 
-  /** The subtrees after the current leaf, the nearest last. */
+  /**
+   * A stack of the rope subtrees still to be visited after the current leaf. The last element is
+   * visited next.
+   */
   private final List<Rope> ahead = new ArrayList<>();
 
   // What is left of the current leaf: `at` is the byte before its next member.
@@ -20,15 +23,21 @@ public final class JsonCursor {
   private int end;
   private @Nullable LongJson tail;
 
-  /** The index after the current leaf; -1 in a flat value, whose size is not known. */
+  /**
+   * The index of the first member after the current rope leaf, or -1 in a {@link FlatJson}, whose
+   * member count is unknown.
+   */
   private int endIndex = -1;
 
-  // The member that has been passed last; it ends at `at`.
+  // The member that the cursor most recently moved over. Its text ends at offset `at`.
   private int index = -1;
   private int memberStart;
   private int valueStart;
 
-  /** Begins before the first member. A value that is not an object or array has none. */
+  /**
+   * Creates a cursor positioned before the first member. A value that is not an object or array has
+   * no members.
+   */
   public JsonCursor(Json value, Budget budget) {
     this.budget = budget;
     JsonKind kind = value.kind();
@@ -57,7 +66,10 @@ public final class JsonCursor {
     return true;
   }
 
-  /** Moves a new cursor to the member with a name, if there is one. */
+  /**
+   * Moves an unused cursor to the member with the given name, and returns whether that member
+   * exists.
+   */
   public boolean find(FlatJson name) {
     assert index == -1;
     return hasNames
@@ -92,17 +104,17 @@ public final class JsonCursor {
     return false;
   }
 
-  /** Passes the members before an index, so that {@link #next} moves to it. */
+  /** Skips the members before index {@code target}, so that {@link #next} moves to that index. */
   public void skipUntil(int target) {
     advance(target, null);
   }
 
-  /** As {@link #skipUntil}, and adds those members to a builder. */
+  /** Advances like {@link #skipUntil}, copying the skipped members to a builder. */
   public void copyUntil(int target, JsonBuilder to) {
     advance(target, to);
   }
 
-  /** Adds all members that have not been passed to a builder. */
+  /** Copies all remaining members to a builder. */
   public void copyRest(JsonBuilder to) {
     advance(Integer.MAX_VALUE, to);
   }
@@ -171,7 +183,7 @@ public final class JsonCursor {
     return index;
   }
 
-  /** The name of that member of an object. */
+  /** Returns the name of the current object member. */
   public FlatJson name() {
     assert hasNames;
     return new FlatJson(text, memberStart, valueStart - 1);
@@ -181,7 +193,7 @@ public final class JsonCursor {
     return tail != null ? tail : new FlatJson(text, valueStart, at);
   }
 
-  /** Adds that member to a builder, with another value. */
+  /** Copies the current member to a builder, replacing its value. */
   public void copyWith(Json value, JsonBuilder to) {
     to.add(hasNames ? name() : null, value);
   }

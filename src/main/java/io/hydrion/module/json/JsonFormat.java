@@ -22,9 +22,9 @@ public final class JsonFormat {
   }
 
   /**
-   * The length of what {@link #write} writes, for which the budget is charged.
+   * Returns the number of bytes that {@link #write} would produce, and charges them to the budget.
    *
-   * @throws JsonException when that is too much
+   * @throws JsonException if the output would be too long
    */
   public int measure(Json value, Budget budget) {
     budget.spend(value.length());
@@ -52,7 +52,7 @@ public final class JsonFormat {
     return printer.deepest;
   }
 
-  /** Passes canonical text on, and adds the layout. */
+  /** Pretty-prints compact JSON text by inserting indentation, newlines and spaces. */
   private final class Printer implements Json.Sink {
     private final Json.Sink out;
     private boolean isInString;

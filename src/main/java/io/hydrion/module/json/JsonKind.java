@@ -21,7 +21,7 @@ public enum JsonKind {
     return this == INTEGER || this == NUMBER;
   }
 
-  /** Its name in replies. */
+  /** Returns the name of this JSON type as it appears in replies. */
   public String label() {
     return Bytes.lower(name());
   }

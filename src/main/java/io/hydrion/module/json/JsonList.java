@@ -8,21 +8,25 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A list of fixed size that is filled in any order. A short value takes little more than its text.
+ * A fixed-size list of JSON values that can be filled in any order. Short values are packed, and
+ * need little more memory than their text.
  */
 public final class JsonList extends AbstractList<@Nullable Json> {
   private static final int ABSENT = Integer.MIN_VALUE;
 
-  /** For each element its place in {@link #packed}, or the complement of that in {@link #kept}. */
+  /**
+   * The location of each element: an offset in {@link #packed}, or the bitwise complement of an
+   * index in {@link #kept}.
+   */
   private final PagedInts places;
 
-  /** Short values: a byte for the length, and the text. */
+  /** The short JSON values, each stored as a length byte followed by its text. */
   private final PagedInts packed;
 
   private final List<Json> kept = new ArrayList<>();
   private final Budget budget;
 
-  /** A list of nulls. */
+  /** Creates a list of the given size whose elements are all null. */
   public JsonList(int size, Budget budget) {
     this.budget = budget;
     places = new PagedInts(budget);

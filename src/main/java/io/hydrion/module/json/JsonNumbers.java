@@ -5,7 +5,10 @@ import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.math.MathContext;
 
-/** Numbers: integers from -2^63 to 2^64 - 1 are exact, and all others are doubles. */
+/**
+ * Arithmetic and formatting for JSON numbers. Integers from -2^63 to 2^64 - 1 are exact; all other
+ * numbers are doubles.
+ */
 public final class JsonNumbers {
   /** The range of decimal exponents that are written without {@code e}. */
   private static final int PLAIN_MIN = -5;
@@ -15,9 +18,9 @@ public final class JsonNumbers {
   private JsonNumbers() {}
 
   /**
-   * A double with the fewest digits, and always with a point or an exponent.
+   * Converts a double to its shortest JSON form, which always has a decimal point or an exponent.
    *
-   * @throws JsonException when it is not finite
+   * @throws JsonException if the value is not finite
    */
   public static Json ofDouble(double value) {
     if (!Double.isFinite(value)) {
@@ -36,7 +39,10 @@ public final class JsonNumbers {
     return FlatJson.ascii(plain.contains(".") ? plain : plain + ".0");
   }
 
-  /** Java writes two digits where one is enough, if they are closer: 4.9E-324 for 5E-324. */
+  /**
+   * Returns the shortest text that parses back to the double. For subnormal values, {@code
+   * Double.toString} may use two digits where one is enough: 4.9E-324 instead of 5E-324.
+   */
   private static String shortest(double value) {
     if (value != 0 && Math.abs(value) < Double.MIN_NORMAL) {
       BigDecimal oneDigit = new BigDecimal(value, new MathContext(1));
@@ -97,19 +103,28 @@ public final class JsonNumbers {
         : ofDouble(doubleValue(a) + doubleValue(b));
   }
 
-  /** As {@link #add}, for the product. */
+  /**
+   * Returns the product, which is an integer if both numbers are.
+   *
+   * @throws JsonException if it is out of range
+   */
   public static Json multiply(Json a, Json b) {
     return areIntegers(a, b)
         ? exactly(integerValue(a).multiply(integerValue(b)))
         : ofDouble(doubleValue(a) * doubleValue(b));
   }
 
-  /** As {@link #add}, for a power; an exponent outside 0 to 64 gives a double. */
+  /**
+   * Raises a number to a power. The result is an integer if both numbers are integers and the
+   * exponent is from 0 to 64, and otherwise a double.
+   *
+   * @throws JsonException if the result is out of range
+   */
   public static Json power(Json base, Json exponent) {
     double times = doubleValue(exponent);
     return areIntegers(base, exponent) && times >= 0 && times <= Long.SIZE
         ? exactly(integerValue(base).pow((int) times))
-        : ofDouble(StrictMath.pow(doubleValue(base), times)); // the same on every replica
+        : ofDouble(StrictMath.pow(doubleValue(base), times)); // StrictMath, so replicas agree
   }
 
   private static Json exactly(BigInteger value) {

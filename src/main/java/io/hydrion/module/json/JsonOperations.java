@@ -8,12 +8,18 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
 
-/** What can be made of values; none of them is changed. */
+/**
+ * Operations on JSON values, such as concatenating, slicing and merging. They never modify their
+ * inputs.
+ */
 public final class JsonOperations {
-  /** The heap for a member in a map, in bytes. */
+  /** The estimated heap size of a hash map entry for one object member, in bytes. */
   private static final int ENTRY_BYTES = 112;
 
-  /** From this size on, a patch is applied in one pass instead of member by member. */
+  /**
+   * A merge patch with at least this many members is applied in one pass instead of member by
+   * member.
+   */
   private static final int LARGE_PATCH = 16;
 
   private JsonOperations() {}
@@ -23,7 +29,7 @@ public final class JsonOperations {
     return new FlatJson(LongJson.delimiters(kind));
   }
 
-  /** Two strings, or two arrays, as one. */
+  /** Concatenates two strings or two arrays. */
   public static Json concat(Json first, Json second, Budget budget) {
     JsonBuilder result = new JsonBuilder(first.kind(), budget);
     result.addAll(first);
@@ -31,7 +37,7 @@ public final class JsonOperations {
     return result.build();
   }
 
-  /** The elements of an array from one index up to, but without, another. */
+  /** Returns the array elements from index {@code from} (inclusive) to {@code to} (exclusive). */
   public static Json slice(Json array, int from, int to, Budget budget) {
     JsonBuilder result = new JsonBuilder(array.kind(), budget);
     JsonCursor elements = new JsonCursor(array, budget);
@@ -40,7 +46,10 @@ public final class JsonOperations {
     return result.build();
   }
 
-  /** An array or object with the content of another in place of a range of its own. */
+  /**
+   * Returns a copy of an array or object in which a range of members is replaced by the members of
+   * {@code inserted}.
+   */
   public static Json splice(Json container, int from, int to, Json inserted, Budget budget) {
     JsonBuilder result = new JsonBuilder(container.kind(), budget);
     JsonCursor members = new JsonCursor(container, budget);
@@ -51,7 +60,9 @@ public final class JsonOperations {
     return result.build();
   }
 
-  /** An object with one more member, whose name is new. */
+  /**
+   * Returns a copy of an object with one member added. The name must not exist in the object yet.
+   */
   public static Json withMember(Json object, FlatJson name, Json value, Budget budget) {
     JsonBuilder result = new JsonBuilder(JsonKind.OBJECT, budget);
     result.addAll(object);
@@ -110,8 +121,9 @@ public final class JsonOperations {
   }
 
   /**
-   * Gives each name of an object that has just been read its first place and its last value. Only
-   * the names that a filter suspects are kept, since a set of all would be larger than the object.
+   * Removes duplicate names from a newly parsed object: each name keeps its first position and its
+   * last value. Only names that a Bloom filter flags as possible duplicates are tracked, since a
+   * set of all names would be larger than the object.
    */
   static Json withoutDuplicates(Json object, int size, Budget budget) {
     if (size < 2) {
@@ -155,7 +167,10 @@ public final class JsonOperations {
     return result.build();
   }
 
-  /** Whether values are equal, in whatever order their members are; 1 is not 1.0. */
+  /**
+   * Returns whether two JSON values are equal, ignoring the order of object members. 1 and 1.0 are
+   * not equal.
+   */
   public static boolean areEqual(Json a, Json b, Budget budget) {
     budget.spend(Json.VISIT_STEPS);
     JsonKind kind = a.kind();
@@ -178,6 +193,6 @@ public final class JsonOperations {
         return false;
       }
     }
-    return true; // with more members, b would be longer
+    return true; // the texts have equal length, so b has no extra members
   }
 }

@@ -16,15 +16,15 @@ public final class JsonStrings {
   private static final String ESCAPES = "\"\\bfnrt";
   private static final int ESCAPE_MAX = 6;
 
-  /** How much is encoded at a time, in bytes. */
+  /** The number of bytes of a string that the encoder buffers at a time. */
   private static final int PIECE = 128;
 
   private JsonStrings() {}
 
   /**
-   * A string as a value.
+   * Converts a Java string to a JSON string.
    *
-   * @throws JsonException when it has half of a surrogate pair
+   * @throws JsonException if it contains an unpaired surrogate
    */
   public static Json of(String content, Budget budget) {
     Encoder encoder = new Encoder(budget);
@@ -34,7 +34,7 @@ public final class JsonStrings {
     return encoder.finish();
   }
 
-  /** As {@link #of}, for the name of a member. */
+  /** Converts a Java string to the name of an object member, escaping it like {@link #of}. */
   public static FlatJson name(String content) {
     if (content.length() > Json.NAME_MAX) {
       throw new JsonException("the name of a member is too long");
@@ -51,12 +51,15 @@ public final class JsonStrings {
     return c >= ' ' && c < 0x80 && c != '"' && c != '\\';
   }
 
-  /** Where the byte or the escape at an offset ends. */
+  /** Returns the offset just past the plain byte or escape sequence that starts at {@code at}. */
   static int endOfByte(byte[] text, int at) {
     return at + (text[at] != '\\' ? 1 : text[at + 1] == 'u' ? ESCAPE_MAX : 2);
   }
 
-  /** The content of a string in UTF-8, for brief use. */
+  /**
+   * Returns the unescaped UTF-8 content of a JSON string, as a temporary copy that callers should
+   * not retain.
+   */
   public static byte[] content(Json string, Budget budget) {
     budget.spend(string.length());
     int size = string.size(budget);
@@ -88,14 +91,17 @@ public final class JsonStrings {
     out.write(text, at, to - at);
   }
 
-  /** Makes strings of the characters that are written to it. It never cuts an escape in two. */
+  /**
+   * A writer that builds JSON strings from the characters written to it. It never splits an escape
+   * sequence across chunks.
+   */
   static final class Encoder extends Writer {
     private final Budget budget;
     private final byte[] piece = new byte[PIECE + ESCAPE_MAX];
     private JsonBuilder string;
     private int length;
 
-    /** By how many bytes escapes have lengthened the piece. */
+    /** The number of extra bytes that escaping has added to the buffered chunk. */
     private int escapeBytes;
 
     private char highSurrogate;
@@ -155,7 +161,7 @@ public final class JsonStrings {
       return new JsonException("a string has half of a surrogate pair");
     }
 
-    /** Ends a string, and begins the next. */
+    /** Returns the finished JSON string, and resets the encoder for the next one. */
     Json finish() {
       if (highSurrogate != 0) {
         throw loneSurrogate();

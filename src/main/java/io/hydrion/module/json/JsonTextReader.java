@@ -17,14 +17,15 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
-/** Reads JSON text (RFC 8259) in UTF-8. Of members with the same name, the last counts. */
+/** Reads JSON text (RFC 8259) in UTF-8. If an object has duplicate names, the last value wins. */
 public final class JsonTextReader {
   private static final JsonFactory FACTORY =
       JsonFactory.builder()
-          .disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES) // clients would fill its table
+          // Clients could flood the name cache.
+          .disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES)
           .streamReadConstraints(
               StreamReadConstraints.builder()
-                  .maxStringLength(2 * StringCutter.PART) // it bounds the buffer for any token
+                  .maxStringLength(2 * StringCutter.PART) // limits the buffer of every token type
                   .maxNameLength(Json.NAME_MAX)
                   .build())
           .build();
@@ -42,9 +43,9 @@ public final class JsonTextReader {
   }
 
   /**
-   * Reads the value of an argument.
+   * Parses a command argument as JSON.
    *
-   * @throws JsonException when the text is anything else, or exceeds a limit
+   * @throws JsonException if the text is not exactly one JSON value, or exceeds a limit
    */
   public static Json read(byte[] a, int off, int len, Budget budget) {
     if (Bytes.isLong(a, off, len)) {
@@ -57,7 +58,10 @@ public final class JsonTextReader {
     }
   }
 
-  /** As above, for a saved document. */
+  /**
+   * Parses the JSON text of a saved document, which may be nested more deeply than a command
+   * argument.
+   */
   public static Json read(InputStream in, Budget budget) throws IOException {
     return read(in, Json.DEPTH_MAX, budget);
   }
@@ -97,7 +101,10 @@ public final class JsonTextReader {
     };
   }
 
-  /** No integer is -0, so that is a double. */
+  /**
+   * Converts an integer token to a JSON number. -0 becomes a double, because integers have no
+   * negative zero.
+   */
   private static Json integer(JsonParser parser) throws IOException {
     if (parser.getNumberType() == JsonParser.NumberType.BIG_INTEGER) {
       return JsonNumbers.ofInteger(parser.getBigIntegerValue());

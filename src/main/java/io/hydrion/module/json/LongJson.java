@@ -10,7 +10,7 @@ record LongJson(JsonKind kind, Rope content) implements Json {
   private static final byte[] BRACKETS = Bytes.of("[]");
   private static final byte[] QUOTES = Bytes.of("\"\"");
 
-  /** The first and the last byte of an object, array or string. */
+  /** Returns the opening and closing delimiters of a JSON object, array or string. */
   static byte[] delimiters(JsonKind kind) {
     return kind == JsonKind.OBJECT ? BRACES : kind == JsonKind.ARRAY ? BRACKETS : QUOTES;
   }

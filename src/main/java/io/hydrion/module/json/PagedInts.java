@@ -5,7 +5,10 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/** A growing list of numbers that needs no memory in one piece, and is never copied as a whole. */
+/**
+ * A growable list of ints stored in pages, so that it needs no large contiguous array and is never
+ * copied as a whole.
+ */
 public final class PagedInts {
   private static final int PAGE = 4096;
   private static final int FIRST_PAGE = 8;
@@ -25,7 +28,7 @@ public final class PagedInts {
   /**
    * Appends a number.
    *
-   * @throws JsonException when it has 2^31 - 1 of them
+   * @throws JsonException if the list already has 2^31 - 1 elements
    */
   public void add(int value) {
     if (size == Integer.MAX_VALUE) {

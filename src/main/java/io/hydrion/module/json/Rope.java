@@ -3,29 +3,35 @@ package io.hydrion.module.json;
 import io.hydrion.util.Bytes;
 import org.jspecify.annotations.Nullable;
 
-/** The content of a long value: an immutable, balanced tree of pieces of text. */
+/** The content of a large JSON value: an immutable, balanced tree of text chunks. */
 abstract sealed class Rope {
   /*
-   * A leaf has whole members of an object or array, each after a comma, or a part of a string. A
-   * member whose value is long has a leaf of its own, which ends with that value. So a change
-   * copies a leaf and the branches above it, for each long value on its way, and shares the rest.
+   * A leaf holds whole members of an object or array, each preceded by a comma, or part of a
+   * string. A member with a large value gets a leaf of its own, which points to that value's rope.
+   * An update therefore copies one leaf and its ancestors in each rope along the JSON path, and
+   * shares everything else.
    *
    * The tree is an AVL tree that is only ever changed by joining [1]. Neighbouring leaves that fit
-   * into one are merged, which keeps leaves half full on average, whatever has been deleted.
+   * into one are merged, which keeps leaves half full on average, even after deletions.
    *
    * [1] Blelloch, Ferizovic, Sun: Just Join for Parallel Ordered Sets. SPAA 2016.
    */
 
-  /** The length of a leaf's own text in bytes; only a single member may be longer. */
+  /**
+   * The maximum length of a rope leaf's text in bytes. Only a leaf that holds a single member may
+   * exceed it.
+   */
   static final int LEAF_MAX = 2048;
 
-  /** See {@link Json#size}. */
+  /**
+   * The number of members, elements or string bytes in this rope, as defined by {@link Json#size}.
+   */
   final int size;
 
-  /** The length of its text. */
+  /** The length of this rope's JSON text in bytes. */
   final int length;
 
-  /** The heap that it takes. */
+  /** The heap size of this rope in bytes. */
   final long bytes;
 
   private Rope(int size, long length, long bytes) {
@@ -35,24 +41,36 @@ abstract sealed class Rope {
     this.bytes = bytes;
   }
 
-  /** Writes its text, without the first {@code skipped} bytes of the first leaf. */
+  /** Writes this rope's text, omitting the first {@code skipped} bytes of the first leaf. */
   abstract void writeTo(Json.Sink out, int skipped);
 
   static final class Leaf extends Rope {
-    /** This object, and the header and padding of its text. */
+    /**
+     * The heap overhead of a leaf in bytes: the object, plus the header and padding of its text
+     * array.
+     */
     static final int OVERHEAD = 64;
 
-    /** The header of a filter's array. Leaves without names share an empty one. */
+    /**
+     * The header size of a leaf's Bloom filter array, in bytes. Leaves without member names share
+     * one empty array.
+     */
     private static final int NAMES_OVERHEAD = 16;
 
     private static final long[] NO_NAMES = {};
 
     final byte[] text;
 
-    /** The value that follows the text, if this is a single long member. */
+    /**
+     * If this leaf holds a single member with a large value, that value, which logically follows
+     * the leaf's text. Otherwise null.
+     */
     final @Nullable LongJson tail;
 
-    /** A {@link NameFilter}, if this is a part of an object. */
+    /**
+     * The bits of a {@link NameFilter} over the member names in this leaf. Empty unless the leaf
+     * belongs to a JSON object.
+     */
     final long[] names;
 
     Leaf(boolean hasNames, byte[] text, int size, @Nullable LongJson tail) {

@@ -4,11 +4,15 @@ import java.io.IOException;
 import java.io.Reader;
 
 /**
- * Passes JSON text on, but cuts a long string into several. Jackson collects a whole string with
- * two bytes a character, for which a full server would have no memory when it starts again.
+ * A reader that passes JSON text through, but splits long strings into several shorter ones.
+ * Jackson buffers each whole string at two bytes per character, and a server that reloads a full
+ * data set would not have the memory for that.
  */
 final class StringCutter extends Reader {
-  /** The characters of a part. No valid name has that many, even if all of it is escaped. */
+  /**
+   * The number of characters after which a long string is split. No valid member name is this long,
+   * even when fully escaped.
+   */
   static final int PART = 7 * Json.NAME_MAX;
 
   private final Reader in;
@@ -16,7 +20,7 @@ final class StringCutter extends Reader {
   private int at;
   private int end;
 
-  /** The characters of the current part so far; -1 outside of strings. */
+  /** The number of characters read so far in the current string part, or -1 outside a string. */
   private int length = -1;
 
   private boolean isAfterBackslash;
@@ -29,8 +33,8 @@ final class StringCutter extends Reader {
   }
 
   /**
-   * Whether the last string continues. What is read next is then another string, and no read goes
-   * beyond its end, so that it can have a parser of its own.
+   * Returns whether the string just read was split. If so, its continuation follows as a separate
+   * JSON string. Reads stop at the end of that string, so that a separate parser can consume it.
    */
   boolean isCut() {
     return isCut;
@@ -75,7 +79,7 @@ final class StringCutter extends Reader {
     }
   }
 
-  /** Leaves the text open, for the other parsers. */
+  /** Does not close the underlying reader, because other parsers still read from it. */
   @Override
   public void close() {}
 }

@@ -19,18 +19,27 @@ import java.util.List;
 public final class BloomValue extends ScalableFilter {
   public static final ObjectType TYPE = new ObjectType("MBbloom--", 4, BloomValue::load);
 
-  /** The option bits of a filter with hashes of 64 bits, and sizes that are no powers of two. */
+  /**
+   * Redis's option bits for a Bloom filter with 64-bit hashes whose sizes are not rounded to powers
+   * of two.
+   */
   private static final int SCALING = 5;
 
   private static final int NONSCALING = SCALING | 8;
 
-  /** A double can be halved fewer times than this, which bounds sub-filters and hashes. */
+  /**
+   * An upper bound on how often an error rate (a double) can be halved before reaching zero. It
+   * limits the number of sub-filters and hash functions.
+   */
   private static final int HALVINGS_MAX = 1100;
 
   private static final int HEADER_BYTES = 20;
   private static final int SHAPE_BYTES = 53;
 
-  /** These two have 15 digits, which gives the sizes and numbers of hashes that Redis reports. */
+  /**
+   * ln(2) and its square, rounded to 15 digits so that filter sizes and hash counts match those
+   * that Redis reports.
+   */
   private static final double LN_2 = 0.693147180559945;
 
   private static final double LN_2_SQUARED = 0.480453013918201;
@@ -45,7 +54,7 @@ public final class BloomValue extends ScalableFilter {
           capacity, errorRate, hashes, bitsPerItem, Math.ceilDiv(bits, Long.SIZE) * Long.SIZE);
     }
 
-    /** In bytes. */
+    /** Returns the size of the sub-filter's bitmap in bytes. */
     public long length() {
       return bits / Byte.SIZE;
     }
@@ -99,7 +108,7 @@ public final class BloomValue extends ScalableFilter {
   }
 
   /**
-   * Creates an empty one.
+   * Creates an empty Bloom filter.
    *
    * @param errorRate above {@link Double#MIN_VALUE} and below 1
    * @param expansion the ratio of the capacities of successive sub-filters; 0 only if not scaling
@@ -137,7 +146,10 @@ public final class BloomValue extends ScalableFilter {
     return false;
   }
 
-  /** Adds an item unless it seems to be there. Nothing has changed if this throws. */
+  /**
+   * Adds an item unless the filter already reports it as present. The filter is unchanged if this
+   * throws.
+   */
   public Addition add(byte[] a, int off, int len, Quota quota) {
     long hash = MurmurHash2.hash64(ByteBuffer.wrap(a), off, len, MurmurHash2.FACTOR_64);
     long stride = MurmurHash2.hash64(ByteBuffer.wrap(a), off, len, hash);
@@ -169,7 +181,7 @@ public final class BloomValue extends ScalableFilter {
     return layers.get(subFilter).shape;
   }
 
-  /** How many items it holds before it has to grow. */
+  /** Returns the number of items that the filter can hold before it has to grow. */
   public long capacity() {
     return layers.stream().mapToLong(layer -> layer.shape.capacity).sum();
   }
@@ -194,7 +206,7 @@ public final class BloomValue extends ScalableFilter {
     return copy;
   }
 
-  // ---- formats
+  // ---- serialization
 
   @Override
   public void save(ModuleOutput out) throws IOException {
@@ -208,7 +220,7 @@ public final class BloomValue extends ScalableFilter {
       out.unsigned(layer.shape.hashes);
       out.real(layer.shape.bitsPerItem);
       out.unsigned(layer.shape.bits);
-      out.unsigned(0); // the exponent of a size that is rounded to a power of two
+      out.unsigned(0); // Redis's log2 of the size, used only for power-of-two sizes
       layer.bitmap.save(out);
       out.unsigned(layer.size);
     }
@@ -253,9 +265,9 @@ public final class BloomValue extends ScalableFilter {
   }
 
   /**
-   * A filter without bits for a {@link #header}.
+   * Creates a Bloom filter with zeroed bitmaps from a SCANDUMP {@link #header}.
    *
-   * @throws IOException when that is invalid
+   * @throws IOException if the header is invalid
    */
   public static BloomValue ofHeader(ByteBuffer in, Quota quota) throws IOException {
     check(in.order(ByteOrder.LITTLE_ENDIAN).remaining() >= HEADER_BYTES, "length");

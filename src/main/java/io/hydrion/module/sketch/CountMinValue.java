@@ -14,7 +14,7 @@ import java.util.Map;
 public final class CountMinValue extends Sketch {
   public static final ObjectType TYPE = new ObjectType("CMSk-TYPE", 0, CountMinValue::load);
 
-  /** Counters stop here. */
+  /** The value at which counters saturate. */
   public static final long COUNT_MAX = 0xffff_ffffL;
 
   private final long width;
@@ -37,12 +37,15 @@ public final class CountMinValue extends Sketch {
     return product(product(width, depth), Integer.BYTES);
   }
 
-  /** The work for an item of this length, which each of some rows hashes anew. */
+  /**
+   * Returns the work steps needed to hash an item of this length once for each of {@code depth}
+   * rows.
+   */
   public static long steps(long depth, int length) {
     return product(depth, 2L + length / 8);
   }
 
-  /** The index of an item's cell in a row, counted over all rows. */
+  /** Returns the index of an item's counter for one row, within the flat array of all rows. */
   static long cell(long row, long width, byte[] a, int off, int len) {
     return row * width + Integer.toUnsignedLong(MurmurHash2.hash32(a, off, len, (int) row)) % width;
   }
@@ -70,9 +73,11 @@ public final class CountMinValue extends Sketch {
   }
 
   /**
-   * Becomes the weighted sum of sketches of the same shape, among which it may be.
+   * Replaces this sketch with the weighted sum of sketches of the same dimensions, which may
+   * include this one.
    *
-   * @throws ArithmeticException when a count would be negative or too large; nothing has changed
+   * @throws ArithmeticException if a count would be negative or too large; the sketch is then
+   *     unchanged
    */
   public void setToSum(Map<CountMinValue, Long> weighted) {
     CountMinValue[] sources = weighted.keySet().toArray(CountMinValue[]::new);

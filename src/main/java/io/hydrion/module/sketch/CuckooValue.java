@@ -13,12 +13,15 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.LongStream;
 
-/** A multiset in {@link CuckooTable}s with fingerprints of one byte. It uses no randomness. */
+/**
+ * A scalable cuckoo filter: a multiset stored in {@link CuckooTable}s with one-byte fingerprints.
+ * It is deterministic.
+ */
 public final class CuckooValue extends ScalableFilter {
   /*
-   * The tables' numbers of buckets are ascending powers of two. So a fingerprint can move to an
-   * older table without its item, and a removal that begins with the newest table leaves a match for
-   * every item that looks alike.
+   * The bucket counts of the tables are ascending powers of two. A fingerprint can therefore move
+   * to an older table without rehashing its item. Also, a removal that searches the newest table
+   * first never causes a false negative for a colliding item.
    */
   public static final ObjectType TYPE = new ObjectType("MBbloomCF", 4, CuckooValue::load);
 
@@ -29,7 +32,10 @@ public final class CuckooValue extends ScalableFilter {
   private static final int TABLES_MAX = 65_535;
   private static final int HEADER_BYTES = 38;
 
-  /** How many slots a compaction may search for space, besides one for each slot of the filter. */
+  /**
+   * The base number of slots that compacting a cuckoo filter may probe for free space. Each slot of
+   * the filter adds one to the limit.
+   */
   private static final long COMPACTION_STEPS = 1 << 27;
 
   private final class Table extends CuckooTable {
@@ -98,10 +104,10 @@ public final class CuckooValue extends ScalableFilter {
   }
 
   /**
-   * Creates an empty one.
+   * Creates an empty cuckoo filter.
    *
    * @param expansion the ratio of the sizes of successive tables, which is rounded up to a power of
-   *     two; 0: it does not grow
+   *     two; 0 disables growth
    */
   public static CuckooValue create(
       long capacity, int bucketSize, int kicksMax, int expansion, Quota quota) {
@@ -123,7 +129,7 @@ public final class CuckooValue extends ScalableFilter {
     addPart(slots);
   }
 
-  /** Hashes an item, and pays for looking at its buckets. */
+  /** Hashes an item, and charges the quota for probing its buckets. */
   private long hash(byte[] a, int off, int len, Quota quota) {
     quota.spend(2L * bucketSize * tables.size());
     return MurmurHash2.hash64(ByteBuffer.wrap(a), off, len, 0);
@@ -144,7 +150,10 @@ public final class CuckooValue extends ScalableFilter {
     return false;
   }
 
-  /** How often an item is there, or more. */
+  /**
+   * Returns how many times an item is in the filter. Fingerprint collisions may make this an
+   * overestimate.
+   */
   public long count(byte[] a, int off, int len, Quota quota) {
     long hash = hash(a, off, len, quota);
     int fingerprint = fingerprint(hash);
@@ -157,10 +166,13 @@ public final class CuckooValue extends ScalableFilter {
     return count;
   }
 
-  /** Adds an item, also if it seems to be there. Nothing has changed if this throws. */
+  /**
+   * Adds an item, even if the filter already reports it as present. The filter is unchanged if this
+   * throws.
+   */
   public Addition add(byte[] a, int off, int len, Quota quota) {
     long hash = hash(a, off, len, quota);
-    while (!place(hash, quota)) { // it fits into a new table
+    while (!place(hash, quota)) { // the item always fits into a new table
       if (expansion == 0 || tables.size() == TABLES_MAX) {
         return Addition.FULL;
       }
@@ -181,7 +193,10 @@ public final class CuckooValue extends ScalableFilter {
     return kicks > 0;
   }
 
-  /** Removes an item once, or another that looks like it; false if there is none. */
+  /**
+   * Removes one occurrence of an item's fingerprint, which may belong to a colliding item. Returns
+   * false if none is found.
+   */
   public boolean remove(byte[] a, int off, int len, Quota quota) {
     long hash = hash(a, off, len, quota);
     for (Table table : tables.reversed()) {
@@ -199,7 +214,7 @@ public final class CuckooValue extends ScalableFilter {
   /**
    * Moves fingerprints to free slots of older tables, and drops the newest ones if they get empty.
    *
-   * @param isThorough whether to go on after a table that has to stay
+   * @param isThorough whether to continue after reaching a table that cannot be emptied
    */
   public void compact(boolean isThorough) {
     deletions = 0;
@@ -267,7 +282,7 @@ public final class CuckooValue extends ScalableFilter {
     return copy;
   }
 
-  // ---- formats
+  // ---- serialization
 
   @Override
   public void save(ModuleOutput out) throws IOException {
@@ -283,7 +298,7 @@ public final class CuckooValue extends ScalableFilter {
     }
   }
 
-  /** A filter without tables, for the numbers of a payload. */
+  /** Validates deserialized parameters, and creates a cuckoo filter that has no tables yet. */
   private static CuckooValue validated(
       long tables,
       long buckets,
@@ -336,9 +351,9 @@ public final class CuckooValue extends ScalableFilter {
   }
 
   /**
-   * A filter without fingerprints for a {@link #header}.
+   * Creates a cuckoo filter with zeroed tables from a SCANDUMP {@link #header}.
    *
-   * @throws IOException when that is invalid
+   * @throws IOException if the header is invalid
    */
   public static CuckooValue ofHeader(ByteBuffer in, Quota quota) throws IOException {
     check(in.order(ByteOrder.LITTLE_ENDIAN).remaining() == HEADER_BYTES, "length");

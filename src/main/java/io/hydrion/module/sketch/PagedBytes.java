@@ -8,33 +8,48 @@ import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 
-/** A fixed number of bytes in small pages: it may exceed 2 GB, and needs no memory in one piece. */
+/**
+ * A fixed-length byte array stored in small pages, so that it can exceed 2 GB and needs no large
+ * contiguous allocation.
+ */
 final class PagedBytes {
-  /** More than any heap holds, and so little that sums of such lengths do not overflow. */
+  /**
+   * The maximum length in bytes: larger than any heap, but small enough that sums of lengths cannot
+   * overflow.
+   */
   static final long LENGTH_MAX = 1L << 44;
 
   private static final int PAGE_BITS = 14;
   private static final int PAGE = 1 << PAGE_BITS;
 
-  /** Its own objects, and one that describes it. */
+  /**
+   * The fixed heap overhead in bytes: this array's own objects, plus one object of its owner that
+   * describes it.
+   */
   private static final int OVERHEAD = 128;
 
   private final byte[][] pages;
   private final long length;
 
-  /** Zeroes, for which there is space. */
+  /** Creates a zero-filled array. The caller has checked that there is enough memory. */
   PagedBytes(long length) {
     this.length = length;
     pages = new byte[page(length + PAGE - 1)][];
     Arrays.setAll(pages, i -> new byte[(int) Math.min(PAGE, length - (long) i * PAGE)]);
   }
 
-  /** Zeroes, as a further part of a value of {@code valueBytes}. */
+  /**
+   * Allocates a zero-filled array, subject to the quota, for a value that already uses {@code
+   * valueBytes}.
+   */
   static PagedBytes allocate(long length, long valueBytes, Quota quota) {
     return quota.allocate(valueBytes, heapBytes(length), () -> new PagedBytes(length));
   }
 
-  /** Reads a string that must have this length; nothing is allocated for another. */
+  /**
+   * Loads a saved string that must have the given length. A different length fails before anything
+   * is allocated.
+   */
   static PagedBytes load(ModuleInput in, long length, long valueBytes, Quota quota)
       throws IOException {
     PagedBytes[] loaded = new PagedBytes[1];
@@ -74,7 +89,10 @@ final class PagedBytes {
         });
   }
 
-  /** With their headers, only 63 pages fit into a region of the heap that has the size of 64. */
+  /**
+   * Estimates the heap size of a paged array. It adds 1/63 because, with their headers, only 63
+   * pages fit into a heap region the size of 64.
+   */
   static long heapBytes(long length) {
     return OVERHEAD + length + length / 63;
   }
@@ -95,7 +113,7 @@ final class PagedBytes {
     return (int) at & PAGE - 1;
   }
 
-  /** An unsigned byte. */
+  /** Returns the byte at an offset, as an unsigned value. */
   int get(long at) {
     return pages[page(at)][offset(at)] & 0xff;
   }
@@ -104,7 +122,10 @@ final class PagedBytes {
     pages[page(at)][offset(at)] = (byte) value;
   }
 
-  /** Sees the bytes as an array of unsigned little-endian numbers of 32 bits. */
+  /**
+   * Returns element {@code index}, treating the bytes as an array of unsigned 32-bit little-endian
+   * integers.
+   */
   long word(long index) {
     long at = index * Integer.BYTES;
     return Integer.toUnsignedLong(Bytes.getInt(pages[page(at)], offset(at)));
@@ -115,7 +136,7 @@ final class PagedBytes {
     Bytes.putInt(pages[page(at)], offset(at), (int) value);
   }
 
-  /** Overwrites bytes with the rest of a buffer. */
+  /** Copies a buffer's remaining bytes into this array, starting at offset {@code from}. */
   void put(long from, ByteBuffer source) {
     for (long at = from; source.hasRemaining(); at += PAGE - offset(at)) {
       source.get(pages[page(at)], offset(at), Math.min(source.remaining(), PAGE - offset(at)));

@@ -5,18 +5,20 @@ import io.hydrion.memory.NoMemoryException;
 import java.util.function.Supplier;
 
 /**
- * The memory and the work that one command may use. A few bytes of a command can ask for any amount
- * of either. A step of work is about one access to memory.
+ * Limits the memory and work of one sketch command, since even a short command can request
+ * arbitrary amounts of both. One step of work is about one memory access.
  */
 public final class Quota {
   /** Decides whether a value may grow. */
   @FunctionalInterface
   public interface MemoryLimit {
-    /** Throws unless a value that takes some bytes may take more. */
+    /** Throws unless a value that currently uses {@code bytes} may grow by {@code more} bytes. */
     void require(long bytes, long more);
   }
 
-  /** The command has used up its steps; the operation that throws this has changed nothing. */
+  /**
+   * Thrown when a command exceeds its work limit. The operation that throws it has changed nothing.
+   */
   public static final class ExceededException extends RuntimeException {
     private static final long serialVersionUID = 1;
 
@@ -33,7 +35,7 @@ public final class Quota {
     stepsLeft = steps;
   }
 
-  /** Any work, for a value of up to this many bytes. */
+  /** Creates a quota with unlimited work that limits a value's size to {@code bytesMax}. */
   public static Quota ofBytes(long bytesMax) {
     return new Quota(
         Long.MAX_VALUE,
@@ -44,40 +46,44 @@ public final class Quota {
         });
   }
 
-  /** Throws {@link ExceededException} unless this many steps are left. */
+  /** Throws {@link ExceededException} unless the quota has at least this many work steps left. */
   void requireSteps(long steps) {
     if (steps > stepsLeft) {
       throw new ExceededException();
     }
   }
 
-  /** Counts steps that have been taken. */
+  /** Charges work that has already been done, without checking the limit. */
   void charge(long steps) {
     stepsLeft -= steps;
   }
 
-  /** Counts steps that are about to be taken, or throws {@link ExceededException}. */
+  /**
+   * Charges work that is about to be done, or throws {@link ExceededException} if it would exceed
+   * the limit.
+   */
   public void spend(long steps) {
     requireSteps(steps);
     charge(steps);
   }
 
-  /** Throws unless a value that takes some bytes may take more. */
+  /** Throws unless a value that currently uses {@code bytes} may grow by {@code more} bytes. */
   void requireBytes(long bytes, long more) {
     memoryLimit.require(bytes, more);
   }
 
   /**
-   * Allocates more bytes for a value that takes some already.
+   * Runs an allocation of {@code more} bytes for a value that already uses {@code bytes}.
    *
-   * @throws NoMemoryException when there is no memory
+   * @throws NoMemoryException if there is not enough memory
    */
   <T> T allocate(long bytes, long more, Supplier<T> allocation) {
     if (more > Heap.capacity()) {
       throw new NoMemoryException("the value would not fit into the heap");
     }
     requireBytes(bytes, more);
-    // A value may consist of many short arrays.
+    // Use the value's total size to decide whether to check the heap, because a large value may
+    // consist of many small arrays.
     T made =
         bytes + more > Heap.UNCHECKED_MAX && !Heap.fits(more, more)
             ? null

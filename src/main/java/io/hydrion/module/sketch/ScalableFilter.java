@@ -6,8 +6,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A set that may err only by saying yes, and that grows by adding sub-filters. It can be copied in
- * chunks: a header, and then ranges of the sub-filters' joined bytes.
+ * A probabilistic set with false positives but no false negatives, which grows by adding
+ * sub-filters. It can be copied in chunks: a header, followed by ranges of the sub-filters'
+ * concatenated bytes.
  */
 public abstract class ScalableFilter extends Sketch {
   private static final int CHUNK_MAX = 256 * 1024;
@@ -24,13 +25,15 @@ public abstract class ScalableFilter extends Sketch {
 
   ScalableFilter() {}
 
-  /** False only if the item is not there. */
+  /**
+   * Returns whether the filter may contain an item. False means that the item is definitely absent.
+   */
   public abstract boolean mayContain(byte[] a, int off, int len, Quota quota);
 
   /** The parameters and counts, as the first chunk of SCANDUMP. */
   public abstract byte[] header();
 
-  /** How many items it holds. */
+  /** Returns the number of items in the filter. */
   public abstract long size();
 
   final void addPart(PagedBytes part) {
@@ -56,7 +59,10 @@ public abstract class ScalableFilter extends Sketch {
     return bytes;
   }
 
-  /** Some bytes of one sub-filter; none if there are none at this position. */
+  /**
+   * Returns the SCANDUMP chunk at a byte position, or an empty array if the position is out of
+   * range. A chunk never spans sub-filters.
+   */
   public final byte[] chunk(long position) {
     long at = position;
     for (PagedBytes part : parts) {
@@ -68,7 +74,10 @@ public abstract class ScalableFilter extends Sketch {
     return Bytes.EMPTY;
   }
 
-  /** Overwrites bytes; false unless they lie within one sub-filter. */
+  /**
+   * Writes a LOADCHUNK chunk at a byte position. Returns false if the chunk does not lie within a
+   * single sub-filter.
+   */
   public final boolean putChunk(long position, ByteBuffer chunk) {
     long at = position;
     for (PagedBytes part : parts) {

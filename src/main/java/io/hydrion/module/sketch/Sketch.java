@@ -5,14 +5,14 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
-/** What the probabilistic values have in common. They change in place. */
+/** The base class of the probabilistic data types. They are mutated in place. */
 public abstract class Sketch implements ObjectValue {
-  /** About what a value takes besides its arrays. */
+  /** The estimated heap size of a sketch in bytes, excluding its arrays. */
   static final int OVERHEAD = 112;
 
   Sketch() {}
 
-  /** A deep copy, for which there is space. */
+  /** Returns a deep copy. The caller has checked that there is enough memory. */
   abstract Sketch duplicate();
 
   @Override
@@ -30,20 +30,23 @@ public abstract class Sketch implements ObjectValue {
     return bytes();
   }
 
-  /** Checks something about a payload. */
+  /**
+   * Validates serialized data, throwing an IOException that names {@code what} if the condition is
+   * false.
+   */
   static void check(boolean holds, String what) throws IOException {
     if (!holds) {
       throw new IOException("wrong " + what);
     }
   }
 
-  /** Checks that a number of a payload lies within inclusive bounds. */
+  /** Checks that a deserialized number lies within inclusive bounds. */
   static int within(long number, int min, int max, String what) throws IOException {
     check(number >= min && number <= max, what);
     return (int) number;
   }
 
-  /** The product of two sizes; {@link PagedBytes#LENGTH_MAX} if that is less. */
+  /** Multiplies two sizes, saturating at {@link PagedBytes#LENGTH_MAX}. */
   static long product(long a, long b) {
     return a > PagedBytes.LENGTH_MAX / b ? PagedBytes.LENGTH_MAX : a * b;
   }

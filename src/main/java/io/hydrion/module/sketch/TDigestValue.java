@@ -17,15 +17,16 @@ import java.util.List;
  */
 public final class TDigestValue extends Sketch {
   /*
-   * Redis's format has no place for values that wait to be merged, and when a merge happens decides
-   * its result. So every change ends with one, and neither a read nor a snapshot can make copies
-   * differ. Values only wait while the digest is so light that a merge would just sort them.
+   * Redis's file format cannot store unmerged values, and the result of a merge depends on when it
+   * happens. Every change therefore ends with a merge, so that reads and snapshots cannot make
+   * replicas diverge. Values stay unmerged only while the digest is so small that a merge would
+   * merely sort them.
    */
   public static final ObjectType TYPE = new ObjectType("TDIS-TYPE", 0, TDigestValue::load);
 
   public static final int COMPRESSION_MAX = 100_000_000;
 
-  /** Up to here, doubles count exactly. */
+  /** The maximum total weight of a t-digest. Up to this value, doubles represent counts exactly. */
   private static final long WEIGHT_MAX = 1L << 53;
 
   private static final int CENTROID_BYTES = 2 * Double.BYTES;
@@ -39,7 +40,7 @@ public final class TDigestValue extends Sketch {
   private double min = Double.MAX_VALUE;
   private double max = -Double.MAX_VALUE;
 
-  /** How many centroids at the front are in order. */
+  /** The number of leading centroids that are already sorted. */
   private int merged;
 
   private long merges;
@@ -49,16 +50,16 @@ public final class TDigestValue extends Sketch {
   }
 
   /**
-   * Adds finite values, and reorders their array. Nothing has changed if this throws.
+   * Adds finite values, reordering the given array. The digest is unchanged if this throws.
    *
-   * @throws ArithmeticException when there would be more than 2^53
+   * @throws ArithmeticException if the digest would hold more than 2^53 values
    */
   public void add(double[] values, Quota quota) {
     requireWeight(values.length);
     reserve(Math.min((long) size + values.length, Math.max(size + 1, capacity())), quota);
     for (int from = 0; from < values.length; ) {
       int to = from + Math.clamp(capacity() - 1L - size, 1, values.length - from);
-      DoubleArrays.radixSort(values, from, to); // no input makes it quadratic
+      DoubleArrays.radixSort(values, from, to); // radix sort has no quadratic worst case
       for (; from < to; from++) {
         append(values[from], 1);
       }
@@ -66,7 +67,11 @@ public final class TDigestValue extends Sketch {
     }
   }
 
-  /** Adds the values of another digest; otherwise as above. */
+  /**
+   * Adds the values of another digest. This digest is unchanged if the method throws.
+   *
+   * @throws ArithmeticException if the digest would hold more than 2^53 values
+   */
   public void add(TDigestValue other, Quota quota) {
     requireWeight(other.weight);
     quota.spend(STEPS_PER_CENTROID * ((long) size + other.size));
@@ -111,10 +116,13 @@ public final class TDigestValue extends Sketch {
     max = Math.max(max, mean);
   }
 
-  /** Joins neighbours as long as their weight times a scale is at most q(1 - q) at both ends. */
+  /**
+   * Compresses the t-digest. Adjacent centroids are merged while their combined weight, times a
+   * scale factor, is at most q(1 - q) for the quantile q at each of their two ends.
+   */
   private void settle() {
     double scale = compression / (2 * Math.PI * weight * StrictMath.log((double) weight));
-    if (merged == size || 2 * scale > 0.25) { // not even two values at the median would be joined
+    if (merged == size || 2 * scale > 0.25) { // too few values for any centroids to merge
       return;
     }
     sort();
@@ -144,7 +152,10 @@ public final class TDigestValue extends Sketch {
     return q * (1 - q);
   }
 
-  /** The sort is stable, so it does not matter how often it happens on the way. */
+  /**
+   * Sorts the centroids by mean. The sort is stable, so intermediate sorts do not affect the final
+   * order.
+   */
   private void sort() {
     if (merged < size) {
       mergeSort(
@@ -160,7 +171,10 @@ public final class TDigestValue extends Sketch {
     }
   }
 
-  /** The weighted average of two ascending values, also of ones near the limits of doubles. */
+  /**
+   * Returns the weighted average of {@code low} and {@code high}, avoiding overflow near the limits
+   * of double.
+   */
   private static double average(double low, double lowWeight, double high, double highWeight) {
     double sum = lowWeight + highWeight;
     double average = (low * lowWeight + high * highWeight) / sum;
@@ -173,8 +187,9 @@ public final class TDigestValue extends Sketch {
   // ---- estimates; all are NaN for an empty digest
 
   /*
-   * Values are interpolated between the centroids' middles. A single value is known exactly, so it
-   * covers its whole rank. The first and the last centroid are never joined with another.
+   * Estimates are interpolated between the midpoints of centroids. A centroid with a single value
+   * is exact, so no interpolation happens within its rank. The first and last centroids are never
+   * merged with others.
    */
 
   /** How much of a centroid's weight lies on each side of its mean. */
@@ -203,7 +218,7 @@ public final class TDigestValue extends Sketch {
     return max;
   }
 
-  /** The fraction of values below this one, with half of those that equal it. */
+  /** Estimates the fraction of values below {@code value}, counting equal values as half. */
   public double cdf(double value) {
     sort();
     int next = 0;
@@ -248,13 +263,13 @@ public final class TDigestValue extends Sketch {
     return size == 0 ? Double.NaN : max;
   }
 
-  // ---- figures
+  // ---- statistics
 
   public int compression() {
     return compression;
   }
 
-  /** The most centroids that it has at a time. */
+  /** Returns the maximum number of centroids that the digest can hold. */
   public int capacity() {
     return 6 * compression + 10;
   }
@@ -304,7 +319,7 @@ public final class TDigestValue extends Sketch {
     return copy;
   }
 
-  // ---- format
+  // ---- serialization
 
   @Override
   public void save(ModuleOutput out) throws IOException {
@@ -323,10 +338,10 @@ public final class TDigestValue extends Sketch {
     out.real(max);
     out.signed(capacity());
     out.signed(size);
-    out.signed(0); // centroids that wait
+    out.signed(0); // the number of unmerged centroids
     out.signed(withHistory ? merges : 0);
     out.real((double) weight);
-    out.real(0); // their weight
+    out.real(0); // the weight of the unmerged centroids
     for (double[] column : List.of(means, weights)) {
       for (int i = 0; i < size; i++) {
         out.real(column[i]);
@@ -346,7 +361,7 @@ public final class TDigestValue extends Sketch {
     digest.merges = in.signed();
     double weight = in.real() + in.real();
     for (int i = 0; i < digest.size; i++) {
-      digest.reserve(i + 1L, quota); // as they arrive: their number may be false
+      digest.reserve(i + 1L, quota); // grow gradually: the saved count may be corrupt
       digest.means[i] = in.real();
     }
     for (int i = 0; i < digest.size; i++) {
@@ -356,7 +371,7 @@ public final class TDigestValue extends Sketch {
       digest.weight += (long) each;
     }
     digest.merged = digest.size;
-    if (waiting == 1) { // of a single value, Redis saves only the minimum and the maximum
+    if (waiting == 1) { // for a one-value digest, Redis saves only the minimum and maximum
       digest.add(new double[] {digest.min}, quota);
     }
     check(weight == digest.weight, "total weight");

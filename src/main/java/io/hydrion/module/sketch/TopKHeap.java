@@ -11,11 +11,12 @@ import java.util.Arrays;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** The k items of a {@link TopKValue}, as a binary heap with the least count at place 0. */
+/** The top k items of a {@link TopKValue}, in a binary min-heap ordered by count. */
 final class TopKHeap {
   /*
-   * The places are kept as Redis saves them: six words each, of which two are a pointer and one is
-   * padding. Redis ignores these, so the padding of place 0 can carry a counter of ours.
+   * Heap entries use the layout that Redis saves: six 32-bit words each, of which two are a pointer
+   * and one is padding. Redis ignores those three on load, so the padding of entry 0 stores our
+   * random seed counter.
    */
   private static final int WORDS = 6;
   private static final int FINGERPRINT = 0;
@@ -27,7 +28,7 @@ final class TopKHeap {
 
   private final PagedBytes places;
 
-  /** Null at a place that is not used yet. */
+  /** The item at each heap position, or null if the position is unused. */
   private final byte[] @Nullable [] items;
 
   private long itemBytes;
@@ -45,7 +46,7 @@ final class TopKHeap {
     return k * WORDS * Integer.BYTES;
   }
 
-  /** The memory of an empty heap. */
+  /** Returns the memory in bytes of an empty top-k heap. */
   static long bytes(long k) {
     return PagedBytes.heapBytes(length(k)) + k * Long.BYTES;
   }
@@ -58,7 +59,9 @@ final class TopKHeap {
     return items.length;
   }
 
-  /** Counts a number that is saved with the heap. */
+  /**
+   * Increments and returns the counter that seeds random decay. The counter is saved with the heap.
+   */
   long tick() {
     places.setWord(PADDING, places.word(PADDING) + 1);
     return places.word(PADDING);
@@ -76,7 +79,7 @@ final class TopKHeap {
     return places.word((long) place * WORDS + FINGERPRINT);
   }
 
-  /** The place of an item; -1: none. */
+  /** Returns an item's position in the heap, or -1 if it is absent. */
   int find(long fingerprint, byte[] a, int off, int len, Quota quota) {
     quota.charge(k() / 4);
     for (int place = k() - 1; place >= 0; place--) {
@@ -90,13 +93,17 @@ final class TopKHeap {
     return -1;
   }
 
-  /** Overwrites a place, and lets the item sink. As in Redis, one whose count has fallen stays. */
+  /**
+   * Replaces a heap entry and sifts it down. As in Redis, an item whose count has decreased is not
+   * sifted up.
+   */
   void replace(int from, long fingerprint, byte @Nullable [] item, long count) {
     int place = from;
     while (place < k() / 2) {
       int child = 2 * place + 1;
       child += child + 1 < k() && count(child + 1) < count(child) ? 1 : 0;
-      // It passes an equal count only in its first step: that decides ties as Redis does.
+      // To break ties as Redis does, the item moves past an equal count only in the first sift-down
+      // step.
       if (count(child) > count || (count(child) == count && place != from)) {
         break;
       }
@@ -105,7 +112,7 @@ final class TopKHeap {
     set(place, fingerprint, item, count);
   }
 
-  /** Returns the place that has become free. */
+  /** Moves a heap entry, and returns the position that it vacated. */
   private int move(int from, int to) {
     set(to, fingerprint(from), items[from], count(from));
     return from;
@@ -123,7 +130,7 @@ final class TopKHeap {
     return item == null ? 0 : (long) ITEM_OVERHEAD + item.length;
   }
 
-  /** The places of the items that have a count, from the highest count down. */
+  /** Returns the heap positions of the items with a non-zero count, highest count first. */
   int[] ranking() {
     return Copies.make(
         3L * Integer.BYTES * k(),

@@ -12,9 +12,9 @@ import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The most frequent items of a stream (Gong et al., "HeavyKeeper", USENIX ATC 2018). An item has a
- * bucket in each row, with a fingerprint and a count. Each occurrence of another item lowers that
- * count with probability decay^count, and takes the bucket once it is 0.
+ * A Top-K sketch, which tracks the most frequent items (Gong et al., "HeavyKeeper", USENIX ATC
+ * 2018). An item has a bucket in each row, with a fingerprint and a count. Each occurrence of
+ * another item lowers that count with probability decay^count, and takes the bucket once it is 0.
  *
  * <p>The random numbers are seeded by the item and by a counter that is saved with the value.
  */
@@ -26,14 +26,17 @@ public final class TopKValue extends Sketch {
   private static final int FINGERPRINT_SEED = 1919;
   private static final int STEPS_PER_DECAY = 16;
 
-  /** A longer item is copied before anything changes, since that may fail. */
+  /**
+   * Items longer than this are copied before the sketch is modified, because the allocation may
+   * fail.
+   */
   private static final int SHORT_ITEM_MAX = 1024;
 
   private final long width;
   private final long depth;
   private final double decay;
 
-  /** Two words each: fingerprint and count. */
+  /** The sketch's buckets, each with a 32-bit fingerprint and a 32-bit count. */
   private final PagedBytes buckets;
 
   private final TopKHeap heap;
@@ -47,7 +50,7 @@ public final class TopKValue extends Sketch {
   }
 
   /**
-   * Creates an empty one.
+   * Creates an empty Top-K sketch.
    *
    * @param decay above 0, at most 1
    */
@@ -63,16 +66,16 @@ public final class TopKValue extends Sketch {
     return product(product(width, depth), 2 * Integer.BYTES);
   }
 
-  /** Hashes an item, and pays for looking at its buckets. */
+  /** Hashes an item, and charges the quota for probing its buckets. */
   private long fingerprint(byte[] a, int off, int len, Quota quota) {
     quota.spend(CountMinValue.steps(depth, len));
     return Integer.toUnsignedLong(MurmurHash2.hash32(a, off, len, FINGERPRINT_SEED));
   }
 
   /**
-   * Counts occurrences of an item. Nothing has changed if this throws.
+   * Adds occurrences of an item. The sketch is unchanged if this throws.
    *
-   * @return the item that it has pushed out of the top k; null: none
+   * @return the item expelled from the top k, or null if there is none
    */
   public byte @Nullable [] add(byte[] a, int off, int len, int occurrences, Quota quota) {
     long fingerprint = fingerprint(a, off, len, quota);
@@ -100,7 +103,10 @@ public final class TopKValue extends Sketch {
     return expelled;
   }
 
-  /** Returns the item's count in the bucket; 0 if another item keeps it. */
+  /**
+   * Adds an item's occurrences to one bucket. Returns the item's new count there, or 0 if another
+   * item still owns the bucket.
+   */
   private long addToBucket(long at, long fingerprint, int occurrences, long seed, Quota quota) {
     long count = buckets.word(at + 1);
     long left = occurrences;
@@ -113,14 +119,17 @@ public final class TopKValue extends Sketch {
           return 0;
         }
       }
-      left++; // the occurrence that empties the bucket is the first in it
+      left++; // the occurrence that takes over the bucket also counts for the new item
     }
     buckets.setWord(at, fingerprint);
     buckets.setWord(at + 1, Math.min(count + left, CountMinValue.COUNT_MAX));
     return buckets.word(at + 1);
   }
 
-  /** Logs rely on this function, which is the one of SplitMix64, so no library may change it. */
+  /**
+   * Returns the next SplitMix64 value. It is implemented here rather than taken from a library,
+   * because AOF replay depends on the exact sequence.
+   */
   private static long nextRandom(long last) {
     long z = last + 0x9e3779b97f4a7c15L;
     z = (z ^ z >>> 30) * 0xbf58476d1ce4e5b9L;
@@ -128,7 +137,7 @@ public final class TopKValue extends Sketch {
     return z ^ z >>> 31;
   }
 
-  /** A power by squaring, which has the same result on every machine. */
+  /** Computes decay^count by repeated squaring, which gives the same result on every machine. */
   private double chanceOfDecay(long count) {
     double chance = 1;
     double square = decay;
@@ -138,7 +147,10 @@ public final class TopKValue extends Sketch {
     return chance;
   }
 
-  /** How many of some trials fail before the first success: a geometric distribution. */
+  /**
+   * Samples the number of failures before the first success from a geometric distribution, capped
+   * at {@code trials}.
+   */
   private static long failures(double chance, long random, long trials) {
     double uniform = (random >>> 11) * 0x1p-53;
     if (uniform < chance) {
@@ -155,8 +167,8 @@ public final class TopKValue extends Sketch {
   }
 
   /**
-   * An item's count in the buckets, which is seldom above the true one. As in Redis, it is 0 for a
-   * top item that has decayed below the least of them.
+   * Estimates an item's count from the buckets, rarely overestimating. As in Redis, returns 0 for a
+   * top-k item whose count has decayed below the smallest count in the heap.
    */
   public long estimate(byte[] a, int off, int len, Quota quota) {
     long fingerprint = fingerprint(a, off, len, quota);
@@ -169,7 +181,7 @@ public final class TopKValue extends Sketch {
     return hasDecayed ? 0 : most;
   }
 
-  /** Tells how many top items there are, and then each with its count, from the highest down. */
+  /** Reports the number of top items, and then each item with its count, highest first. */
   public void list(LongConsumer size, ObjLongConsumer<byte[]> items) {
     int[] ranking = heap.ranking();
     size.accept(ranking.length);

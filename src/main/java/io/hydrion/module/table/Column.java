@@ -23,7 +23,10 @@ public record Column(
     int added,
     @Nullable Object initial,
     List<Retyped> retyped) {
-  /** A column that any row group can read: the numbers of its rows. Its name is not UTF-8. */
+  /**
+   * A virtual column that yields the row numbers of any row group. Its name cannot be encoded in
+   * UTF-8, so it cannot clash with a real column.
+   */
   public static final Column ROW_NUMBER =
       new Column(-1, "" + Character.MAX_HIGH_SURROGATE, Type.I64, false, false, 1, null, List.of());
 
@@ -52,7 +55,7 @@ public record Column(
     return 31 * id + name.hashCode();
   }
 
-  /** The type it had in a version. */
+  /** Returns the type that this column had in the given schema version. */
   public Type typeIn(int version) {
     for (Retyped before : retyped) {
       if (version < before.until) {

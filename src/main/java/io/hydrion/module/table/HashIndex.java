@@ -56,7 +56,7 @@ final class HashIndex {
     }
 
     private void grow() {
-      Heap.require(2L * ENTRY_BYTES * rows.length); // equal values share one part
+      Heap.require(2L * ENTRY_BYTES * rows.length); // equal values can make one partition huge
       rows = Arrays.copyOf(rows, 2 * rows.length);
       hashes = Arrays.copyOf(hashes, rows.length);
       next = new int[rows.length];
@@ -75,9 +75,12 @@ final class HashIndex {
     }
   }
 
-  /** Adds some rows of a vector, whose numbers begin with {@code firstRow}. */
+  /**
+   * Indexes a range of a column vector's values, assigning consecutive row numbers from {@code
+   * firstRow}.
+   */
   void add(Vector values, int from, int n, long firstRow) {
-    Int2LongMap ofLongStrings = null; // a dictionary or a default repeats them at no cost
+    Int2LongMap ofLongStrings = null; // caches hashes of long strings that many rows share
     for (int i = from; i < from + n; i++) {
       if (!values.isNull(i)) {
         long hash;

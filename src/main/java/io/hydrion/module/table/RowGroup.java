@@ -33,14 +33,15 @@ public record RowGroup(
     long[] deleted,
     int live) {
   /**
-   * 30 batches. An array of this many longs is just under half of a 1 MiB heap region, the size at
-   * which the collector starts to give it whole regions.
+   * The maximum number of rows in a row group: 30 batches. An array of this many longs is just
+   * under half of a 1 MiB heap region, the size at which the garbage collector treats an object as
+   * humongous.
    */
   public static final int ROWS = 30 * Scratch.ROWS;
 
   static final long[] NONE_DELETED = {};
 
-  /** The values of a column of the current schema in a batch of rows. */
+  /** Reads a batch of a column's values, converted to the current schema. */
   public Vector read(Column column, int from, int n, Scratch scratch) {
     int at = find(column);
     if (at < 0) {
@@ -66,7 +67,10 @@ public record RowGroup(
     return convert(column, column.added(), one.gather(first, n, false, scratch), scratch);
   }
 
-  /** A vector of one value, which is not copied: a default may be long. */
+  /**
+   * Creates a one-element vector. A string is not copied, because a column's default value may be
+   * long.
+   */
   private static Vector single(Type type, @Nullable Object value) {
     if (value instanceof byte[] string) {
       return Vector.ofStrings(type, 1, StringPool.of(string), null, null);
@@ -144,7 +148,7 @@ public record RowGroup(
     return new RowGroup(firstRow, size, version, columns, segments, marks, n);
   }
 
-  /** The same group with more rows deleted. */
+  /** Returns a copy of this row group with the given rows also marked as deleted. */
   RowGroup delete(int[] rows, int n) {
     long[] marks = deleted.length == 0 ? new long[(size + 63) / 64] : deleted.clone();
     int left = live;
@@ -160,7 +164,7 @@ public record RowGroup(
     return new RowGroup(row, size, version, columns, segments, deleted, live);
   }
 
-  /** The same rows, with any unencoded columns encoded. */
+  /** Returns a copy of this row group in which all columns are encoded. */
   public RowGroup encoded(Schema schema) {
     List<Integer> dictionaries =
         schema.columns().stream().filter(Column::hasDictionary).map(Column::id).toList();
@@ -171,7 +175,7 @@ public record RowGroup(
     return new RowGroup(firstRow, size, version, columns, encoded, deleted, live);
   }
 
-  /** The same group with another deletion bitmap, which leaves this many rows. */
+  /** Returns a copy of this row group with a different deletion bitmap and live row count. */
   public RowGroup withDeleted(long[] marks, int left) {
     return new RowGroup(firstRow, size, version, columns, segments, marks, left);
   }

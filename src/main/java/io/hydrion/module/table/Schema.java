@@ -48,7 +48,7 @@ public record Schema(int version, int nextId, List<Column> columns) {
   public static final class Builder {
     private final List<Column> columns = new ArrayList<>();
 
-    /** A column that may hold NULLs. */
+    /** Adds a column that may hold NULLs. */
     public Builder nullable(String name, Type type) {
       return add(name, type, true);
     }
@@ -144,7 +144,10 @@ public record Schema(int version, int nextId, List<Column> columns) {
             before));
   }
 
-  /** Fails if this schema cannot be derived from the earlier one by the changes above. */
+  /**
+   * Fails if this schema cannot be derived from the earlier one by adding, dropping, renaming or
+   * retyping columns.
+   */
   void checkFollows(Schema before) {
     boolean follows = version > before.version && nextId >= before.nextId;
     for (Column column : columns) {

@@ -21,9 +21,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The contents of a table after one of a series of changes. Rows, including deleted ones, are
- * numbered from 0 in insertion order, so replaying the same changes yields the same numbers.
- * Immutable to readers.
+ * One version of a table's contents. Each change produces a new version. Rows, including deleted
+ * ones, are numbered from 0 in insertion order, so replaying the same changes yields the same
+ * numbers. Immutable to readers.
  */
 public final class Table {
   /*
@@ -35,15 +35,18 @@ public final class Table {
   /** Row groups smaller than this are merged. */
   private static final int SMALL = RowGroup.ROWS / 4;
 
-  /** Insertions of fewer rows take much more space than their rows need. */
+  /**
+   * Inserts with fewer rows than this are stored with high overhead, so they count towards
+   * rewriting the table.
+   */
   private static final int FEW = 256;
 
-  /** An estimate for the objects around the values of one column in one group. */
+  /** The estimated object overhead per column and row group, in bytes. */
   private static final int SEGMENT_BYTES = 160;
 
   private static final int UNCHECKED_MAX = 1 << 20;
 
-  /** The most that a row takes in an index that has just grown, in bytes. */
+  /** The worst-case bytes per row in a hash index, reached just after the index has grown. */
   public static final int INDEXED_ROW_BYTES = 40;
 
   private final Schema schema;
@@ -158,7 +161,7 @@ public final class Table {
     return isPinned;
   }
 
-  /** A table of these row groups. */
+  /** Creates a table from the row groups of a snapshot. */
   public static Table of(TableSnapshot snapshot) {
     Successor table = new Successor(snapshot.schema());
     snapshot.groups().forEach(table::append);
@@ -166,7 +169,7 @@ public final class Table {
   }
 
   /**
-   * The next version, which has these rows too.
+   * Returns a new version of this table with the given rows appended.
    *
    * @throws TableException if a value does not fit its column
    */
@@ -223,7 +226,10 @@ public final class Table {
     return bytes;
   }
 
-  /** About the most that {@link #memoryBytes} can be with more rows, of this encoded size. */
+  /**
+   * Estimates an upper bound for {@link #memoryBytes} after adding rows with the given count and
+   * encoded size.
+   */
   public long memoryBytesWith(long addedRows, long addedBytes) {
     long bytes = memoryBytes() + addedBytes;
     for (HashIndex index : indexes.values()) {
@@ -257,7 +263,7 @@ public final class Table {
     }
   }
 
-  /** Begins the next version. */
+  /** Returns a builder for the next version of this table. */
   public Successor next() {
     return new Successor(this);
   }
@@ -410,9 +416,10 @@ public final class Table {
     }
 
     /**
-     * Queries rely on NOT NULL, and RESTORE takes any bytes.
+     * Rejects NULLs in a NOT NULL column. Queries rely on the constraint, and RESTORE payloads are
+     * untrusted.
      *
-     * @param values null when the rows have the column's default
+     * @param values null if the rows have the column's default value
      */
     private static void checkNulls(Column column, @Nullable Segment values) {
       TableException.checkFormat(
@@ -420,7 +427,7 @@ public final class Table {
           "a column that is NOT NULL has a NULL");
     }
 
-    /** Adds an encoded group, whose rows get the next numbers. */
+    /** Appends an encoded row group, assigning it the next row numbers. */
     public void append(RowGroup rows) {
       for (Column column : schema.columns()) {
         int at = rows.columns().indexOf(column.id());
@@ -434,7 +441,7 @@ public final class Table {
       tail = new Tail(schema, group.firstRow() + group.size());
     }
 
-    /** Leaves out the numbers of rows that have been deleted. */
+    /** Advances the next row number to {@code row}, skipping the numbers of deleted rows. */
     public void skipTo(long row) {
       TableException.checkFormat(
           row >= rows() && row < Long.MAX_VALUE / 2, "rows are out of order");
@@ -442,7 +449,10 @@ public final class Table {
       tail = new Tail(schema, row);
     }
 
-    /** A few encoded bytes can stand for many rows or long strings, so the heap is asked first. */
+    /**
+     * Checks that the heap can hold more data, because a few encoded bytes can expand into many
+     * rows or long strings.
+     */
     private void reserve(long bytes) {
       reserved += bytes;
       if (reserved >= UNCHECKED_MAX) {
@@ -451,7 +461,7 @@ public final class Table {
       }
     }
 
-    /** Moves the tail rows to the encoded groups. */
+    /** Encodes the unencoded rows at the end of the table into a new row group. */
     private void close() {
       RowGroup last = tail.view(schema);
       if (last.live() > 0) {

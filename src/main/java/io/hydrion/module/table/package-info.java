@@ -1,19 +1,19 @@
 /**
  * Tables of typed columns, in memory: {@link io.hydrion.module.table.Table} holds row groups, and a
  * query works on a {@link io.hydrion.module.table.TableSnapshot} of the table. Writers of a table
- * take its lock; what a snapshot shows is immutable. The package is independent of commands and the
+ * create a new version, so a snapshot never changes. The package is independent of commands and the
  * server.
  *
  * <pre>{@code
- * Table table = new Table(Schema.builder().column("id", Type.I64).build());
- * table.insert(new Rows(table.schema()).add(1L));
- * while (table.maintain()) {} // encodes full row groups: now and then, on any thread
+ * Schema schema = Schema.builder().column("id", Type.I64).build();
+ * Rows rows = new Rows(schema).add(1L);
+ * Table table = Table.empty(schema).with(rows);
  * Plan scan = new Scan("table", table);
  * Plan wanted = new Filter(scan, ExpressionParser.parse("id = 1", scan::column));
  * Result result = CpuEngine.execute(wanted, Query.unlimited());
  * }</pre>
  *
- * <p>Below it {@code data} has types and columns; above it {@code expression} and {@code plan} have
+ * <p>The subpackage {@code data} has types and columns, {@code expression} and {@code plan} have
  * the relational algebra, {@code cpu} executes plans, and {@code format} reads and writes Arrow,
  * CSV and whole tables.
  */

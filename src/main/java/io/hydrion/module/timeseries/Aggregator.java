@@ -6,14 +6,14 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A function from the samples of a bucket to a value.
+ * An aggregation function that reduces the samples of a time bucket to one value.
  *
  * @param percent from 0 to 100 for a percentile, else 0
  */
 public record Aggregator(Kind kind, double percent) {
   private static final Pattern PERCENTILE = Pattern.compile("p\\d{1,3}(\\.\\d{1,6})?");
 
-  /** Redis's aggregators, and our percentile. */
+  /** The aggregation functions of RedisTimeSeries, plus Hydrion's percentile extension. */
   public enum Kind {
     MIN(1),
     MAX(2),
@@ -34,7 +34,7 @@ public record Aggregator(Kind kind, double percent) {
     /** Interpolates between the two nearest ranks, as SQL's PERCENTILE_CONT does. */
     PERCENTILE(1000);
 
-    /** Its number in files. */
+    /** The aggregator's numeric ID in RDB files. */
     final int id;
 
     private final String label = Bytes.lower(name()).replace('_', '.');
@@ -59,31 +59,40 @@ public record Aggregator(Kind kind, double percent) {
     return percent <= 100 ? new Aggregator(Kind.PERCENTILE, percent) : null;
   }
 
-  /** In lower case. */
+  /** Returns the aggregator's name in lower case. */
   public String name() {
     return kind == Kind.PERCENTILE
         ? "p" + BigDecimal.valueOf(percent).stripTrailingZeros().toPlainString()
         : kind.label;
   }
 
-  /** Whether a sample counts. NaN marks a missing value, which most aggregators skip. */
+  /**
+   * Returns whether this aggregator includes a sample with this value. NaN marks a missing value,
+   * which most aggregators skip.
+   */
   boolean accepts(double value) {
     return kind == Kind.COUNTALL || Double.isNaN(value) == (kind == Kind.COUNTNAN);
   }
 
-  /** Whether its result is a number of samples. */
+  /** Returns whether this aggregator counts samples. */
   boolean isCount() {
     return kind == Kind.COUNT || kind == Kind.COUNTNAN || kind == Kind.COUNTALL;
   }
 
-  /** The one that gives the same value if the samples come in reverse. */
+  /**
+   * Returns the equivalent aggregator for samples read in reverse order, which swaps FIRST and
+   * LAST.
+   */
   Aggregator mirrored() {
     return kind == Kind.FIRST || kind == Kind.LAST
         ? new Aggregator(kind == Kind.FIRST ? Kind.LAST : Kind.FIRST, 0)
         : this;
   }
 
-  /** Whether it needs no times, so that it can also combine the values of several series. */
+  /**
+   * Returns whether this aggregator ignores timestamps, so that it can also combine values across
+   * series in REDUCE.
+   */
   public boolean isReducer() {
     return kind != Kind.FIRST && kind != Kind.LAST && kind != Kind.TWA;
   }

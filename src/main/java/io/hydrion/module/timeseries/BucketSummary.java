@@ -11,8 +11,8 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What an {@link Aggregator} has to know of the samples of a bucket. They may come in either order
- * of time; "first" and "last" mean the order in which they have come.
+ * The running state of an {@link Aggregator} over one time bucket. Samples may arrive in ascending
+ * or descending time order; "first" and "last" refer to arrival order.
  */
 final class BucketSummary {
   private static final long[] NO_VALUES = {};
@@ -27,19 +27,31 @@ final class BucketSummary {
   private double first;
   private double last;
 
-  /** For AVG: whether the sum has overflowed, and is the mean instead. */
+  /**
+   * For AVG: whether the sum has overflowed, so that {@link #sum} now holds the running mean
+   * instead.
+   */
   private boolean isMean;
 
-  /** For TWA: the integral from one time to the other. */
+  /**
+   * For the time-weighted average: the integral of the values from {@link #firstTime} to {@link
+   * #lastTime}.
+   */
   private double area;
 
   private long firstTime;
   private long lastTime;
 
-  /** For TWA: whether the first time is the edge of the bucket. */
+  /**
+   * For the time-weighted average: whether integration starts at the bucket's boundary, rather than
+   * at its first sample.
+   */
   private boolean hasEdge;
 
-  /** For a percentile: all values, as {@linkplain #flip integers in the same order}. */
+  /**
+   * For a percentile: all values in the bucket, encoded as {@linkplain #flip order-preserving
+   * longs}.
+   */
   private long[] values = NO_VALUES;
 
   BucketSummary(Aggregator aggregator, Budget budget) {
@@ -63,7 +75,10 @@ final class BucketSummary {
     hasEdge = false;
   }
 
-  /** For a percentile, only while it is empty. */
+  /**
+   * Returns a copy of this state. A percentile's values are not copied, so its state may be copied
+   * only while empty.
+   */
   BucketSummary copy() {
     BucketSummary copy = new BucketSummary(aggregator, budget);
     copy.count = count;
@@ -85,7 +100,10 @@ final class BucketSummary {
     return count == 0;
   }
 
-  /** Before the first sample: a time-weighted average begins where the line to that crosses in. */
+  /**
+   * Starts a time-weighted average at the bucket's boundary, interpolating between the samples on
+   * either side. Call it before adding the first sample.
+   */
   void enter(long edge, @Nullable Sample outside, Sample inside) {
     if (outside != null && interpolates(outside) && interpolates(inside)) {
       last = outside.interpolate(inside, edge);
@@ -95,7 +113,10 @@ final class BucketSummary {
     }
   }
 
-  /** After the last sample: it ends where the line from that crosses out. */
+  /**
+   * Ends a time-weighted average at the bucket's boundary, interpolating towards the next sample
+   * outside. Call it after adding the last sample.
+   */
   void leave(long edge, @Nullable Sample outside) {
     if (outside != null && interpolates(outside) && lastTime != edge) {
       add(edge, new Sample(lastTime, last).interpolate(outside, edge));
@@ -163,7 +184,10 @@ final class BucketSummary {
     return bits ^ ((bits >> 63) & Long.MAX_VALUE);
   }
 
-  /** The aggregate. Without samples, that is 0 for a sum and a count, and else NaN. */
+  /**
+   * Returns the bucket's aggregate. For an empty bucket, sums and counts are 0, and all other
+   * aggregates NaN.
+   */
   double value() {
     Aggregator.Kind kind = aggregator.kind();
     if (count == 0 && kind != Aggregator.Kind.SUM && !aggregator.isCount()) {
@@ -203,7 +227,7 @@ final class BucketSummary {
     return lower + (Double.longBitsToDouble(flip(next)) - lower) * (rank - below);
   }
 
-  // ---- as the state of a rule in Redis's files
+  // ---- serialization as a compaction rule's state in RDB files
 
   void save(ModuleOutput out, long bucketStart, long bucketEnd) throws IOException {
     switch (aggregator.kind()) {
@@ -243,7 +267,9 @@ final class BucketSummary {
   }
 
   /**
-   * @param hasSamples whether the rule has a bucket; most states do not tell
+   * Loads a compaction rule's aggregation state from an RDB file.
+   *
+   * @param hasSamples whether the rule has an open bucket, which most saved states do not record
    */
   void load(ModuleInput in, boolean hasSamples) throws IOException {
     count = 1;

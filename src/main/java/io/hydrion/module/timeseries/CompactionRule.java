@@ -9,22 +9,27 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Aggregates the samples of a source series into a destination, a sample for each bucket. The
- * bucket of the source's last sample is open: it reaches the destination when a later one begins.
+ * Downsamples a source series into a destination series, with one sample per time bucket. The
+ * bucket that contains the source's newest sample is called open, and is written to the destination
+ * only when a later bucket begins.
  */
 public final class CompactionRule {
   /*
-   * The open bucket is summarized as its samples arrive, so the retention may be shorter than a
-   * bucket. Any other change reads its bucket from the source again. So does a percentile, which
-   * has no short summary.
+   * The newest bucket is aggregated incrementally as samples are appended, so the retention may be
+   * shorter than a bucket. Any other change recomputes its bucket from the source series.
+   * Percentiles are always recomputed, because they have no compact running state.
    *
-   * Counters replace their last sample, and a backfill moves forward through its buckets. So reading
-   * leaves a checkpoint about a chunk before the change, and the next change continues from there.
-   * That gives the same bits as reading the whole bucket, which a replica may have to do.
+   * Typical changes cluster: counters replace their last sample, and a backfill moves forward in
+   * time. A recomputation therefore leaves a checkpoint about one chunk before the change, from
+   * which the next one resumes. The result is bit-identical to reading the whole bucket, which a
+   * replica may have to do.
    */
   private static final long NO_BUCKET = Long.MIN_VALUE;
 
-  /** The rule, its parts and two summaries. */
+  /**
+   * The estimated heap size of a compaction rule in bytes, including its fields and two bucket
+   * summaries.
+   */
   private static final int BYTES = 400;
 
   private final Aggregator aggregator;
@@ -36,10 +41,10 @@ public final class CompactionRule {
   private @Nullable Checkpoint checkpoint;
 
   /**
-   * The beginning of the bucket that was read last.
+   * The saved aggregation state for the first part of the most recently recomputed bucket.
    *
-   * @param from the time of the oldest sample that it depends on, or an earlier one
-   * @param to the last time that it covers
+   * @param from a lower bound for the timestamps of the samples that the state depends on
+   * @param to the last timestamp that the state covers
    */
   private record Checkpoint(long bucket, long from, long to, BucketSummary summary) {}
 
@@ -85,7 +90,7 @@ public final class CompactionRule {
     return aggregator.kind() == Aggregator.Kind.TWA;
   }
 
-  /** The summary of the open bucket. */
+  /** Returns the aggregation state of the newest, still unfinished bucket. */
   private BucketSummary current(TimeSeries source) {
     BucketSummary current = summary;
     if (isPercentile()) {
@@ -95,7 +100,9 @@ public final class CompactionRule {
     return current;
   }
 
-  /** The value of the open bucket so far; null if there is none. */
+  /**
+   * Returns the aggregate so far of the newest, still unfinished bucket, or null if there is none.
+   */
   public @Nullable Sample latest(TimeSeries source) {
     if (open == NO_BUCKET) {
       return null;
@@ -104,27 +111,37 @@ public final class CompactionRule {
     return current.isEmpty() ? null : new Sample(buckets.start(open), current.value());
   }
 
-  /** Whether a sample at a time would change the destination. */
+  /**
+   * Returns whether adding a sample with this timestamp would write to the rule's destination
+   * series.
+   */
   boolean writesAt(TimeSeries source, long time) {
     return time > source.lastTime() || source.isEmpty()
         ? open != NO_BUCKET && buckets.of(time) != open
         : buckets.of(time) != buckets.of(source.lastTime());
   }
 
-  /** The memory that it needs to compute the bucket of a time. */
+  /**
+   * Returns the temporary memory in bytes needed to recompute the bucket that contains {@code
+   * time}.
+   */
   long workBytes(TimeSeries source, long time) {
     return isPercentile() ? 3L * Double.BYTES * samplesIn(source, time) : 0;
   }
 
-  /** Whether the retention has left all samples of the bucket of a time. */
+  /**
+   * Returns whether the bucket that contains {@code time} lies entirely within the retention
+   * period.
+   */
   boolean isComplete(TimeSeries source, long time) {
     return buckets.start(buckets.of(time)) >= source.horizon();
   }
 
   /**
-   * Takes a sample that is about to become the source's last.
+   * Updates this rule for a sample that is about to be appended to the source series.
    *
-   * @param target null if the destination is gone, or the sample does not {@link #writesAt write}
+   * @param target the destination series; null if it no longer exists, or if {@link #writesAt} is
+   *     false for the sample
    */
   void append(TimeSeries source, long time, double value, @Nullable TimeSeries target) {
     long bucket = buckets.of(time);
@@ -143,13 +160,19 @@ public final class CompactionRule {
     }
   }
 
-  /** At most how many samples it reads when the bucket of a time is computed again. */
+  /**
+   * Returns an upper bound on the samples read when recomputing the bucket that contains {@code
+   * time}.
+   */
   long samplesIn(TimeSeries source, long time) {
     long bucket = buckets.of(time);
     return source.view(buckets.start(bucket), buckets.last(bucket)).countMax();
   }
 
-  /** At most how many samples {@link #changed} reads. */
+  /**
+   * Returns an upper bound on the samples that {@link #changed} would read for a change at this
+   * timestamp.
+   */
   long samplesToFollow(TimeSeries source, long time) {
     long bucket = buckets.of(time);
     if (isPercentile() && bucket == buckets.of(source.lastTime())) {
@@ -167,7 +190,7 @@ public final class CompactionRule {
         : null;
   }
 
-  /** Follows a sample that has been added before the source's last, or has replaced any. */
+  /** Updates this rule after a source sample has been inserted out of order or replaced. */
   void changed(TimeSeries source, long time, @Nullable TimeSeries target) {
     if (checkpoint != null && time <= checkpoint.to) {
       checkpoint = null;
@@ -179,7 +202,10 @@ public final class CompactionRule {
     }
   }
 
-  /** Follows the deletion of the samples from one time to another, which is not after the last. */
+  /**
+   * Updates this rule after a range of source samples has been deleted. {@code to} must not be
+   * later than the source's last sample before the deletion.
+   */
   void deleted(TimeSeries source, long from, long to, @Nullable TimeSeries target) {
     dropCheckpoint();
     long first = buckets.of(from);
@@ -187,7 +213,7 @@ public final class CompactionRule {
     long current = source.isEmpty() ? NO_BUCKET : buckets.of(source.lastTime());
     if (target != null) {
       target.deleteSamples(buckets.start(first), buckets.start(last));
-      if (current != NO_BUCKET && last > current) { // it is open again
+      if (current != NO_BUCKET && last > current) { // an earlier bucket is the unfinished one again
         target.deleteSamples(buckets.start(current), buckets.start(current));
       }
     }
@@ -205,12 +231,15 @@ public final class CompactionRule {
     }
   }
 
-  /** Is called when the source may have lost samples. */
+  /** Discards the cached partial aggregate. Called when the source series may have lost samples. */
   void dropCheckpoint() {
     checkpoint = null;
   }
 
-  /** Makes the bucket of a time the open one. */
+  /**
+   * Makes the bucket that contains {@code time} the current unfinished bucket, and recomputes its
+   * state.
+   */
   private void reopen(TimeSeries source, long time) {
     open = buckets.of(time);
     if (!isPercentile()) {
@@ -218,7 +247,7 @@ public final class CompactionRule {
     }
   }
 
-  /** Writes the bucket of a time to the destination. */
+  /** Recomputes the bucket that contains {@code time}, and writes it to the destination series. */
   private void rewrite(TimeSeries source, long time, @Nullable TimeSeries target) {
     if (target != null) {
       long last = buckets.last(buckets.of(time));
@@ -239,7 +268,10 @@ public final class CompactionRule {
     }
   }
 
-  /** Reads the bucket of a time that has changed. */
+  /**
+   * Recomputes the aggregation state of the bucket that contains a changed sample, resuming from
+   * the checkpoint if possible.
+   */
   private BucketSummary summarize(TimeSeries source, long time) {
     long bucket = buckets.of(time);
     Checkpoint known = usableCheckpoint(source, bucket);
@@ -255,7 +287,7 @@ public final class CompactionRule {
     return whole;
   }
 
-  /** A checkpoint before the first sample of a bucket. */
+  /** Creates the initial aggregation checkpoint, positioned before a bucket's first sample. */
   private Checkpoint begin(TimeSeries source, long bucket) {
     long start = buckets.start(bucket);
     BucketSummary empty = new BucketSummary(aggregator, Budget.NONE);
@@ -277,7 +309,7 @@ public final class CompactionRule {
     }
   }
 
-  // ---- in Redis's files, after the destination
+  // ---- RDB serialization of a rule, following its destination key
 
   void save(ModuleOutput out) throws IOException {
     out.unsigned(buckets.durationMillis());
@@ -286,7 +318,8 @@ public final class CompactionRule {
     if (isPercentile()) {
       out.real(aggregator.percent());
     }
-    // Redis 8.0's format cannot describe an open bucket whose samples have all been skipped.
+    // Redis 8.0's format cannot represent an unfinished bucket in which the aggregator skipped
+    // every sample (such as NaN).
     boolean isOpen = open != NO_BUCKET && (isPercentile() || !summary.isEmpty());
     out.unsigned(isOpen ? buckets.start(open) : -1);
     summary.save(out, isOpen ? buckets.start(open) : 0, isOpen ? buckets.end(open) : 0);

@@ -2,7 +2,7 @@ package io.hydrion.module.timeseries;
 
 import org.jspecify.annotations.Nullable;
 
-/** What happens to a sample whose time a series has already. */
+/** How a time series handles a new sample whose timestamp already exists. */
 public enum DuplicatePolicy {
   BLOCK(1),
   LAST(2),
@@ -11,14 +11,14 @@ public enum DuplicatePolicy {
   MAX(5),
   SUM(6);
 
-  /** Its number in files. */
+  /** The policy's numeric ID in RDB files. */
   final int id;
 
   DuplicatePolicy(int id) {
     this.id = id;
   }
 
-  /** The policy of a name, ignoring case. */
+  /** Returns the duplicate policy with this name, ignoring case, or null if there is none. */
   public static @Nullable DuplicatePolicy named(String name) {
     for (DuplicatePolicy policy : values()) {
       if (policy.name().equalsIgnoreCase(name)) {
@@ -28,7 +28,10 @@ public enum DuplicatePolicy {
     return null;
   }
 
-  /** Whether the two values may be merged. A number cannot be compared with NaN, or added to it. */
+  /**
+   * Returns whether this policy can merge two values with the same timestamp. MIN, MAX and SUM
+   * cannot combine a number with NaN.
+   */
   boolean allows(double old, double next) {
     return switch (this) {
       case BLOCK -> false;
@@ -37,7 +40,7 @@ public enum DuplicatePolicy {
     };
   }
 
-  /** The value to keep. FIRST and LAST both prefer a number to NaN. */
+  /** Merges two values with the same timestamp. FIRST and LAST both prefer a number to NaN. */
   double merge(double old, double next) {
     return switch (this) {
       case BLOCK -> old;

@@ -8,12 +8,14 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * A compressed chunk in Redis's files, after Pelkonen et al., "Gorilla", VLDB 2015. Its header has
- * the first sample and the writer's state. Each further sample is the change of the interval, and
- * the bits in which its value differs from the one before.
+ * Reads and writes the compressed sample chunks of Redis's RDB files (Pelkonen et al., "Gorilla",
+ * VLDB 2015). The header holds the first sample and the encoder's state. Each further sample is
+ * stored as its timestamp's delta-of-delta, and its value's XOR with the previous value.
  */
 final class GorillaChunk {
-  /** The bits of a change of the interval, by the number of ones before it. */
+  /**
+   * The bit width of a timestamp's delta-of-delta, indexed by the number of 1 bits in its prefix.
+   */
   private static final int[] WIDTHS = {0, 5, 8, 11, 15, 32, 64};
 
   private static final int ONES_MAX = WIDTHS.length - 1;
@@ -24,7 +26,9 @@ final class GorillaChunk {
   private long interval;
   private long value;
 
-  /** How many bits on either side lie outside the window in which values have last differed. */
+  /**
+   * The numbers of leading and trailing zero bits around the current window of meaningful XOR bits.
+   */
   private int leading = 32;
 
   private int trailing = 32;
@@ -35,7 +39,9 @@ final class GorillaChunk {
   }
 
   /**
-   * @param sizeMin to how many bytes the data is padded, a multiple of 8
+   * Writes samples as one Gorilla-compressed chunk.
+   *
+   * @param sizeMin the size in bytes to which the data is padded; a multiple of 8
    */
   static void write(SampleList samples, int sizeMin, ModuleOutput out) throws IOException {
     long firstTime = samples.size() == 0 ? 0 : samples.time(0);
@@ -103,7 +109,7 @@ final class GorillaChunk {
   }
 
   static void read(ModuleInput in, SeriesFormat.Sink to) throws IOException {
-    SeriesFormat.skip(in, 1); // the size
+    SeriesFormat.skip(in, 1); // skip the chunk's allocated size
     long count = in.unsigned();
     long length = in.unsigned();
     long firstValue = in.unsigned();

@@ -13,7 +13,7 @@ import java.util.Set;
  * used.
  */
 public final class LabelConditions {
-  /** The values of which a series must have one, by name. */
+  /** The accepted values for each label name. A matching series must have one of them. */
   private final Map<String, Set<String>> allowed = new HashMap<>();
 
   private final Map<String, Set<String>> forbidden = new HashMap<>();
@@ -52,12 +52,18 @@ public final class LabelConditions {
     return true;
   }
 
-  /** Whether a condition names values, so that an index can find the series. */
+  /**
+   * Returns whether at least one condition requires specific label values, so that the label index
+   * can be used.
+   */
   public boolean hasMatcher() {
     return !allowed.isEmpty();
   }
 
-  /** Takes time by the number of labels, however many conditions there are. */
+  /**
+   * Returns whether the labels satisfy all conditions. The cost depends on the number of labels,
+   * not of conditions.
+   */
   public boolean matches(Labels labels) {
     int found = 0;
     for (Map.Entry<String, String> label : labels.toMap().entrySet()) {
@@ -73,7 +79,10 @@ public final class LabelConditions {
     return found == present.size();
   }
 
-  /** Lists of {@linkplain LabelPostings#term terms}; a match has one term of each. */
+  /**
+   * Returns one array of {@linkplain LabelPostings#term label hashes} per label that must have
+   * specific values. A matching series has one hash from each array.
+   */
   public List<long[]> terms() {
     return allowed.entrySet().stream()
         .map(

@@ -17,14 +17,17 @@ import java.util.function.Consumer;
 /** An inverted index from labels to the keys of series. Not thread-safe. */
 public final class LabelPostings {
   /*
-   * Most values of labels belong to a few series, for which a set of their own would take more than
-   * the series. So all postings are in one tree, by the hash of name and value.
+   * Most label values occur in only a few series, so a separate set per value would use more memory
+   * than the series themselves. All postings are therefore kept in one tree, ordered by the hash of
+   * label name and value.
    */
 
-  /** An entry of the map, the key's object, and the header of its array. */
+  /**
+   * The heap overhead per indexed key in bytes: the map entry, the key object and its array header.
+   */
   private static final int KEY_BYTES = 80;
 
-  /** A posting and its node. */
+  /** The heap bytes per posting, including its tree node. */
   private static final int POSTING_BYTES = 64;
 
   private static final ByteKey FIRST_KEY = new ByteKey(Bytes.EMPTY);
@@ -48,7 +51,7 @@ public final class LabelPostings {
     return SeededHash.of(Bytes.of(name + '=' + value));
   }
 
-  /** The heap that it takes, without the labels themselves. */
+  /** Returns the heap size of this index in bytes, excluding the labels themselves. */
   public long bytes() {
     return bytes;
   }
@@ -57,7 +60,7 @@ public final class LabelPostings {
     return !labelsByKey.isEmpty() && labelsByKey.containsKey(key);
   }
 
-  /** Sets the labels of a key; none removes it. */
+  /** Sets a key's labels. Empty labels remove the key from the index. */
   public void put(ByteKey key, Labels labels) {
     if (labelsByKey.getOrDefault(key, Labels.NONE).equals(labels)) {
       return;
@@ -71,7 +74,7 @@ public final class LabelPostings {
       bytes += change(key, labels, postings::add);
     }
     sizeMax = Math.max(sizeMax, labelsByKey.size());
-    if (labelsByKey.size() < sizeMax / 4) { // a HashMap never shrinks
+    if (labelsByKey.size() < sizeMax / 4) { // rebuild, because a HashMap never shrinks
       labelsByKey = new HashMap<>(labelsByKey);
       sizeMax = labelsByKey.size();
     }
@@ -84,12 +87,13 @@ public final class LabelPostings {
   }
 
   /**
-   * The keys that may match a filter: those of its most selective matcher.
+   * Returns the candidate keys for a label filter, which are the keys that satisfy its most
+   * selective condition.
    *
    * @param terms as {@link LabelConditions#terms} returns them; at least one list
    */
   public List<ByteKey> candidates(List<long[]> terms) {
-    // The lists are read side by side, until the shortest ends.
+    // Advance all posting lists in lockstep. The first to end is the most selective.
     List<Scan> scans = terms.stream().map(Scan::new).toList();
     while (true) {
       for (Scan scan : scans) {
@@ -100,7 +104,7 @@ public final class LabelPostings {
     }
   }
 
-  /** Collects the keys that have one of some terms. */
+  /** Incrementally collects the keys that have any of the given label hashes. */
   private final class Scan {
     final List<ByteKey> found = new ArrayList<>();
     private final long[] terms;

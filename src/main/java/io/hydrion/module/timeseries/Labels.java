@@ -11,14 +11,20 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** The names and values of a series' labels, in their order, one character a byte. Immutable. */
+/**
+ * The ordered label names and values of a time series, as strings with one char per byte.
+ * Immutable.
+ */
 public final class Labels {
   public static final Labels NONE = new Labels(Bytes.EMPTY);
 
-  /** The most that names and values may take together, with a byte or so for each. */
+  /**
+   * The maximum total size of a series' label names and values in bytes, including about one length
+   * byte for each.
+   */
   public static final int BYTES_MAX = 1 << 20;
 
-  /** Each word after its length. */
+  /** The alternating label names and values, each prefixed with its length as a varint. */
   private final byte[] packed;
 
   private Labels(byte[] packed) {
@@ -26,7 +32,9 @@ public final class Labels {
   }
 
   /**
-   * @param words names and values by turns
+   * Creates labels from a flat list.
+   *
+   * @param words alternating label names and values
    */
   public static Labels of(List<String> words) {
     int length = words.stream().mapToInt(word -> Varint.size(word.length()) + word.length()).sum();
@@ -37,7 +45,7 @@ public final class Labels {
     return ofPacked(packed.array());
   }
 
-  /** Adopts what {@link #packed} has returned. */
+  /** Wraps label bytes in the format of {@link #packed}, without copying them. */
   public static Labels ofPacked(byte[] packed) {
     return packed.length == 0 ? NONE : new Labels(packed);
   }
@@ -51,7 +59,7 @@ public final class Labels {
     return packed.length == 0;
   }
 
-  /** Names and values by turns. A name may occur twice. */
+  /** Returns the alternating label names and values. A name may occur more than once. */
   public List<String> words() {
     List<String> words = new ArrayList<>();
     ByteBuffer buffer = ByteBuffer.wrap(packed);
@@ -64,7 +72,7 @@ public final class Labels {
     return words;
   }
 
-  /** The first value of a name; null if it has none. */
+  /** Returns the value of the first label with this name, or null if there is none. */
   public @Nullable String get(String name) {
     List<String> words = words();
     for (int i = 0; i < words.size(); i += 2) {
@@ -75,7 +83,7 @@ public final class Labels {
     return null;
   }
 
-  /** The first value of each name. */
+  /** Returns the labels as a map. For a repeated name, the first value wins. */
   public Map<String, String> toMap() {
     List<String> words = words();
     Map<String, String> map = new LinkedHashMap<>();

@@ -27,17 +27,20 @@ public final class RangeQuery {
   private boolean keepsTimeOrder;
 
   /**
-   * How samples are aggregated.
+   * The AGGREGATION options of a range query.
    *
-   * @param offsetMillis how far into its bucket the time of a result lies
-   * @param reportsEmpty whether the buckets between samples get results too
+   * @param offsetMillis the offset of a result's timestamp from the start of its bucket
+   * @param reportsEmpty whether empty buckets between samples are reported too
    */
   public record Aggregation(
       List<Aggregator> aggregators, TimeBuckets buckets, long offsetMillis, boolean reportsEmpty) {}
 
   /**
-   * @param to inclusive
-   * @param isReverse whether the latest sample comes first, also for FIRST and LAST, as in Redis
+   * Creates a query for a time range.
+   *
+   * @param to the inclusive end
+   * @param isReverse whether the newest sample comes first; as in Redis, this also swaps the
+   *     meanings of FIRST and LAST
    */
   public RangeQuery(long from, long to, boolean isReverse) {
     this.from = from;
@@ -45,12 +48,12 @@ public final class RangeQuery {
     this.isReverse = isReverse;
   }
 
-  /** Keeps only the first results. */
+  /** Limits the result to its first {@code most} entries, for COUNT. */
   public void limit(long most) {
     count = most;
   }
 
-  /** Keeps only the samples at some times. */
+  /** Restricts the query to samples with the given timestamps, for FILTER_BY_TS. */
   public void filterTimes(long[] wanted) {
     times = Arrays.stream(wanted).sorted().toArray();
   }
@@ -66,7 +69,10 @@ public final class RangeQuery {
     aggregation = how;
   }
 
-  /** Makes FIRST and LAST go by time also in reverse, as they do in Redis with GROUPBY. */
+  /**
+   * Makes FIRST and LAST mean the oldest and newest sample even in a reverse query, as they do in
+   * Redis with GROUPBY.
+   */
   public void keepTimeOrder() {
     keepsTimeOrder = true;
   }
@@ -76,18 +82,22 @@ public final class RangeQuery {
   }
 
   /**
-   * The number of values for each time. A result has them as consecutive samples with that time.
+   * Returns the number of values per result timestamp, one for each aggregator. They are stored as
+   * consecutive samples with the same timestamp.
    */
   public int width() {
     return Math.max(1, aggregators().size());
   }
 
-  /** What it reads of a series; see {@link TimeSeries#view(long, long, Sample)}. */
+  /**
+   * Returns a snapshot of the samples that this query reads from a series; see {@link
+   * TimeSeries#view(long, long, Sample)}.
+   */
   public SampleView view(TimeSeries series, @Nullable Sample latest) {
     return series.view(from, to, latest);
   }
 
-  /** Whether it reads and returns at most so many samples. */
+  /** Returns whether this query is guaranteed to read and return at most {@code most} samples. */
   public boolean isWithin(SampleView view, long most) {
     if (aggregation == null) {
       return view.countMax() <= most || (count <= most && times == null && !filtersValues);
@@ -97,7 +107,7 @@ public final class RangeQuery {
             || view.spanMax() / aggregation.buckets.durationMillis() <= most / width());
   }
 
-  /** Computes the result, from what {@link #view} has returned. */
+  /** Runs the query on a snapshot obtained from {@link #view}. */
   public SampleList run(SampleView view, Budget budget) {
     SampleList result = new SampleList(budget);
     if (aggregation == null) {
@@ -121,7 +131,10 @@ public final class RangeQuery {
     return false;
   }
 
-  /** Combines the values that several of its results have at each time. */
+  /**
+   * Merges this query's results for several series, applying the reducer to the values at each
+   * timestamp.
+   */
   public SampleList reduce(List<SampleList> results, Aggregator reducer, Budget budget) {
     Comparator<AlignedResults> byTime = Comparator.comparingLong(aligned -> aligned.time);
     Queue<AlignedResults> queue =
@@ -159,8 +172,8 @@ public final class RangeQuery {
   }
 
   /**
-   * Consecutive results with the same times, as is usual after an aggregation. They share one entry
-   * of the merge's heap.
+   * A run of adjacent series results with identical timestamps, as is common after aggregation.
+   * They share one entry in the merge's priority queue.
    */
   private static final class AlignedResults {
     final int start;
@@ -199,8 +212,8 @@ public final class RangeQuery {
     }
 
     /**
-     * Empty buckets are reported from the first sample to the last, and wherever a time-weighted
-     * average can interpolate.
+     * Aggregates the range bucket by bucket. With EMPTY, empty buckets are reported between the
+     * first and last samples, and wherever a time-weighted average can be interpolated.
      */
     void run() {
       long firstTime = isBetweenSamples() ? (isReverse ? to : from) : readers[0].firstTime;
@@ -240,7 +253,10 @@ public final class RangeQuery {
       return time;
     }
 
-    /** Reports the empty buckets from one to another, if they are wanted. */
+    /**
+     * Reports the empty buckets from {@code first} to {@code last}, if the query has the EMPTY
+     * option.
+     */
     private void fill(long first, long last) {
       if (how.reportsEmpty) {
         long distance = Math.clamp((last - first) * step, -1, Integer.MAX_VALUE);
@@ -287,7 +303,7 @@ public final class RangeQuery {
       this.aggregator = aggregator;
       this.buckets = buckets;
       summary = new BucketSummary(swapsEnds ? aggregator.mirrored() : aggregator, budget);
-      // Only a time-weighted average looks beyond the range.
+      // Only a time-weighted average needs the samples just outside the queried range.
       boolean isWeighted = aggregator.kind() == Aggregator.Kind.TWA;
       previous = isWeighted ? view.nearestNumber(isReverse) : null;
       beyond = isWeighted ? view.nearestNumber(!isReverse) : null;
@@ -335,7 +351,7 @@ public final class RangeQuery {
       return hasNext && cursor.time() >= low && cursor.time() <= high;
     }
 
-    /** Where the part of a bucket that is in the range begins or ends. */
+    /** Returns a bucket's start or end time, clamped to the queried range. */
     private long edge(long bucket, boolean isEnd) {
       return isEnd ? Math.min(buckets.end(bucket), to) : Math.max(buckets.start(bucket), from);
     }

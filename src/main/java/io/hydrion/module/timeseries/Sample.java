@@ -1,8 +1,8 @@
 package io.hydrion.module.timeseries;
 
-/** A value at a time, in ms since the epoch. */
+/** A time series sample: a value and its timestamp in milliseconds since the epoch. */
 public record Sample(long time, double value) {
-  /** The value at a time on the straight line through this sample and another. */
+  /** Linearly interpolates the value at time {@code at} between this sample and another. */
   double interpolate(Sample other, long at) {
     return other.time < time
         ? other.interpolate(this, at)

@@ -31,12 +31,12 @@ final class SampleBits {
     length += bits;
   }
 
-  /** In bits. */
+  /** Returns the number of bits written. */
   int length() {
     return length;
   }
 
-  /** The words that are in use. */
+  /** Returns a copy of the written bits as 64-bit words. */
   long[] toWords() {
     return Arrays.copyOf(words, (length + 63) >>> 6);
   }
@@ -49,7 +49,7 @@ final class SampleBits {
     return bits == Long.SIZE ? value : value & ((1L << bits) - 1);
   }
 
-  /** Reads words from their start. Zeros follow their end. */
+  /** Reads bits sequentially from an array of 64-bit words. Reading past the end gives zeros. */
   static final class Reader {
     private final long[] words;
     private long position;
@@ -63,7 +63,7 @@ final class SampleBits {
       return position;
     }
 
-    /** The next 0 to 64 bits. */
+    /** Reads the next 0 to 64 bits. */
     long read(int bits) {
       long value = lowest(peek(), bits);
       position += bits;
@@ -74,7 +74,7 @@ final class SampleBits {
       position += bits;
     }
 
-    /** The next 64 bits, which stay unread. */
+    /** Returns the next 64 bits without consuming them. */
     long peek() {
       int at = (int) (position >>> 6);
       int used = (int) position & 63;

@@ -4,10 +4,13 @@ import java.util.List;
 
 /** One or more consecutive samples, as a {@link SampleCodec} has written them. Immutable. */
 public final class SampleChunk {
-  /** A change in the middle of a series rewrites about so many samples. */
+  /**
+   * The maximum number of samples per chunk. A change in the middle of a series re-encodes about
+   * this many samples.
+   */
   static final int COUNT_MAX = 512;
 
-  /** The object, the header of its array, and its place in a list. */
+  /** The heap overhead per chunk in bytes: the object, its array header and its list entry. */
   private static final int OVERHEAD_BYTES = 64;
 
   final long[] words;
@@ -25,7 +28,8 @@ public final class SampleChunk {
   }
 
   /**
-   * The index of the first of some sorted chunks that ends at a time or later; else their number.
+   * Binary-searches sorted chunks for the first that ends at or after {@code time}. Returns the
+   * list's size if there is none.
    */
   static int search(List<SampleChunk> chunks, long time) {
     int low = 0;
@@ -53,7 +57,7 @@ public final class SampleChunk {
     return count;
   }
 
-  /** The heap that it takes. */
+  /** Returns the heap size of this chunk in bytes. */
   public long bytes() {
     return OVERHEAD_BYTES + 8L * words.length;
   }

@@ -2,18 +2,18 @@ package io.hydrion.module.timeseries;
 
 import io.hydrion.util.Varint;
 
-/** Writes samples to a {@link SampleChunk} one at a time, and reads them back bit for bit. */
+/** Encodes samples into a {@link SampleChunk} one at a time, and decodes them losslessly. */
 final class SampleCodec {
   /*
-   * A time is stored as the change of the interval, as in Gorilla [1]. Most values are short
-   * decimals, so a value is multiplied by a power of ten, as in ALP [2], and stored as the
-   * difference from the integer before it. Arithmetic leaves values such as 49.013999999999996;
-   * from the first of those on, each value of the chunk has a correction, in units of the last
-   * place. A value that is no short decimal is stored as the difference of its bits.
+   * A timestamp is stored as a delta-of-delta, as in Gorilla [1]. Most values are short decimals,
+   * so a value is scaled to an integer by a power of ten, as in ALP [2], and stored as the delta
+   * from the previous integer. Floating-point arithmetic produces values such as
+   * 49.013999999999996. From the first such value on, each value in the chunk also stores a
+   * correction in ULPs. A value that is not a short decimal is stored as the delta of its raw bits.
    *
-   * All three numbers use an exponential Golomb code, whose order follows the recent lengths. So
-   * nothing has to be known in advance, and a series needs no buffer of plain samples. One symbol of
-   * the time's code announces a new scale.
+   * All three numbers use an exponential Golomb code, whose order adapts to recent bit lengths.
+   * Nothing has to be known in advance, so a series needs no buffer of uncompressed samples. A
+   * reserved symbol in the timestamp's code signals a change of scale.
    *
    * [1] Pelkonen et al., "Gorilla: A Fast, Scalable, In-Memory Time Series Database", VLDB 2015
    * [2] Afroozeh, Kuffo, Boncz, "ALP: Adaptive Lossless floating-Point Compression", SIGMOD 2024
@@ -22,30 +22,45 @@ final class SampleCodec {
     1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14
   };
 
-  /** The scale at which the integer is the value's bits. */
+  /**
+   * The special scale at which a value is encoded as its raw IEEE 754 bits, instead of as a scaled
+   * decimal.
+   */
   private static final int RAW = POWERS.length;
 
   private static final int SCALE_BITS = 4;
 
-  /** With larger integers, the corrections would make almost any value fit. */
+  /**
+   * The largest scaled integer in the decimal encoding. Beyond it, almost any double would pass as
+   * a decimal with a small correction.
+   */
   private static final double INTEGER_MAX = 0x1p47;
 
   private static final int CORRECTION_MAX = 3;
 
-  /** After so many samples it tries a smaller scale, so that an outlier does not cost for long. */
+  /**
+   * The number of samples after which the encoder tries a smaller decimal scale, so that one
+   * high-precision outlier does not hurt compression for long.
+   */
   private static final int REVIEW_INTERVAL = 32;
 
-  /** Symbols of the time's code. The others are the remaining changes of the interval, plus 1. */
+  /**
+   * The reserved symbols of the timestamp encoding. Higher symbols encode a non-zero
+   * delta-of-delta, shifted past the reserved ones.
+   */
   private static final long SAME_INTERVAL = 0;
 
   private static final long NEW_SCALE = 1;
 
-  /** Any change of the interval can follow, in 64 bits. */
+  /** The escape symbol for a timestamp delta-of-delta that follows as a full 64-bit value. */
   private static final long LARGE_CHANGE = 2;
 
   private static final int CHANGE_OFFSET = 2;
 
-  /** The mean lengths are in sixteenths of a bit. */
+  /**
+   * The fractional bits of the fixed-point running means of code lengths, which thus count
+   * sixteenths of a bit.
+   */
   private static final int FRACTION_BITS = 4;
 
   private final SampleBits bits;
@@ -62,7 +77,9 @@ final class SampleCodec {
   private int valueLength;
 
   /**
-   * @param isCompressed false: each sample takes 16 bytes
+   * Creates an encoder for a new chunk.
+   *
+   * @param isCompressed if false, each sample takes 16 bytes
    */
   SampleCodec(long firstTime, boolean isCompressed) {
     this(firstTime, isCompressed, new SampleBits());
@@ -171,13 +188,19 @@ final class SampleCodec {
     interval = nextInterval;
   }
 
-  /** Returns the new mean length. */
+  /**
+   * Writes a number with the adaptive Golomb code, and returns the updated running mean of bit
+   * lengths.
+   */
   private int writeNumber(long number, int meanLength) {
     writeCode(number, order(meanLength));
     return adapt(meanLength, number);
   }
 
-  /** A zero for each bit that the number has beyond the order, a one, and its unknown bits. */
+  /**
+   * Writes an exponential Golomb code: one 0 for each bit by which the number's length exceeds
+   * {@code order}, then a 1, then the bits that the length does not imply.
+   */
   private void writeCode(long number, int order) {
     int excess = Math.max(0, length(number) - order);
     bits.write(excess == Long.SIZE ? 0 : 1L << excess, Math.min(excess + 1, Long.SIZE));
@@ -233,7 +256,7 @@ final class SampleCodec {
     return top | in.read(unknown);
   }
 
-  // ---- what both sides do alike
+  // ---- shared by the encoder and the decoder
 
   private void setScale(int nextScale, boolean corrects) {
     scale = nextScale;

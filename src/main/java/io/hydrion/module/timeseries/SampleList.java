@@ -14,7 +14,7 @@ public final class SampleList {
 
   private final Budget budget;
 
-  /** Times and the bits of values, by turns. */
+  /** Alternating timestamps and raw value bits. */
   private long[] pairs = NONE;
 
   private int size;
@@ -32,7 +32,7 @@ public final class SampleList {
     return list;
   }
 
-  /** The samples for another node, in 16 bytes each. */
+  /** Serializes the samples for another cluster node, using 16 bytes per sample. */
   public byte[] toBytes() {
     int length = size * SAMPLE_BYTES;
     budget.reserve(length);
@@ -63,9 +63,9 @@ public final class SampleList {
   }
 
   /**
-   * Makes space for more samples.
+   * Ensures capacity for {@code more} additional samples.
    *
-   * @throws NoMemoryException when there is none
+   * @throws NoMemoryException if there is not enough memory
    */
   void expect(long more) {
     if (more > SIZE_MAX - size) {
@@ -95,7 +95,10 @@ public final class SampleList {
     SampleCodec.read(chunk, this);
   }
 
-  /** The index of the first sample at a time or later, if they ascend; else their number. */
+  /**
+   * Binary-searches ascending samples for the first at or after {@code time}. Returns the list's
+   * size if there is none.
+   */
   int search(long time) {
     int low = 0;
     int high = size;
@@ -117,7 +120,7 @@ public final class SampleList {
     pairs[2 * i + 1] = Double.doubleToRawLongBits(value);
   }
 
-  /** Removes the samples from one index to before another. */
+  /** Removes the samples from index {@code from} (inclusive) to {@code to} (exclusive). */
   void remove(int from, int to) {
     System.arraycopy(pairs, 2 * to, pairs, 2 * from, 2 * (size - to));
     size -= to - from;

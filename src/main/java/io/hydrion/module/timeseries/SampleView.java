@@ -6,7 +6,10 @@ import java.util.Collections;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The samples that a series had in a range of time, and their two neighbors. Immutable. */
+/**
+ * An immutable snapshot of a series' samples in a time range, plus the nearest sample on each side
+ * of the range.
+ */
 public final class SampleView {
   private final List<SampleChunk> chunks;
   private final long horizon;
@@ -14,7 +17,9 @@ public final class SampleView {
   private final long to;
 
   /**
-   * @param horizon samples before this time have outlived the retention
+   * Creates a view of a time range.
+   *
+   * @param horizon the retention cutoff; earlier samples are hidden
    */
   SampleView(List<SampleChunk> chunks, long horizon, long from, long to) {
     this.chunks = chunks;
@@ -23,7 +28,10 @@ public final class SampleView {
     this.to = to;
   }
 
-  /** The same with one more sample, which is later than all of the series. */
+  /**
+   * Returns a copy of this view with one extra sample, which must be newer than all samples of the
+   * series.
+   */
   SampleView with(Sample last) {
     SampleCodec codec = new SampleCodec(last.time(), true);
     codec.write(last.time(), last.value());
@@ -32,12 +40,15 @@ public final class SampleView {
     return new SampleView(more, horizon, from, to);
   }
 
-  /** The chunks that it reads, which may have other samples too. */
+  /** Returns the chunks behind this view. They may also contain samples outside its range. */
   public List<SampleChunk> chunks() {
     return Collections.unmodifiableList(chunks);
   }
 
-  /** How many samples those have. */
+  /**
+   * Returns the total sample count of this view's chunks, which is an upper bound for the samples
+   * in its range.
+   */
   public long countMax() {
     long count = 0;
     for (SampleChunk chunk : chunks) {
@@ -62,7 +73,7 @@ public final class SampleView {
     return count;
   }
 
-  /** At least the time from its first sample to its last. */
+  /** Returns an upper bound for the time between this view's first and last samples. */
   long spanMax() {
     return chunks.isEmpty()
         ? 0
@@ -89,7 +100,7 @@ public final class SampleView {
     return null;
   }
 
-  /** A cursor that moves away from one end of the range. */
+  /** Returns a cursor over the samples before or after the range, starting with the nearest. */
   private Cursor outside(boolean isAfter) {
     if (!isAfter) {
       return new Cursor(horizon, from - 1, true, Budget.NONE);
@@ -99,7 +110,7 @@ public final class SampleView {
         : new Cursor(Math.max(horizon, to + 1), Long.MAX_VALUE, false, Budget.NONE);
   }
 
-  /** Goes through the range, from the oldest sample on. */
+  /** Returns a cursor over the range, oldest sample first. */
   public Cursor cursor() {
     return cursor(false, Budget.NONE);
   }
@@ -108,7 +119,7 @@ public final class SampleView {
     return new Cursor(from, to, isReverse, budget);
   }
 
-  /** Decodes one chunk at a time. It begins before its first sample. */
+  /** A cursor over samples that decodes one chunk at a time. It starts before the first sample. */
   public final class Cursor {
     private final SampleList decoded = new SampleList(Budget.NONE);
     private final Budget budget;

@@ -8,9 +8,10 @@ import org.jspecify.annotations.Nullable;
 /** The samples of a series, in the order of their times. */
 final class Samples {
   /*
-   * Sealed chunks are followed by the head, to which samples are appended, and by the last sample.
-   * That is not encoded yet, since counters and duplicates replace it again and again. To change
-   * either of these two in another way, they are sealed, and the last chunk is opened afterwards.
+   * A series consists of immutable sealed chunks, then the head chunk that receives appends, then
+   * the last sample. The last sample stays unencoded, because counters and duplicates replace it
+   * repeatedly. Any other change to the head or the last sample first seals them into a chunk, and
+   * afterwards reopens the last chunk as the head.
    */
   private static final int OWN_BYTES = 56;
 
@@ -26,7 +27,7 @@ final class Samples {
     this.isCompressed = isCompressed;
   }
 
-  /** Shares the sealed chunks. */
+  /** Returns a copy that shares the immutable chunks with this instance. */
   Samples copy() {
     Samples copy = new Samples(isCompressed);
     copy.sealed = sealed.isEmpty() ? List.of() : new ArrayList<>(sealed);
@@ -42,12 +43,12 @@ final class Samples {
     return count == 0;
   }
 
-  /** 0 if there is no sample. */
+  /** Returns the timestamp of the newest sample, or 0 if the series is empty. */
   long lastTime() {
     return lastTime;
   }
 
-  /** 0 if there is no sample. */
+  /** Returns the value of the newest sample, or 0 if the series is empty. */
   double lastValue() {
     return lastValue;
   }
@@ -74,9 +75,9 @@ final class Samples {
   }
 
   /**
-   * Adds a sample anywhere, or merges it with the one at its time.
+   * Inserts a sample at any timestamp, merging it with an existing sample there.
    *
-   * @return false if the policy forbids that
+   * @return false if the duplicate policy forbids the merge
    */
   boolean put(long time, double value, DuplicatePolicy policy) {
     if (count == 0 || time > lastTime) {
@@ -120,7 +121,8 @@ final class Samples {
     if (isNearEnd) {
       replace(sealed.size(), sealed.size(), List.of(tail()));
     }
-    // The chunks at the two ends may keep samples, which then join a small neighbor.
+    // The chunks at both ends of the deleted range may have surviving samples. Re-encode those
+    // together with any small neighboring chunk.
     int first = SampleChunk.search(sealed, from);
     int last = Math.min(SampleChunk.search(sealed, to), sealed.size() - 1);
     int start = first > 0 && isSmall(sealed.get(first - 1)) ? first - 1 : first;
@@ -157,7 +159,9 @@ final class Samples {
     }
   }
 
-  /** The chunks with the samples from one time to another, and with the next one on each side. */
+  /**
+   * Returns the chunks that cover a time range, including the nearest sample on each side of it.
+   */
   List<SampleChunk> around(long from, long to) {
     int first = Math.max(0, SampleChunk.search(sealed, from) - 1);
     int end = SampleChunk.search(sealed, Math.max(from, to)) + 2;
@@ -176,14 +180,19 @@ final class Samples {
     return chunk.count() < SampleChunk.COUNT_MAX / 4;
   }
 
-  /** The head and the last sample. */
+  /**
+   * Returns the samples that are not sealed yet, including the newest one, as an immutable chunk.
+   */
   private SampleChunk tail() {
     SampleCodec codec = head == null ? new SampleCodec(lastTime, isCompressed) : head.copy();
     codec.write(lastTime, lastValue);
     return codec.toChunk();
   }
 
-  /** Makes some samples the head and the last sample. They have been counted. */
+  /**
+   * Makes the given samples the appendable end of the series. The total count already includes
+   * them, and is not changed.
+   */
   private void open(SampleList list) {
     long total = count;
     head = null;
@@ -196,7 +205,7 @@ final class Samples {
     count = total;
   }
 
-  /** Chunks of equal size, so that each has space for more. */
+  /** Encodes samples into evenly sized chunks, so that each has capacity for later inserts. */
   private List<SampleChunk> encode(SampleList list) {
     int parts = Math.ceilDiv(list.size(), SampleChunk.COUNT_MAX);
     List<SampleChunk> chunks = new ArrayList<>(parts);

@@ -21,12 +21,15 @@ import java.util.List;
 
 /** A series as RedisTimeSeries saves it: its settings, labels and rules, and then its chunks. */
 final class SeriesFormat {
-  /** The version of RedisTimeSeries 1.8 and 1.10, which lacks IGNORE. */
+  /**
+   * The oldest supported RDB encoding version: that of RedisTimeSeries 1.8 and 1.10, which lacks
+   * the IGNORE option.
+   */
   private static final int VERSION_MIN = 7;
 
   /**
-   * The version of Redis 8.6, where a rule records whether its open bucket has any samples that
-   * count.
+   * The RDB encoding version of Redis 8.6, in which a compaction rule records whether its
+   * unfinished bucket has any samples that the aggregator accepts.
    */
   static final int VERSION_WITH_NAN = 9;
 
@@ -34,10 +37,16 @@ final class SeriesFormat {
   private static final int COMPRESSED = 2;
   private static final int PLAIN_SAMPLE_BYTES = 16;
 
-  /** Redis saves the unused space of its last chunk, and then appends to it. We save this much. */
+  /**
+   * The maximum size in bytes to which the last saved chunk is padded. Redis saves that chunk's
+   * unused capacity, and appends into it after loading.
+   */
   private static final int PADDED_MAX = 4096;
 
-  /** A guess, which decides how many samples go into a compressed chunk. */
+  /**
+   * The estimated bytes per compressed sample, used to decide how many samples go into each saved
+   * chunk.
+   */
   private static final int COMPRESSED_SAMPLE_BYTES = 4;
 
   private SeriesFormat() {}
@@ -112,16 +121,16 @@ final class SeriesFormat {
     write(data.array(), out);
   }
 
-  /** See {@link ObjectType.Loader#load}. */
+  /** Reads a time series in RedisTimeSeries's RDB format; see {@link ObjectType.Loader#load}. */
   static TimeSeries read(ModuleInput in, long bytesMax) throws IOException {
     if (in.version() < VERSION_MIN) {
       throw new IOException("it is older than RedisTimeSeries 1.8; save it with a later version");
     }
-    in.string(length -> OutputStream.nullOutputStream()); // the key
+    in.string(length -> OutputStream.nullOutputStream()); // skip the key name
     long retention = in.unsigned();
     long chunkBytes = in.unsigned();
     boolean isCompressed = (in.unsigned() & PLAIN) == 0;
-    skip(in, 1); // the last sample and the count follow from the chunks
+    skip(in, 1); // skip the last sample and the count, which are derived from the chunks
     in.real();
     skip(in, 1);
     DuplicatePolicy policy = policy(in.unsigned());
@@ -144,7 +153,10 @@ final class SeriesFormat {
     return series;
   }
 
-  /** A series without a policy of its own, 0, has followed the server's. */
+  /**
+   * Decodes a saved duplicate policy. ID 0 means that the series used the server's default, and is
+   * loaded as BLOCK.
+   */
   private static DuplicatePolicy policy(long id) throws IOException {
     return Arrays.stream(DuplicatePolicy.values())
         .filter(policy -> policy.id == (id == 0 ? DuplicatePolicy.BLOCK.id : id))
@@ -185,7 +197,7 @@ final class SeriesFormat {
     }
   }
 
-  /** Takes the samples of a chunk. */
+  /** Receives the samples decoded from a saved chunk. */
   interface Sink {
     void add(long time, double value) throws IOException;
   }
@@ -219,9 +231,9 @@ final class SeriesFormat {
   }
 
   private static void readPlain(ModuleInput in, Sink to) throws IOException {
-    skip(in, 1); // the first time
+    skip(in, 1); // skip the chunk's first timestamp
     long count = in.unsigned();
-    skip(in, 1); // the size
+    skip(in, 1); // skip the chunk's allocated size
     ByteBuffer data = in.string().order(ByteOrder.LITTLE_ENDIAN);
     require(count >= 0 && count <= data.remaining() / PLAIN_SAMPLE_BYTES, "the size of a chunk");
     for (int i = 0; i < count; i++) {
@@ -229,7 +241,7 @@ final class SeriesFormat {
     }
   }
 
-  /** Skips numbers that only a writer needs. */
+  /** Skips saved integers that are not needed for loading. */
   static void skip(ModuleInput in, int numbers) throws IOException {
     for (int i = 0; i < numbers; i++) {
       in.unsigned();
@@ -242,7 +254,10 @@ final class SeriesFormat {
     }
   }
 
-  /** Also reads the version of Redis 8.6. Hydrion writes that of Redis 8.0, which both can load. */
+  /**
+   * Loads time series from RDB files, including Redis 8.6's encoding version. Hydrion writes Redis
+   * 8.0's version, which both Redis releases can load.
+   */
   static final class Loader implements ObjectType.Loader {
     @Override
     public boolean readsLater(int version) {

@@ -7,27 +7,27 @@ package io.hydrion.module.timeseries;
  * @param alignment a time at which a bucket begins
  */
 public record TimeBuckets(long durationMillis, long alignment) {
-  /** The number of the bucket that a time is in; at least -1. */
+  /** Returns the index of the bucket that contains a timestamp. The result is at least -1. */
   long of(long time) {
     return Math.floorDiv(time - offset(), durationMillis);
   }
 
-  /** The first time of a bucket. */
+  /** Returns the first timestamp in a bucket. */
   long start(long bucket) {
     return time(bucket, 0);
   }
 
-  /** The last time of a bucket. */
+  /** Returns the last timestamp in a bucket. */
   long last(long bucket) {
     return time(bucket, durationMillis - 1);
   }
 
-  /** When the next bucket begins. */
+  /** Returns a bucket's exclusive end, which is the start of the next bucket. */
   long end(long bucket) {
     return time(bucket, durationMillis);
   }
 
-  /** The time that lies so far into a bucket, or the nearest valid one. */
+  /** Returns the timestamp {@code millis} after a bucket's start, clamped to the valid range. */
   long time(long bucket, long millis) {
     long start = bucket * durationMillis + offset();
     return start > Long.MAX_VALUE - millis ? Long.MAX_VALUE : Math.max(0, start + millis);

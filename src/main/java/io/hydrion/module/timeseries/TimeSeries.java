@@ -14,40 +14,55 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A series of samples with labels. It may be the source of compaction rules, or the destination of
- * one. A rule works only while its two series name each other.
+ * one. A rule is active only while its source and destination both refer to each other's keys.
  */
 public final class TimeSeries implements ObjectValue {
   public static final ObjectType TYPE = new ObjectType("TSDB-TYPE", 8, new SeriesFormat.Loader());
 
-  /** A late sample makes each rule read its bucket again, under the lock of the series. */
+  /**
+   * The maximum number of compaction rules per series. It is limited because an out-of-order sample
+   * makes every rule recompute a bucket while the series is locked.
+   */
   public static final int RULES_MAX = 64;
 
-  /** A percentile reads it even for a sample that only begins the next bucket. */
+  /**
+   * The maximum number of percentile rules per series. It is lower than the general limit, because
+   * a percentile rule rereads each bucket even when samples arrive in order.
+   */
   public static final int PERCENTILE_RULES_MAX = 16;
 
   private static final int OWN_BYTES = 32;
   private static final int KEY_BYTES = 40;
 
-  /** What has become of a sample. */
+  /** The result of adding a sample to a series. */
   public enum Outcome {
     ADDED,
-    /** It is too close to the last one; see {@link SeriesOptions}. */
+    /**
+     * The IGNORE option dropped the sample, because it is too close to the previous one in time and
+     * value; see {@link SeriesOptions}.
+     */
     IGNORED,
-    /** It is older than the retention. */
+    /** The sample was rejected because it is older than the retention period. */
     TOO_OLD,
-    /** Its time has a sample, and the policy does not merge the two. */
+    /** The timestamp already has a sample, and the duplicate policy forbids merging the two. */
     BLOCKED
   }
 
-  /** Finds what a change of a source needs. If a method throws, nothing has changed. */
+  /**
+   * Provides the destination series and the resource checks needed to update compaction rules. If a
+   * method throws, no series has been changed.
+   */
   public interface Destinations {
-    /** Checks that this many bytes are free for a moment. */
+    /** Checks that this many bytes of temporary memory are available. */
     void reserve(long bytes);
 
-    /** Checks that the rules may read samples again. The statistics have a count for each rule. */
+    /**
+     * Checks that recomputing the rules' buckets would not read too many samples. The statistics
+     * hold one sample count per rule.
+     */
     void checkReads(LongSummaryStatistics samples);
 
-    /** The destination of a rule, which is about to change; null if it is gone. */
+    /** Looks up a rule's destination series for writing. Returns null if it no longer exists. */
     @Nullable TimeSeries open(CompactionRule rule);
   }
 
@@ -75,7 +90,10 @@ public final class TimeSeries implements ObjectValue {
     return labels;
   }
 
-  /** Changes all but the encoding. A longer retention does not bring samples back. */
+  /**
+   * Replaces the series' labels and options, except for its encoding. Extending the retention does
+   * not restore expired samples.
+   */
   public void alter(SeriesOptions nextOptions, Labels nextLabels) {
     purge();
     options = nextOptions.shared();
@@ -90,12 +108,12 @@ public final class TimeSeries implements ObjectValue {
     return samples.isEmpty();
   }
 
-  /** 0 if there is no sample. */
+  /** Returns the timestamp of the newest sample, or 0 if the series is empty. */
   public long lastTime() {
     return samples.lastTime();
   }
 
-  /** 0 if there is no sample. */
+  /** Returns the value of the newest sample, or 0 if the series is empty. */
   public double lastValue() {
     return samples.lastValue();
   }
@@ -104,18 +122,27 @@ public final class TimeSeries implements ObjectValue {
     return isEmpty() ? null : new Sample(lastTime(), lastValue());
   }
 
-  /** Samples before this time have outlived the retention. They stay until their chunk goes. */
+  /**
+   * Returns the retention cutoff time. Older samples have expired, but stay in memory until their
+   * whole chunk is dropped.
+   */
   long horizon() {
     long retention = options.retentionMillis();
     return retention == 0 ? 0 : Math.max(0, lastTime() - retention);
   }
 
-  /** The samples from one time to another, inclusive. It takes time by the number of chunks. */
+  /**
+   * Returns a snapshot of the samples in an inclusive time range. The cost is proportional to the
+   * number of chunks.
+   */
   public SampleView view(long from, long to) {
     return new SampleView(samples.around(from, to), horizon(), from, to);
   }
 
-  /** As above, with the {@linkplain CompactionRule#latest open bucket} of its source, if any. */
+  /**
+   * Returns a snapshot of the samples in an inclusive time range. It also includes {@code latest},
+   * the {@linkplain CompactionRule#latest unfinished bucket} of the source series, if given.
+   */
   public SampleView view(long from, long to, @Nullable Sample latest) {
     return latest != null && (isEmpty() || latest.time() > lastTime())
         ? view(from, to).with(latest)
@@ -209,7 +236,7 @@ public final class TimeSeries implements ObjectValue {
 
   long deleteSamples(long from, long to) {
     if (to >= lastTime()) {
-      purge(); // the horizon may move back
+      purge(); // deleting the newest sample lowers the retention cutoff, which would revive samples
     }
     return samples.delete(Math.max(from, horizon()), to);
   }
@@ -225,9 +252,12 @@ public final class TimeSeries implements ObjectValue {
     samples.delete(0, horizon() - 1);
   }
 
-  // ---- rules
+  // ---- compaction rules
 
-  /** The key of the series that it is a compaction of, unless that has no rule for it any more. */
+  /**
+   * Returns the key of the series that is compacted into this one, or null. The link is stale if
+   * that series no longer has the rule.
+   */
   public @Nullable ByteKey source() {
     return source;
   }
@@ -236,12 +266,12 @@ public final class TimeSeries implements ObjectValue {
     source = key;
   }
 
-  /** Its rules, including those whose destinations are gone. */
+  /** Returns this series' compaction rules, including those whose destinations no longer exist. */
   public List<CompactionRule> rules() {
     return rules;
   }
 
-  /** The rule for a destination. */
+  /** Returns the compaction rule that writes to the given key, or null if there is none. */
   public @Nullable CompactionRule rule(ByteKey destination) {
     for (CompactionRule rule : rules) {
       if (rule.destination().equals(destination)) {
@@ -251,7 +281,10 @@ public final class TimeSeries implements ObjectValue {
     return null;
   }
 
-  /** Why a series may not have these rules and one more; null if it may. */
+  /**
+   * Returns an error message if one more compaction rule would exceed a limit, or null if it is
+   * allowed.
+   */
   public static @Nullable String checkLimits(List<CompactionRule> rules, Aggregator added) {
     if (rules.size() >= RULES_MAX) {
       return "a series has at most " + RULES_MAX + " rules";
@@ -282,7 +315,7 @@ public final class TimeSeries implements ObjectValue {
   @Override
   public void relink(ByteKey from, @Nullable ByteKey to) {
     if (to != null) {
-      relink(to, null); // the series that had this name is gone
+      relink(to, null); // drop links to the series that previously had the new name
     }
     if (from.equals(source)) {
       source = to;
@@ -297,7 +330,7 @@ public final class TimeSeries implements ObjectValue {
     }
   }
 
-  // ---- as a value
+  // ---- ObjectValue methods
 
   @Override
   public ObjectType type() {
@@ -323,7 +356,7 @@ public final class TimeSeries implements ObjectValue {
     SeriesFormat.write(this, key, hasLinks, out);
   }
 
-  /** A copy has no rules, and is no compaction. */
+  /** Copies this series without its compaction rules and without the link to its source. */
   @Override
   public TimeSeries copy() {
     return new TimeSeries(options, labels, samples.copy());

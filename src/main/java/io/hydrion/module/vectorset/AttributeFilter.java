@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * attribute, such as {@code .year >= 1980 and .genre in ["drama", "crime"]}. Immutable.
  */
 public final class AttributeFilter {
-  /** A part of the expression. Its values are doubles, strings, lists of values, and NULL. */
+  /** A subexpression of a filter. It evaluates to a double, a string, a list of values, or NULL. */
   @FunctionalInterface
   interface Term {
     Object evaluate(Object[] fields);
@@ -26,15 +26,21 @@ public final class AttributeFilter {
   /** JSON's null. */
   static final Object NULL = new Object();
 
-  /** An attribute that is longer, in bytes, matches no expression that names a field. */
+  /**
+   * The maximum attribute length that filters parse, in bytes. A longer attribute matches no
+   * expression that names a field.
+   */
   private static final int ATTRIBUTE_MAX = 1 << 20;
 
-  /** Reading this many characters takes about as long as a distance. */
+  /**
+   * The number of characters whose parsing takes about as long as one vector distance computation.
+   */
   private static final int CHARACTERS_PER_STEP = 16;
 
   private static final JsonFactory FACTORY =
       JsonFactory.builder()
-          .disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES) // clients would fill its table
+          // Clients could flood Jackson's table of field names.
+          .disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES)
           .build();
 
   private final Term root;
@@ -59,9 +65,10 @@ public final class AttributeFilter {
   }
 
   /**
-   * Whether an attribute passes. None does that lacks one of the fields, or has an object there.
+   * Returns whether an attribute matches the filter. It never matches if a referenced field is
+   * missing or holds a JSON object.
    *
-   * @param spend is told beforehand how many distances the work may be worth
+   * @param spend receives the estimated cost in advance, measured in distance computations
    */
   boolean accepts(byte @Nullable [] attribute, LongConsumer spend) {
     if (attribute == null) {
@@ -75,7 +82,10 @@ public final class AttributeFilter {
         && FilterOperator.isTrue(root.evaluate(values));
   }
 
-  /** Reads only as far as it must; returns whether it has found all fields. */
+  /**
+   * Parses the attribute until all fields that the filter refers to are found, and returns whether
+   * they were.
+   */
   private boolean read(byte[] attribute, Object[] values) {
     String text = attribute.length > ATTRIBUTE_MAX ? "" : new String(attribute, UTF_8);
     if (!text.stripLeading().startsWith("{")) {
@@ -101,11 +111,14 @@ public final class AttributeFilter {
       }
       return missing == 0;
     } catch (IOException e) {
-      return false; // it is not JSON
+      return false; // the attribute is not valid JSON
     }
   }
 
-  /** Null for an object, and for an array that has one. The parser limits the depth. */
+  /**
+   * Reads the current JSON value. Returns null for an object, or for an array that contains an
+   * object. The parser limits the nesting depth.
+   */
   private static @Nullable Object valueAt(JsonParser parser) throws IOException {
     return switch (parser.currentToken()) {
       case VALUE_STRING -> parser.getText();

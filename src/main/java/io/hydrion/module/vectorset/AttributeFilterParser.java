@@ -11,7 +11,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Compiles one {@link AttributeFilter}, by precedence climbing. */
 final class AttributeFilterParser {
-  /** With parentheses. This also bounds the depth of the recursion, here and in the terms. */
+  /**
+   * The maximum number of operators in a filter, including parentheses. This also bounds the
+   * recursion depth of parsing and evaluation.
+   */
   private static final int OPERATORS_MAX = 500;
 
   private static final Pattern NUMBER = Pattern.compile("-?\\d++(\\.\\d*+)?+([eE][-+]?\\d++)?+");
@@ -34,7 +37,7 @@ final class AttributeFilterParser {
     return new AttributeFilter(root, fields, text.length(), operators);
   }
 
-  /** Operands with operators of at least some precedence between them. */
+  /** Parses operands joined by operators whose precedence is at least {@code precedenceMin}. */
   private Term expression(int precedenceMin) {
     Term left = operand();
     for (FilterOperator next; (next = operator(precedenceMin)) != null; ) {
@@ -110,7 +113,10 @@ final class AttributeFilterParser {
     return skip("\"") ? string('"') : skip("'") ? string('\'') : null;
   }
 
-  /** The rest of a string. A backslash takes the next character as it is, but for n, r and t. */
+  /**
+   * Parses a string literal after its opening quote. A backslash escapes the next character; n, r
+   * and t then mean newline, carriage return and tab.
+   */
   private String string(char quote) {
     int from = at - 1;
     StringBuilder string = new StringBuilder();
@@ -139,7 +145,8 @@ final class AttributeFilterParser {
     int end = at + token.length();
     boolean comes =
         text.startsWith(token, at)
-            && !(isLetterAt(at) && isLetterAt(end)); // it would be a part of a longer word
+            // The token must not be the prefix of a longer word.
+            && !(isLetterAt(at) && isLetterAt(end));
     at = comes ? end : at;
     return comes;
   }

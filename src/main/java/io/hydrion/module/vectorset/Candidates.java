@@ -3,8 +3,9 @@ package io.hydrion.module.vectorset;
 import java.util.Arrays;
 
 /**
- * The nearest nodes so far, up to a number and within a radius. A <i>candidate</i> is a long with a
- * distance in its upper half and a slot in its lower, so that candidates sort by distance.
+ * The nearest graph nodes that a search has found so far, limited by count and radius. A
+ * <i>candidate</i> is a long with the distance in its upper half and the node's slot in its lower
+ * half, so that candidates sort by distance.
  */
 final class Candidates {
   /** A binary heap of longs with the least on top. */
@@ -49,13 +50,19 @@ final class Candidates {
     }
   }
 
-  /** Holds their complements, which puts the farthest on top. */
+  /**
+   * Holds the bitwise complements of the candidates, so that the farthest is on top of the
+   * min-heap.
+   */
   private final Queue kept = new Queue();
 
   private final int capacity;
   private final float radius;
 
-  /** Up to this many, at least one. The memory grows with those that are there. */
+  /**
+   * Creates a collector for up to {@code capacity} candidates (at least one). Memory is allocated
+   * as candidates are added.
+   */
   Candidates(int capacity) {
     this(capacity, Float.POSITIVE_INFINITY);
   }
@@ -85,17 +92,20 @@ final class Candidates {
     return capacity;
   }
 
-  /** The distance beyond which nothing is kept any more. */
+  /** Returns the distance beyond which new candidates are rejected. */
   float bound() {
     return kept.size < capacity ? radius : distance(~kept.heap[0]);
   }
 
-  /** Whether a node at this distance would be kept. */
+  /** Returns whether a node at this distance is near enough to become a candidate. */
   boolean admits(float distance) {
     return kept.size < capacity ? distance <= radius : distance < bound();
   }
 
-  /** Keeps a node that it {@link #admits}, in place of the farthest if it is full. */
+  /**
+   * Adds a node for which {@link #admits} returned true. At capacity, it replaces the farthest
+   * candidate.
+   */
   void add(float distance, int slot) {
     if (kept.size < capacity) {
       kept.add(~of(distance, slot));
@@ -104,7 +114,7 @@ final class Candidates {
     }
   }
 
-  /** All that are kept, the nearest first. */
+  /** Returns all candidates, nearest first. */
   long[] sorted() {
     long[] sorted = new long[kept.size];
     Arrays.setAll(sorted, i -> ~kept.heap[i]);

@@ -3,14 +3,17 @@ package io.hydrion.module.vectorset;
 import io.hydrion.util.Bytes;
 
 /**
- * The inner loops of distances, in plain Java. {@code SimdKernels} overrides them on Java 25, with
- * the same results to the last bit; {@link KernelChoice} has the ones to use.
+ * The inner loops of vector distance computations, in plain Java. {@code SimdKernels} overrides
+ * them on Java 25 with bit-identical results; {@link KernelChoice} selects the implementation.
  */
 class DistanceKernels {
   /** Floats are summed in blocks of this many components, two for each of eight lanes. */
   static final int BLOCK = 16;
 
-  /** The sum of the squared differences of the components, or else of their products. */
+  /**
+   * Returns the sum of the squared differences of two vectors' components if {@code ofGaps} is set,
+   * otherwise their dot product.
+   */
   final float sum(boolean ofGaps, VectorType type, byte[] a, byte[] b, int dimensions) {
     boolean hasBlocks =
         type == VectorType.FLOAT32 || type == VectorType.FLOAT16 || type == VectorType.BFLOAT16;
@@ -24,7 +27,10 @@ class DistanceKernels {
     return (float) sum;
   }
 
-  /** The same for the components before an index, which are whole blocks. */
+  /**
+   * Sums the squared differences or the products of the vector components before {@code end}, which
+   * is a multiple of the block size.
+   */
   float sumOfBlocks(boolean ofGaps, VectorType type, byte[] a, byte[] b, int end) {
     int stride = type == VectorType.FLOAT32 ? 1 : 2;
     int second = type == VectorType.FLOAT32 ? BLOCK / 2 : 1;
@@ -45,7 +51,10 @@ class DistanceKernels {
     return ofGaps ? (x - y) * (x - y) : x * y;
   }
 
-  /** As {@link VectorType#get}, without its switch. */
+  /**
+   * Reads a floating-point vector component like {@link VectorType#get}, but avoids that method's
+   * switch.
+   */
   private static float component(VectorType type, byte[] vector, int i) {
     return type == VectorType.FLOAT32
         ? Float.intBitsToFloat(Bytes.getInt(vector, Float.BYTES * i))
@@ -54,7 +63,7 @@ class DistanceKernels {
             : Float.intBitsToFloat(Bytes.getShort(vector, 2 * i) << 16);
   }
 
-  /** The inner product of the signed bytes from one index to before another. */
+  /** Returns the inner product of the signed bytes in the index range [from, to). */
   int dotOfBytes(byte[] a, byte[] b, int from, int to) {
     int sum = 0;
     for (int i = from; i < to; i++) {
@@ -63,7 +72,10 @@ class DistanceKernels {
     return sum;
   }
 
-  /** The Hamming distance of this many bytes, which are whole words. */
+  /**
+   * Returns the Hamming distance of the first {@code length} bytes. The length must be a multiple
+   * of 8.
+   */
   static int differentBits(byte[] a, byte[] b, int length) {
     int count = 0;
     for (int at = 0; at < length; at += Long.BYTES) {

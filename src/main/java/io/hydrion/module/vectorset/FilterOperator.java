@@ -4,7 +4,10 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.text.DoubleText;
 import java.util.List;
 
-/** The binary operators of an {@link AttributeFilter}. No spelling begins with an earlier one. */
+/**
+ * The binary operators of an {@link AttributeFilter}, ordered so that no operator's token is a
+ * prefix of a later one.
+ */
 enum FilterOperator {
   OR(0, "or", "||"),
   AND(1, "and", "&&"),
@@ -25,10 +28,13 @@ enum FilterOperator {
   private static final Double TRUE = 1.0;
   private static final Double FALSE = 0.0;
 
-  /** Longer strings count as 0, like all that are no numbers. */
+  /**
+   * The maximum length of a string that is converted to a number. Longer strings evaluate to 0,
+   * like non-numeric ones.
+   */
   private static final int NUMBER_MAX = 255;
 
-  /** The higher, the tighter it binds. */
+  /** The operator's precedence; a higher value binds more tightly. */
   final int precedence;
 
   final List<String> spellings;

@@ -20,14 +20,15 @@ import java.util.zip.CheckedInputStream;
 import java.util.zip.CheckedOutputStream;
 
 /**
- * A saved graph without its vectors and labels, which spares a restart the search for neighbours.
+ * The saved links of an HNSW graph, without vectors and labels. They let a restart skip the search
+ * for each node's neighbours.
  *
  * <p>The format, big-endian: a text that describes the index; the count of nodes (4 bytes); for
  * each node its identity (8), its level (1), and for each layer the count of links (2) and their
  * nodes' numbers (4 each); the CRC-32C of all that (4).
  */
 final class GraphHint {
-  /** The numbers of the nodes, by the seeded hash of their identities. */
+  /** Maps the seeded hash of a node's identity to the node's position in the saved graph. */
   private final Long2LongOpenHashMap numbers = new Long2LongOpenHashMap();
 
   private final List<int[][]> links = new ArrayList<>();
@@ -60,7 +61,7 @@ final class GraphHint {
   }
 
   /**
-   * Reads a hint.
+   * Reads a saved HNSW graph.
    *
    * @throws IOException if it is damaged, describes another index, or has too many nodes or links
    */
@@ -100,10 +101,10 @@ final class GraphHint {
   }
 
   /**
-   * Links the nodes that it knows, in a table without a graph, unless fewer than half of its own
-   * nodes are there: too little would be left of their links.
+   * Restores the saved links in a table whose nodes are not linked yet. Does nothing if fewer than
+   * half of the saved nodes still exist, because too few links would remain.
    *
-   * @return how many it has linked
+   * @return the number of nodes linked
    */
   int applyTo(NodeTable nodes, Hnsw graph) {
     int[] slots = new int[links.size()];
@@ -134,7 +135,10 @@ final class GraphHint {
     return present.size();
   }
 
-  /** The slots of those nodes that are there. A link may lead to one that was being inserted. */
+  /**
+   * Maps saved node numbers to table slots, dropping nodes that are absent. A saved link may point
+   * to a node that was still being inserted.
+   */
   private static int[] renumbered(int[] numbers, int[] slots) {
     int count = 0;
     for (int number : numbers) {

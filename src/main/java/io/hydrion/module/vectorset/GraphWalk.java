@@ -4,21 +4,31 @@ import it.unimi.dsi.fastutil.ints.IntOpenHashSet;
 import java.util.Arrays;
 import java.util.function.IntPredicate;
 
-/** The search for the nodes near one vector, along links or by a scan. One thread uses it. */
+/**
+ * A search for the graph nodes nearest to a query vector, by following links or by scanning. Not
+ * thread-safe.
+ */
 final class GraphWalk {
-  /** The work between two calls of the check, in distances of short vectors. */
+  /**
+   * The work between two cancellation checks, measured in distance computations on short vectors.
+   */
   private static final int CHECK_INTERVAL = 256;
 
-  /** A distance counts once more for each so many bytes of a vector. */
+  /** A distance computation costs one extra unit of work per this many bytes of the vector. */
   private static final int BYTES_PER_DISTANCE = 1024;
 
   static final Runnable UNCHECKED = () -> {};
   static final IntPredicate ANY = slot -> true;
 
-  /** A step of a walk, which visits a node's neighbours, costs as much as scanning this many. */
+  /**
+   * The cost of one graph search step (visiting a node's neighbours), as the equivalent number of
+   * scanned vectors.
+   */
   private static final int STEP_COST = 8;
 
-  /** Up to this many nodes, a bit for each is cheaper than a hash table of the visited ones. */
+  /**
+   * The largest graph size for which a bitmap tracks visited nodes more cheaply than a hash set.
+   */
   private static final int BITMAP_MAX = 1 << 18;
 
   private final NodeReader nodes;
@@ -27,7 +37,9 @@ final class GraphWalk {
   private final Runnable check;
   private long unchecked;
 
-  /** A search that calls a check now and then, which may end it by throwing. */
+  /**
+   * Creates a search that periodically calls {@code check}, which may abort the search by throwing.
+   */
   GraphWalk(NodeReader nodes, VectorSpace space, byte[] query, Runnable check) {
     this.nodes = nodes;
     this.space = space;
@@ -40,14 +52,20 @@ final class GraphWalk {
     return space.distance(query, vector);
   }
 
-  /** Counts work towards the next checks, in distances of short vectors. */
+  /**
+   * Records work, measured in distance computations on short vectors, and runs the cancellation
+   * check when it is due.
+   */
   void spend(long distances) {
     for (unchecked += distances; unchecked >= CHECK_INTERVAL; unchecked -= CHECK_INTERVAL) {
       check.run();
     }
   }
 
-  /** Offers every accepted node in a range of slots. */
+  /**
+   * Scans a range of node slots, and adds the nodes that pass the filter and are near enough to
+   * {@code found}.
+   */
   void scan(int from, int to, IntPredicate accepts, Candidates found) {
     for (int slot = from; slot < to; slot++) {
       if (accepts.test(slot)) {
@@ -62,12 +80,12 @@ final class GraphWalk {
   }
 
   /**
-   * Searches the graph, unless scanning the accepted nodes is cheaper. That may turn out only on
-   * the way, when they are rare or far from the query.
+   * Searches the graph, unless scanning the nodes that pass the filter is cheaper. This may only
+   * become clear during the search, if such nodes are rare or far from the query.
    *
-   * @param matches about how many nodes are accepted
-   * @param wanted how many of those found will be used
-   * @return false if the caller has to scan; what has been found is then useless
+   * @param matches the estimated number of nodes that pass the filter
+   * @param wanted the number of results that will be used
+   * @return false if the caller must discard {@code found} and scan instead
    */
   boolean search(int entry, IntPredicate accepts, long matches, int wanted, Candidates found) {
     long stepsMax = matches / STEP_COST;
@@ -76,7 +94,10 @@ final class GraphWalk {
         && walk(descend(entry, 0), 0, accepts, wanted, stepsMax, found);
   }
 
-  /** Goes greedily through the layers above one, and returns where to begin in that one. */
+  /**
+   * Descends greedily through the HNSW layers above {@code toLayer}, and returns the node at which
+   * to start searching that layer.
+   */
   int descend(int entry, int toLayer) {
     int nearest = entry;
     float least = distance(nodes.vector(entry));
@@ -95,11 +116,12 @@ final class GraphWalk {
   }
 
   /**
-   * Searches one layer best-first (algorithm 2 of the paper). It passes through nodes that are not
-   * accepted, but does not keep them.
+   * Searches one layer best-first (algorithm 2 of the HNSW paper). Nodes that fail the filter are
+   * traversed but not collected.
    *
-   * @param copiesMax how many further copies of one vector to keep; more would displace the rest
-   * @return false if it has stopped for lack of steps
+   * @param copiesMax the maximum number of duplicates of one vector to collect; more would displace
+   *     other results
+   * @return false if the search stopped at the step limit
    */
   boolean walk(
       int start, int layer, IntPredicate accepts, int copiesMax, long stepsMax, Candidates found) {
@@ -147,7 +169,10 @@ final class GraphWalk {
     return true;
   }
 
-  /** Puts a node that is near enough on the frontier; returns whether it is also kept. */
+  /**
+   * Adds a node to the search frontier, and to the results if it passes the filter. Returns whether
+   * it passed.
+   */
   private static boolean offer(
       int slot, float distance, IntPredicate accepts, Candidates.Queue frontier, Candidates found) {
     frontier.add(Candidates.of(distance, slot));
@@ -158,7 +183,7 @@ final class GraphWalk {
     return isKept;
   }
 
-  /** A test that each slot passes only once. */
+  /** Returns a visited set, as a predicate that is true only the first time it is given a node. */
   private IntPredicate newVisitedSet() {
     int size = nodes.size();
     if (size > BITMAP_MAX) {

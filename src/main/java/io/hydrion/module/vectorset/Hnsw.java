@@ -10,40 +10,44 @@ import java.util.List;
 import java.util.function.IntPredicate;
 
 /**
- * Decides the links of a hierarchical navigable small world (Malkov and Yashunin, IEEE TPAMI 42,
- * 2020). One thread at a time uses it. It draws no random numbers.
+ * Maintains the links of an HNSW graph (hierarchical navigable small world; Malkov and Yashunin,
+ * IEEE TPAMI 42, 2020). Deterministic, and not thread-safe.
  */
 final class Hnsw {
   /*
-   * Unlike in the paper, links are reciprocal, and layer 0 is always connected:
+   * Unlike in the HNSW paper, links are bidirectional, and layer 0 is always connected:
    *
-   * 1. A full node gives up a link for a new one only if a short detour leads to its other end.
-   * 2. When a node goes, its neighbours are paired up, which keeps their degrees. Then those that
-   *    have no way to each other are bridged.
-   * 3. Copies of a vector hang in a chain from the first one. As ordinary nodes they would use up
-   *    each other's links, and trap every walk that enters them.
+   * 1. A full node drops a link for a new one only if a short detour reaches the same neighbour.
+   * 2. When a node is removed, its neighbours are linked in pairs, which preserves their degrees.
+   *    Neighbours that still have no path between them are then connected.
+   * 3. Duplicates of a vector are chained to the first one. As ordinary nodes they would use up
+   *    each other's links, and trap every search that reaches them.
    */
 
-  /** A greater M is lowered to this: a removal costs its square. */
+  /** The cap on the HNSW parameter M, because removing a node takes time quadratic in M. */
   static final int M_MAX = 128;
 
-  /** The same for the candidates of an insertion. */
+  /** The cap on the number of neighbour candidates that an HNSW insertion considers. */
   static final int EF_MAX = 1024;
 
   static final int LEVEL_MAX = 16;
 
-  /** The former neighbours of a node in a layer, of which there are at most 2 * M_MAX. */
+  /** The former neighbours of a removed node in one graph layer; at most 2 * M_MAX. */
   record Gap(int[] around, int layer) {}
 
   private final NodeTable nodes;
   private final VectorSpace space;
   private final int m;
 
-  /** Links the nodes of a table that has room for {@link #linksMax} of this M. */
+  /**
+   * Creates a graph over a node table, which must allow {@link #linksMax} links per node for the
+   * given M.
+   */
   Hnsw(NodeTable nodes, VectorSpace space, int m) {
     this.nodes = nodes;
-    // By inner product, all nodes would want links to the few longest vectors. A Euclidean graph
-    // serves as well, since such a query is a Euclidean one from far away.
+    // With the inner product metric, all nodes would link to the few longest vectors. A Euclidean
+    // graph works for it too, because an inner product query is equivalent to a Euclidean query
+    // from a distant point.
     this.space =
         space.metric() == VectorMetric.IP
             ? new VectorSpace(space.type(), space.dimensions(), VectorMetric.L2)
@@ -66,7 +70,10 @@ final class Hnsw {
 
   // ---- Insertion
 
-  /** Links the first node that waits, choosing its neighbours among this many candidates. */
+  /**
+   * Inserts the first unlinked node into the graph, choosing its neighbours from {@code ef}
+   * candidates.
+   */
   void linkNext(int ef) {
     int node = nodes.linked();
     int entry = nodes.entry();
@@ -82,7 +89,8 @@ final class Hnsw {
     if (copy != NONE) {
       chain(node, copy);
     }
-    int head = copy == NONE ? node : copy; // it stands for its copies in the upper layers
+    // One node represents all duplicates of a vector in the upper layers.
+    int head = copy == NONE ? node : copy;
     int lowest = copy == NONE ? 0 : nodes.level(copy) + 1;
     boolean isHighest = entry == NONE || level > nodes.level(entry);
     nodes.setLevel(head, Math.max(level, nodes.level(head)));
@@ -92,7 +100,10 @@ final class Hnsw {
     nodes.setGraph(node + 1, isHighest ? head : entry);
   }
 
-  /** One in M nodes of a layer is also in the next. */
+  /**
+   * Derives a node's HNSW level from its identity hash, so that one in M nodes of a layer is also
+   * in the next layer.
+   */
   private int levelOf(long identity) {
     int level = 0;
     long dice = HashCommon.murmurHash3(identity + 1) >>> 1;
@@ -108,7 +119,7 @@ final class Hnsw {
     return found.sorted();
   }
 
-  /** Puts a node into the chain of copies, next to one of them. */
+  /** Inserts a node into the chain of nodes with identical vectors, next to {@code copy}. */
   private void chain(int node, int copy) {
     int next = linkedCopy(copy);
     synchronized (nodes) {
@@ -126,7 +137,9 @@ final class Hnsw {
     return first(nodes.links(node, 0), other -> areCopies(node, other));
   }
 
-  /** Links a node that has no links to candidates in diverse directions (algorithm 4). */
+  /**
+   * Links a new node to candidates that lie in diverse directions (algorithm 4 of the HNSW paper).
+   */
   private void link(int node, int layer, long[] candidates) {
     IntArrayList chosen = new IntArrayList();
     int refusals = 0;
@@ -155,7 +168,10 @@ final class Hnsw {
     return m / 2;
   }
 
-  /** Whether one of the chosen nodes is nearer to a candidate than the new node is. */
+  /**
+   * Returns whether an already chosen neighbour is nearer to the candidate than the node being
+   * inserted is.
+   */
   private boolean isCovered(int candidate, float distance, IntArrayList chosen) {
     for (int i = 0; i < chosen.size(); i++) {
       if (distance(candidate, chosen.getInt(i)) < distance) {
@@ -178,8 +194,9 @@ final class Hnsw {
   }
 
   /**
-   * Drops a link of a full node, for a new one of some length. The first choice is the longest side
-   * of a triangle, which a walk does not need; the second is any link longer than the new one.
+   * Drops a link of a graph node that is at its link limit, in favour of a new link of length
+   * {@code newLength}. The first choice is the longest side of a triangle, which searches do not
+   * need; the second is any link longer than the new one.
    */
   private boolean pruneLink(int node, int layer, float newLength) {
     int[] links = nodes.links(node, layer);
@@ -203,14 +220,19 @@ final class Hnsw {
     return false;
   }
 
-  /** Whether a node has a link of less than some length to one of some nodes. */
+  /**
+   * Returns whether a graph node has a link shorter than {@code length} to any node in {@code via}.
+   */
   private boolean isReachedVia(int node, int layer, int[] via, float length) {
     IntPredicate isShortcut =
         other -> NodeTable.indexOf(via, other) != NONE && distance(node, other) < length;
     return first(nodes.links(node, layer), isShortcut) != NONE;
   }
 
-  /** Whether two or three links lead from one node to another, without the direct one. */
+  /**
+   * Returns whether a path of two or three links connects two graph nodes without using their
+   * direct link.
+   */
   private boolean hasDetour(int a, int b, int layer) {
     int[] ends = nodes.links(b, layer).clone();
     Arrays.sort(ends);
@@ -235,18 +257,22 @@ final class Hnsw {
     return NONE;
   }
 
-  /** Makes sure that a path leads from one node to another, however full they are. */
+  /** Ensures that a path connects two graph nodes, even if both are at their link limit. */
   private void bridge(int a, int b, int layer) {
-    // If this fails, the two nodes with room are the same or linked, so there is a path.
+    // If connecting fails, the two nodes are identical or already linked, so a path exists anyway.
     tryConnect(withRoom(a, layer), withRoom(b, layer), layer);
   }
 
-  /** The node with room that is the fewest links away, or one that has left a cycle to get room. */
+  /**
+   * Returns the node fewest hops from {@code start} that can take another link. If the search finds
+   * a cycle first, it frees a link by breaking the cycle.
+   */
   private int withRoom(int start, int layer) {
     IntArrayList reached = IntArrayList.of(start);
     IntArrayList parents = IntArrayList.of(NONE);
     BitSet seen = new BitSet();
-    for (int i = 0; ; i++) { // it ends: without a cycle there is a leaf
+    // The loop terminates: a graph without a cycle has a leaf, which can take a link.
+    for (int i = 0; ; i++) {
       int node = reached.getInt(i);
       int[] links = nodes.links(node, layer);
       int free =
@@ -270,19 +296,23 @@ final class Hnsw {
 
   // ---- Removal
 
-  /** Takes a node out of the table, and repairs the graph around it. Others change their slots. */
+  /**
+   * Removes a node from the table and repairs the graph around it. Other nodes may move to
+   * different slots.
+   */
   void remove(int slot) {
     if (slot >= nodes.linked()) {
       nodes.drop(slot);
       return;
     }
     int copy = linkedCopy(slot);
-    // A copy inherits the better place.
+    // If the removed vector has a duplicate, the duplicate takes the better connected of their two
+    // graph positions.
     int node = copy != NONE && nodes.degree(copy, 0) < nodes.degree(slot, 0) ? copy : slot;
     Gap[] gaps = new Gap[nodes.level(node) + 1];
     Arrays.setAll(gaps, layer -> new Gap(nodes.links(node, layer), layer));
     long[][] pairs = Arrays.stream(gaps).map(this::pairs).toArray(long[][]::new);
-    synchronized (nodes) { // no view sees the gaps
+    synchronized (nodes) { // holding the monitor keeps views from seeing a partly repaired graph
       nodes.swap(slot, node);
       boolean isEntry = nodes.entry() == node;
       int entry = isEntry ? NONE : nodes.entry();
@@ -302,7 +332,10 @@ final class Hnsw {
     return a == NONE || nodes.level(b) > nodes.level(a) ? b : a;
   }
 
-  /** All pairs around a gap, the closest first; linked ones come before all. */
+  /**
+   * Returns all pairs of a removed node's neighbours: already linked pairs first, then the others
+   * by increasing distance.
+   */
   private long[] pairs(Gap gap) {
     int[] around = gap.around;
     long[] pairs = new long[around.length * (around.length - 1) / 2];
@@ -322,7 +355,8 @@ final class Hnsw {
     int[] around = gap.around;
     int layer = gap.layer;
     boolean[] isPaired = new boolean[around.length];
-    int[] parts = new int[around.length]; // equal for nodes that are known to be connected
+    // Component IDs: equal for nodes that are known to be connected.
+    int[] parts = new int[around.length];
     Arrays.setAll(parts, i -> i);
     for (long pair : pairs) {
       int i = Candidates.slot(pair) >> 16;
@@ -358,12 +392,12 @@ final class Hnsw {
   // ---- Loading
 
   /**
-   * Gives the first nodes of a table without a graph the links that were saved for them. Whatever
-   * those are, the graph is valid afterwards.
+   * Restores the saved links of the first nodes in a table that has no links yet. The resulting
+   * graph is valid even if the saved links are inconsistent.
    *
-   * @param links by slot and layer, at most {@link #LEVEL_MAX} above layer 0; the slots in them are
-   *     less than the length of this list
-   * @param gaps left by saved nodes that are gone
+   * @param links indexed by slot and layer, with at most {@link #LEVEL_MAX} layers above layer 0;
+   *     every link target is less than the size of this list
+   * @param gaps the neighbours of saved nodes that no longer exist
    */
   void restore(List<int[][]> links, List<Gap> gaps) {
     int entry = NONE;
@@ -391,7 +425,7 @@ final class Hnsw {
     nodes.setGraph(links.size(), entry);
   }
 
-  /** Joins the parts of layer 0 that cannot be reached from the entry. */
+  /** Connects the components of graph layer 0 that are unreachable from the entry node. */
   private void connectAll(int entry, int count) {
     BitSet reached = new BitSet(count);
     flood(entry, reached);

@@ -4,14 +4,14 @@ import java.util.List;
 import java.util.function.ToDoubleFunction;
 
 /**
- * The fastest {@link DistanceKernels} of this process. Until the Vector API is compiled, it takes a
- * thousand times as long as plain loops. So the first distance starts a thread that loads it and
- * warms it up, and plain loops serve meanwhile.
+ * Selects the fastest available {@link DistanceKernels}. Until it is JIT-compiled, Vector API code
+ * is a thousand times slower than plain loops. The first distance computation therefore starts a
+ * thread that loads and warms up that code, and plain loops are used meanwhile.
  */
 final class KernelChoice {
   /*
-   * With --add-modules, the JVM prints a warning at each start. So the launcher only exports the
-   * package with which the JDK loads its own modules late.
+   * Adding the Vector API with --add-modules makes the JVM print a warning at each start. Instead,
+   * the launcher exports the JDK-internal package that can load modules at run time.
    */
   private static final String VECTOR_API = "jdk.incubator.vector";
   private static final String LOADER_PACKAGE = "jdk.internal.module";
@@ -40,7 +40,10 @@ final class KernelChoice {
         || Object.class.getModule().isExported(LOADER_PACKAGE, KernelChoice.class.getModule());
   }
 
-  /** The kernels with the Vector API; the plain ones if this JVM or processor lacks something. */
+  /**
+   * Loads the distance kernels that use the Vector API, or returns the plain ones if the JVM or CPU
+   * does not support them.
+   */
   static synchronized DistanceKernels load() {
     try {
       if (ModuleLayer.boot().findModule(VECTOR_API).isEmpty()) {
@@ -85,7 +88,10 @@ final class KernelChoice {
         + kernels.sum(false, type, vector, vector, 128);
   }
 
-  /** The least of some times, so that another thread's turn does not count. */
+  /**
+   * Returns the fastest of several timed runs, so that preemption by other threads does not distort
+   * the measurement.
+   */
   private static long nanos(ToDoubleFunction<DistanceKernels> use, DistanceKernels kernels) {
     long least = Long.MAX_VALUE;
     for (int i = 0; i < 20; i++) {

@@ -9,9 +9,12 @@ import java.util.function.LongConsumer;
 public interface LabelFilter {
   boolean contains(long label);
 
-  /** How many labels it contains. An estimate will do: it only chooses between walk and scan. */
+  /**
+   * Returns the number of labels in the filter. An estimate is enough, because it is only used to
+   * choose between a graph search and a scan.
+   */
   long count();
 
-  /** Passes on each label once, in any order. */
+  /** Calls the action once for each label, in any order. */
   void forEach(LongConsumer action);
 }

@@ -4,17 +4,20 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Consecutive nodes of a {@link NodeTable}. Each has a row in a flat array, with its numbers and
- * its links in layer 0. Methods take the slot in the table.
+ * A page of consecutive graph nodes in a {@link NodeTable}. Each node has a row in a flat array,
+ * with its numeric fields and its layer 0 links. Methods take the node's table-wide slot number.
  */
 final class NodePage {
   static final int BITS = 7;
   static final int CAPACITY = 1 << BITS;
 
-  /** The first slot of the hash bucket that has this row's number; it is not of the row's node. */
+  /**
+   * The column in which row i stores the first node of hash bucket i. It is unrelated to the row's
+   * own node.
+   */
   static final int BUCKET = 0;
 
-  /** The next slot in the node's own bucket. */
+  /** The column that stores the next node in the same hash bucket. */
   static final int NEXT = 1;
 
   static final int[][] NO_LAYERS = {};
@@ -25,7 +28,7 @@ final class NodePage {
   private static final int DEGREE = 7;
   private static final int LINKS = 8;
 
-  /** What a node is, apart from its place in the graph. */
+  /** The data of a graph node, excluding its links. */
   record Content(
       long label, long identity, byte[] vector, @Nullable Object attachment, boolean isRemoved) {}
 
@@ -37,7 +40,10 @@ final class NodePage {
   /** A node's links from layer 1 up. These arrays are replaced, never changed. */
   private final int[][][] upperLayers;
 
-  /** A page that is smaller than {@link #CAPACITY} is the only one, so its nodes have few links. */
+  /**
+   * Creates a page of graph nodes. A page smaller than {@link #CAPACITY} is its table's only page,
+   * so each node needs at most {@code capacity - 1} links.
+   */
   NodePage(int capacity, int linksMax) {
     width = LINKS + (capacity < CAPACITY ? Math.min(linksMax, capacity - 1) : linksMax);
     rows = new int[capacity * width];
@@ -47,7 +53,7 @@ final class NodePage {
     Arrays.fill(upperLayers, NO_LAYERS);
   }
 
-  /** A copy of the first nodes, with another capacity. */
+  /** Returns a page of the given capacity with a copy of the first {@code count} nodes. */
   NodePage resized(int count, int capacity, int linksMax) {
     NodePage copy = new NodePage(capacity, linksMax);
     for (int i = 0; i < count; i++) {
@@ -59,12 +65,12 @@ final class NodePage {
     return copy;
   }
 
-  /** The heap that an array with this many bytes of elements takes. */
+  /** Returns the heap size of an array whose elements take {@code length} bytes. */
   static long arrayBytes(long length) {
     return (16 + length + 7) & -8;
   }
 
-  /** The heap that the page takes, without the arrays of its nodes. */
+  /** Returns the heap size of the page, excluding the arrays that its nodes refer to. */
   long bytes() {
     return 32 + arrayBytes(4L * rows.length) + 3 * arrayBytes(4L * capacity());
   }
@@ -128,7 +134,7 @@ final class NodePage {
     return get(slot, DEGREE);
   }
 
-  /** A copy of the links in layer 0. */
+  /** Returns a copy of a node's links in graph layer 0. */
   int[] links(int slot) {
     int from = row(slot) + LINKS;
     return Arrays.copyOfRange(rows, from, from + degree(slot));

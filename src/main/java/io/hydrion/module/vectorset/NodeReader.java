@@ -1,8 +1,11 @@
 package io.hydrion.module.vectorset;
 
-/** The nodes of a graph, each known by its slot: a number from 0 to before {@link #size}. */
+/**
+ * Read access to the nodes of a graph. Each node is identified by its slot, an index from 0 to
+ * {@link #size} (exclusive).
+ */
 interface NodeReader {
-  /** Stands for no slot. */
+  /** The sentinel index that means "no node". */
   int NONE = -1;
 
   int size();

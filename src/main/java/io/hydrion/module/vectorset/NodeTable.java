@@ -12,12 +12,12 @@ import java.util.List;
 import java.util.function.IntPredicate;
 
 /**
- * The nodes of a graph, in pages: their vectors, their links, and an index of their labels. The
- * slots have no gaps, so the memory follows the number of nodes. Every link is reciprocal, so a
- * node knows who points at it.
+ * Paged storage for the nodes of a graph: their vectors, their links, and an index by label. Nodes
+ * occupy consecutive slots, so memory use is proportional to their number. Every link is
+ * bidirectional.
  *
- * <p>All changes hold the table's monitor, briefly. Only one thread at a time changes links or
- * moves nodes, and it may read without the monitor. Other threads take a {@link #view}.
+ * <p>All changes briefly hold the table's monitor. Only one thread at a time changes links or moves
+ * nodes, and that thread may read without the monitor. Other threads read through a {@link #view}.
  */
 final class NodeTable implements NodeReader {
   /*
@@ -27,29 +27,35 @@ final class NodeTable implements NodeReader {
   private static final Content VACANT = new Content(0, 0, Bytes.EMPTY, null, false);
   private static final int[] NO_LINKS = {};
 
-  /** This object, its list of views, and its owners' objects. */
+  /**
+   * The fixed heap size in bytes of this table, its list of views, and the objects that own the
+   * table.
+   */
   private static final int OVERHEAD = 160;
 
   private final int linksMax;
   private final List<NodeView> views = new ArrayList<>();
 
-  /** Replaced as a whole when a page comes or goes, since views keep it. */
+  /**
+   * The page array is replaced whenever a page is added or removed, because open views still refer
+   * to it.
+   */
   private volatile NodePage[] pages;
 
   private volatile int size;
   private volatile int linked;
   private int entry = NONE;
 
-  /** Of the nodes' vectors and upper layers. */
+  /** The heap size of the nodes' vectors and upper-layer links, in bytes. */
   private long nodeBytes;
 
-  /** An empty table whose nodes have up to this many links in layer 0. */
+  /** Creates an empty table whose nodes have up to {@code linksMax} links in graph layer 0. */
   NodeTable(int linksMax) {
     this.linksMax = linksMax;
     pages = new NodePage[] {new NodePage(1, linksMax)};
   }
 
-  /** A table with the same nodes that changes independently; it shares their immutable arrays. */
+  /** Returns an independent copy of this table, which shares the nodes' immutable arrays. */
   synchronized NodeTable copy() {
     NodeTable copy = new NodeTable(linksMax);
     copy.pages =
@@ -62,17 +68,17 @@ final class NodeTable implements NodeReader {
     return copy;
   }
 
-  /** The heap that it takes, without attachments and views. */
+  /** Returns the table's heap size, excluding node attachments and open views. */
   synchronized long bytes() {
     return OVERHEAD + pages.length * (pages[0].bytes() + 4) + nodeBytes;
   }
 
-  /** The heap that the open views take. */
+  /** Returns the heap size of the node copies kept for open point-in-time views. */
   synchronized long viewBytes() {
     return views.stream().mapToLong(NodeView::imageBytes).sum();
   }
 
-  /** The nodes as they are now. The view must be closed. */
+  /** Returns a point-in-time view of the graph nodes. The caller must close it. */
   synchronized NodeView view() {
     NodeView view = new NodeView(this, pages);
     views.add(view);
@@ -100,12 +106,18 @@ final class NodeTable implements NodeReader {
     return size;
   }
 
-  /** How many nodes are in the graph. They have the first slots; the others wait to be linked. */
+  /**
+   * Returns the number of nodes that are linked into the graph. They occupy the first slots of the
+   * table, followed by the unlinked nodes.
+   */
   int linked() {
     return linked;
   }
 
-  /** Where walks begin: a node of the highest layer, or {@link #NONE} in an empty graph. */
+  /**
+   * Returns the entry point for searches: a node in the highest layer, or {@link #NONE} if the
+   * graph is empty.
+   */
   int entry() {
     return entry;
   }
@@ -115,7 +127,7 @@ final class NodeTable implements NodeReader {
     entry = newEntry;
   }
 
-  // ---- Contents
+  // ---- Node contents
 
   @Override
   public byte[] vector(int slot) {
@@ -146,7 +158,7 @@ final class NodeTable implements NodeReader {
     nodeBytes += NodePage.arrayBytes(content.vector().length);
   }
 
-  /** Replaces what a node is; its vector keeps its length. */
+  /** Replaces a graph node's data. The new vector must have the same length as the old one. */
   synchronized void setContent(int slot, Content content) {
     boolean isRelabelled = page(slot).label(slot) != content.label();
     if (isRelabelled) {
@@ -158,14 +170,17 @@ final class NodeTable implements NodeReader {
     }
   }
 
-  /** Exchanges the contents of two slots; the links stay where they are. */
+  /** Swaps the data of two graph nodes without changing their links. */
   synchronized void swap(int a, int b) {
     Content first = content(a);
     setContent(a, content(b));
     setContent(b, first);
   }
 
-  /** Drops a node that has no links, and is not the entry. Up to two others change their slots. */
+  /**
+   * Removes a node that has no links and is not the graph's entry point. Up to two other nodes move
+   * to different slots.
+   */
   synchronized void drop(int slot) {
     int vacated = slot;
     setLevel(slot, 0);
@@ -188,7 +203,10 @@ final class NodeTable implements NodeReader {
     }
   }
 
-  /** Moves a node to the slot of one without links, whose content it leaves in its own. */
+  /**
+   * Moves a graph node and its links to slot {@code to}. The unlinked node that was there moves to
+   * slot {@code from}.
+   */
   private void move(int from, int to) {
     if (from == to) {
       return;
@@ -222,9 +240,12 @@ final class NodeTable implements NodeReader {
     pages = resized;
   }
 
-  // ---- Labels
+  // ---- Lookup by label
 
-  /** The first node with a label that passes a test, which must change nothing; or NONE. */
+  /**
+   * Returns the first node that has the label and satisfies the predicate, or NONE. The predicate
+   * must not modify the table.
+   */
   synchronized int find(long label, IntPredicate test) {
     int slot = size == 0 ? NONE : get(bucketOf(label), BUCKET);
     while (slot != NONE && !(page(slot).label(slot) == label && test.test(slot))) {
@@ -255,7 +276,7 @@ final class NodeTable implements NodeReader {
     page(before).set(before, column, get(slot, NEXT));
   }
 
-  /** Puts the nodes of a bucket where they belong, now that the size has changed. */
+  /** Redistributes the nodes of a hash bucket after the table size has changed. */
   private void rehash(int bucket) {
     int slot = get(bucket, BUCKET);
     page(bucket).set(bucket, BUCKET, NONE);
@@ -270,14 +291,14 @@ final class NodeTable implements NodeReader {
     return page(slot).get(slot, column);
   }
 
-  // ---- Links
+  // ---- Graph links
 
   @Override
   public int level(int slot) {
     return page(slot).upperLayers(slot).length;
   }
 
-  /** Sets the level of a node that has no links above it. */
+  /** Sets a node's highest graph layer. The node must have no links above that layer. */
   synchronized void setLevel(int slot, int level) {
     int[][] old = page(slot).upperLayers(slot);
     if (level != old.length) {
@@ -305,7 +326,9 @@ final class NodeTable implements NodeReader {
     return indexOf(links(a, layer), b) != NONE;
   }
 
-  /** Links two nodes that have room, and are not linked yet. */
+  /**
+   * Links two graph nodes, which must be below their link limit and not yet linked to each other.
+   */
   synchronized void connect(int a, int b, int layer) {
     assert a != b && hasFreeLink(a, layer) && hasFreeLink(b, layer) && !areLinked(a, b, layer);
     setLinks(a, layer, with(links(a, layer), b));
@@ -340,7 +363,7 @@ final class NodeTable implements NodeReader {
     return bytes;
   }
 
-  /** The position of a slot among links, or {@link #NONE}. */
+  /** Returns the index of a node in an array of links, or {@link #NONE}. */
   static int indexOf(int[] links, int slot) {
     for (int i = 0; i < links.length; i++) {
       if (links[i] == slot) {

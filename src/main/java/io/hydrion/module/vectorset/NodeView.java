@@ -12,12 +12,15 @@ import org.jspecify.annotations.Nullable;
  */
 final class NodeView implements NodeReader, AutoCloseable {
   /*
-   * The table hands over a node's image before it changes the node. A reader looks at the page
-   * first, and for an image afterwards: if there is none, what it has read was not yet touched.
+   * The table saves a node's before-image in the view before changing the node. A reader reads the
+   * live page first and then checks for a before-image: if there is none, the data it read was
+   * unmodified.
    */
   private record Image(Content content, int[] links, int[][] upperLayers) {}
 
-  /** About what an image takes besides its links, with its entry in the map. */
+  /**
+   * The approximate heap size of a node's before-image, including its map entry but not its links.
+   */
   private static final int IMAGE_BYTES = 120;
 
   private final NodeTable table;
@@ -27,7 +30,10 @@ final class NodeView implements NodeReader, AutoCloseable {
   private final int entry;
   private final Map<Integer, Image> images = new ConcurrentHashMap<>();
 
-  /** Only the table writes it. While it is 0, readers need not ask the map. */
+  /**
+   * The heap size of the saved before-images, written only by the node table. While it is 0,
+   * readers skip the before-image lookup.
+   */
   private volatile long imageBytes;
 
   NodeView(NodeTable table, NodePage[] pages) {
@@ -38,7 +44,7 @@ final class NodeView implements NodeReader, AutoCloseable {
     entry = table.entry();
   }
 
-  /** Keeps a node that is about to change. */
+  /** Saves the before-image of a node that is about to change. */
   void preserve(int slot) {
     if (slot < size && !images.containsKey(slot)) {
       NodePage page = page(slot);
@@ -67,12 +73,14 @@ final class NodeView implements NodeReader, AutoCloseable {
     return size;
   }
 
-  /** See {@link NodeTable#linked}. */
+  /** Returns the number of nodes that were linked into the graph when this view was taken. */
   int linked() {
     return linked;
   }
 
-  /** See {@link NodeTable#entry}. */
+  /**
+   * Returns the graph's entry node at the time this view was taken; see {@link NodeTable#entry}.
+   */
   int entry() {
     return entry;
   }

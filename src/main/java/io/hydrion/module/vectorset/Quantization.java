@@ -8,7 +8,7 @@ public enum Quantization {
   Q8(1, "int8", VectorType.INT8),
   BIN(2, "bin", VectorType.BIT);
 
-  /** Its number in snapshots. */
+  /** The number that identifies this quantization in RDB snapshots. */
   final int id;
 
   private final String label;
@@ -20,7 +20,7 @@ public enum Quantization {
     this.type = type;
   }
 
-  /** Its name in replies. */
+  /** Returns the name of this quantization in command replies. */
   public String label() {
     return label;
   }
@@ -29,7 +29,10 @@ public enum Quantization {
     return new VectorSpace(type, dimensions, VectorMetric.COSINE);
   }
 
-  /** Normalizes and quantizes a vector. One that is not finite ends up near to nothing. */
+  /**
+   * Normalizes and quantizes a vector. A vector with non-finite components ends up similar to no
+   * other vector.
+   */
   public Embedding encode(float[] components) {
     float norm = norm(components);
     float range = 0;
@@ -47,13 +50,16 @@ public enum Quantization {
     return embedding(vector, norm, range);
   }
 
-  /** Completes a {@link VectorSpace#blank} whose components are set. */
+  /**
+   * Creates an embedding from an array that {@link VectorSpace#blank} allocated and the caller
+   * filled with vector components.
+   */
   Embedding embedding(byte[] vector, float norm, float range) {
     return new Embedding(
         VectorSpace.scaled(vector, this == Q8 ? range / Byte.MAX_VALUE : 1), norm, range);
   }
 
-  /** The length; 1 for a zero vector. */
+  /** Returns the Euclidean norm of a vector, or 1 for a zero vector. */
   private static float norm(float[] components) {
     float squares = 0;
     double wideSquares = 0;
@@ -61,7 +67,8 @@ public enum Quantization {
     for (int i = 0; i < components.length; i++) {
       group += components[i] * components[i];
       wideSquares += (double) components[i] * components[i];
-      if (i % 4 == 3 || i >= (components.length & -4)) { // sums of four give Redis's last bit
+      // Summing in groups of four makes the result bit-identical to Redis's.
+      if (i % 4 == 3 || i >= (components.length & -4)) {
         squares += group;
         group = 0;
       }
@@ -72,7 +79,10 @@ public enum Quantization {
         : (float) Math.min(Math.sqrt(fits ? squares : wideSquares), Float.MAX_VALUE);
   }
 
-  /** About the components that were given; with BIN only their signs. */
+  /**
+   * Reconstructs an approximation of the original vector. BIN quantization preserves only the
+   * signs.
+   */
   public float[] decode(Embedding embedding, int dimensions) {
     float[] components = new float[dimensions];
     for (int i = 0; i < dimensions; i++) {

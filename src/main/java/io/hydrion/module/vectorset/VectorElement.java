@@ -3,26 +3,28 @@ package io.hydrion.module.vectorset;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A member of a vector set. Nobody changes its arrays.
+ * A member of a vector set. Its arrays must not be modified.
  *
  * @param attribute any text, usually a JSON object; null if it has none, never empty
  */
 public record VectorElement(byte[] name, byte @Nullable [] attribute, Embedding embedding) {
   /**
-   * A vector as a set stores it: scaled to the length 1, and then quantized.
+   * A vector as stored in a vector set: normalized to length 1, then quantized.
    *
-   * @param vector of the set's space
-   * @param norm the length that it had
-   * @param range with Q8, the component that 127 stands for; else 0
+   * @param vector the components, encoded by the set's {@link VectorSpace}
+   * @param norm the length before normalization
+   * @param range with Q8 quantization, the component value that 127 represents; otherwise 0
    */
   public record Embedding(byte[] vector, float norm, float range) {}
 
-  /** The same with another attribute; an empty one is none. */
+  /**
+   * Returns a copy of this element with the given attribute. An empty text removes the attribute.
+   */
   public VectorElement withAttribute(byte[] text) {
     return new VectorElement(name, text.length == 0 ? null : text, embedding);
   }
 
-  /** The heap that it takes, without its vector. */
+  /** Returns the element's heap size, excluding its vector. */
   long bytes() {
     return 48
         + NodePage.arrayBytes(name.length)

@@ -19,7 +19,7 @@ import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Vectors under labels, and the search for those near a query. Thread-safe.
+ * A nearest-neighbour index of vectors, each identified by a numeric label. Thread-safe.
  *
  * <pre>{@code
  * VectorSpace space = new VectorSpace(VectorType.FLOAT32, 384, VectorMetric.COSINE);
@@ -29,8 +29,8 @@ import org.jspecify.annotations.Nullable;
  * List<Match> best = index.nearest(space.fromBlob(query), 10, 10, null, () -> {});
  * }</pre>
  *
- * <p><b>Writes</b> take effect at once, and wait for no query. They leave the work on the graph to
- * {@link #step}; until then, queries scan the new vectors and skip the removed ones.
+ * <p><b>Writes</b> take effect at once, and never wait for queries. They leave the work on the
+ * graph to {@link #step}; until then, queries scan the new vectors and skip the removed ones.
  *
  * <p><b>Queries</b> hold no lock. They see every write that ended before they began. Of later
  * writes they see nothing, except that a filtered one may. A query needs up to 50 bytes for each
@@ -40,10 +40,13 @@ import org.jspecify.annotations.Nullable;
  * #saveGraph} has written, and only then begins to call {@link #step}.
  */
 public final class VectorIndex {
-  /** A label, and the least distance of its vectors from a query. */
+  /**
+   * A search result: a label, and the distance from the query to the nearest vector with that
+   * label.
+   */
   public record Match(long label, float distance) {}
 
-  /** How many vectors the first walk for a range looks for. */
+  /** The number of candidates (ef) in the first graph search of a range query. */
   private static final int RANGE_EF = 32;
 
   private final VectorSpace space;
@@ -58,7 +61,7 @@ public final class VectorIndex {
   /** The label of each node that is marked as removed. Guarded by {@link #nodes}. */
   private final LongArrayList removed = new LongArrayList();
 
-  /** Guarded by {@link #nodes}. */
+  /** The number of vectors, excluding removed ones. Guarded by {@link #nodes}. */
   private int size;
 
   private volatile boolean hasSharedLabels;
@@ -71,29 +74,32 @@ public final class VectorIndex {
     graph = linksMax == 0 ? null : new Hnsw(nodes, space, linksMax / 2);
   }
 
-  /** An index without a graph: its queries are exact, and it never has a backlog. */
+  /**
+   * Creates a flat vector index, which has no graph: queries are exact, and no background linking
+   * is needed.
+   */
   public static VectorIndex flat(VectorSpace space) {
     return new VectorIndex(space, 0, 0);
   }
 
   /**
-   * An index with a graph.
+   * Creates an HNSW index.
    *
-   * @param m how many links a new node gets; it is brought into the range from 2 to 128
-   * @param efConstruction among how many candidates they are chosen; likewise from M to 1,024
+   * @param m the number of links of a new node, clamped to between 2 and 128
+   * @param efConstruction the number of candidates for those links, clamped to between M and 1,024
    */
   public static VectorIndex hnsw(VectorSpace space, int m, int efConstruction) {
     return new VectorIndex(space, Hnsw.linksMax(m), efConstruction);
   }
 
-  /** How many vectors it has. */
+  /** Returns the number of vectors in the index. */
   public int size() {
     synchronized (nodes) {
       return size;
     }
   }
 
-  /** The heap that it takes, in bytes, with what it keeps for running queries. */
+  /** Returns the heap size of the index in bytes, including data retained for running queries. */
   public long bytes() {
     synchronized (nodes) {
       return nodes.bytes() + nodes.viewBytes() + (long) Long.BYTES * removed.elements().length;
@@ -103,11 +109,11 @@ public final class VectorIndex {
   // ---- Writes
 
   /**
-   * Adds a vector to those of a label, in constant time.
+   * Adds a vector under a label, in constant time. A label can have several vectors.
    *
    * @param identity a hash of the key and the vector that is the same in every process. It decides
    *     the node's level, and finds the node in a saved graph.
-   * @param vector made by the index's space; the index keeps this array
+   * @param vector encoded by the index's {@link VectorSpace}; the index keeps this array
    */
   public void add(long label, long identity, byte[] vector) {
     synchronized (nodes) {
@@ -165,9 +171,12 @@ public final class VectorIndex {
     return slots.toIntArray();
   }
 
-  // ---- The graph
+  // ---- Graph maintenance
 
-  /** How many vectors wait to be linked or freed. Each of them slows every query down. */
+  /**
+   * Returns the number of vectors waiting to be linked into the graph or removed from it. Each of
+   * them slows down every query.
+   */
   public int backlog() {
     synchronized (nodes) {
       return graph == null ? 0 : 2 * nodes.size() - nodes.linked() - size;
@@ -175,8 +184,9 @@ public final class VectorIndex {
   }
 
   /**
-   * Frees one removed vector, or else links one new one; that usually takes 0.1 to 1 ms. Any thread
-   * may call it, also a writer that assists; the calls are serialized.
+   * Does one step of graph maintenance: frees one removed vector, or else links one new vector.
+   * This usually takes 0.1 to 1 ms. Any thread may call this method, including writers; calls are
+   * serialized.
    *
    * @return false if there was nothing to do
    */
@@ -207,8 +217,8 @@ public final class VectorIndex {
   }
 
   /**
-   * Writes the links as they are now, about 100 bytes for each vector, while writes and steps go
-   * on. It flushes the stream, and leaves it open.
+   * Writes a snapshot of the graph's links, about 100 bytes per vector, without blocking changes to
+   * the index. Flushes the output stream and leaves it open.
    */
   public void saveGraph(OutputStream out) throws IOException {
     try (NodeView view = nodes.view()) {
@@ -217,12 +227,13 @@ public final class VectorIndex {
   }
 
   /**
-   * Links the vectors that a saved graph knows by their identities, and repairs it around those
-   * that are gone. The others stay in the backlog. Writes and queries go on meanwhile. It needs
-   * about 200 bytes for each vector, and may read beyond the graph's end.
+   * Restores links from a saved graph, matching vectors by identity hash and repairing the graph
+   * where vectors no longer exist. Vectors that are not in the saved graph remain queued for
+   * linking. Writes and queries continue meanwhile. Needs about 200 bytes per vector, and may read
+   * the input beyond the end of the graph.
    *
-   * @return how many vectors it has linked; 0 if the graph cannot be read, is damaged, is of
-   *     another kind of index or is mostly stale, or if {@link #step} has linked a vector already
+   * @return the number of vectors linked; 0 if the graph is unreadable, damaged, from another kind
+   *     of index or mostly stale, or if {@link #step} has already linked a vector
    */
   public int adoptGraph(InputStream in) {
     linking.lock();
@@ -231,7 +242,7 @@ public final class VectorIndex {
           ? 0
           : GraphHint.read(in, description(), 2L * nodes.size(), linksMax).applyTo(nodes, graph);
     } catch (IOException e) {
-      return 0; // it was only a hint
+      return 0; // the saved graph is only an optimization; the links will be rebuilt
     } finally {
       linking.unlock();
     }
@@ -250,7 +261,10 @@ public final class VectorIndex {
 
   // ---- Queries
 
-  /** The least distance of a label's vectors from a query; NaN if it has none. */
+  /**
+   * Returns the distance from the query to the nearest vector with this label, or NaN if there is
+   * no such vector.
+   */
   public float distance(long label, byte[] query) {
     float least = Float.NaN;
     for (byte[] vector : vectorsOf(label)) {
@@ -267,13 +281,13 @@ public final class VectorIndex {
   }
 
   /**
-   * The labels nearest to a query, by distance and then by label. There are fewer than {@code k}
-   * only if no more pass the filter.
+   * Returns the labels of the {@code k} vectors nearest to a query, ordered by distance and then by
+   * label. There are fewer only if no more pass the filter.
    *
-   * @param ef how many candidates a walk keeps, if that is more than {@code k}; more give a better
-   *     recall. Where it is cheaper, the vectors are scanned instead, which is exact.
-   * @param filter null: all labels
-   * @param check called at least every 256 vectors; what it throws ends the query
+   * @param ef the number of candidates that the graph search keeps, if greater than {@code k}; more
+   *     give better recall. An exact scan is used instead where it is cheaper.
+   * @param filter the allowed labels, or null for all
+   * @param check called at least every 256 vectors; may throw to abort the query
    */
   public List<Match> nearest(
       byte[] query, int k, int ef, @Nullable LabelFilter filter, Runnable check) {
@@ -281,7 +295,8 @@ public final class VectorIndex {
       return List.of();
     }
     try (Search search = new Search(query, filter, check)) {
-      for (long wanted = k; ; wanted *= 4) { // again only if labels have several vectors
+      // The search is repeated only if several result vectors share a label.
+      for (long wanted = k; ; wanted *= 4) {
         int count = (int) Math.min(wanted, Integer.MAX_VALUE);
         Candidates found = new Candidates(Math.max(count, ef));
         if (!search.walk(count, found)) {
@@ -300,15 +315,18 @@ public final class VectorIndex {
   }
 
   /**
-   * The labels at up to a distance from a query, in the same order.
+   * Returns the labels of the vectors within a radius of the query, ordered by distance and then by
+   * label.
    *
-   * @param epsilon by what fraction of the radius a walk looks beyond it, such as 0.01
+   * @param epsilon how far the graph search looks beyond the radius, as a fraction of it, such as
+   *     0.01
    */
   public List<Match> within(
       byte[] query, float radius, double epsilon, @Nullable LabelFilter filter, Runnable check) {
     double reach = radius + Math.abs(radius) * epsilon;
     try (Search search = new Search(query, filter, check)) {
-      for (int ef = RANGE_EF; ; ef *= 4) { // it ends, since a wide walk gives way to a scan
+      // The loop terminates, because a large enough ef falls back to a scan.
+      for (int ef = RANGE_EF; ; ef *= 4) {
         Candidates found = new Candidates(ef);
         if (!search.walk(ef, found)) {
           Candidates all = new Candidates(Integer.MAX_VALUE, radius);
@@ -317,7 +335,8 @@ public final class VectorIndex {
               : search.matches(search.scan(all).sorted(), Integer.MAX_VALUE, radius);
         }
         long[] sorted = found.sorted();
-        // The farther half of a walk's candidates is there to make the nearer half complete.
+        // Only the nearer half of a graph search's candidates is assumed to be complete, so that
+        // half must cover the radius.
         if (sorted.length < ef || Candidates.distance(sorted[ef / 2]) > reach) {
           return search.matches(sorted, Integer.MAX_VALUE, radius);
         }
@@ -325,7 +344,7 @@ public final class VectorIndex {
     }
   }
 
-  /** One query, on a view of its own. */
+  /** The state of one vector query, with its own point-in-time view of the graph. */
   private final class Search implements AutoCloseable {
     private static final Comparator<Match> ORDER =
         Comparator.comparingDouble(Match::distance).thenComparingLong(Match::label);
@@ -348,7 +367,10 @@ public final class VectorIndex {
           };
     }
 
-    /** Walks the graph and scans the backlog; false if a scan of all is cheaper. */
+    /**
+     * Searches the graph, and scans the vectors that are not linked yet. Returns false if a full
+     * scan is cheaper.
+     */
     boolean walk(int wanted, Candidates found) {
       int linked = view.linked();
       IntPredicate inGraph = slot -> slot < linked && accepts.test(slot);
@@ -364,7 +386,10 @@ public final class VectorIndex {
       return found;
     }
 
-    /** Looks each label of a filter up, so that the other vectors cost nothing. */
+    /**
+     * Computes distances only for the labels in the filter, so that other vectors are never
+     * visited.
+     */
     List<Match> scanLabels(LabelFilter filter, Candidates found) {
       LongArrayList labels = new LongArrayList();
       filter.forEach(
@@ -383,7 +408,10 @@ public final class VectorIndex {
           .toList();
     }
 
-    /** The first distinct labels of sorted candidates. */
+    /**
+     * Converts sorted candidates to at most {@code countMax} search results within the radius, one
+     * per label.
+     */
     List<Match> matches(long[] sorted, int countMax, float radius) {
       List<Match> matches = new ArrayList<>();
       LongOpenHashSet seen = hasSharedLabels ? new LongOpenHashSet() : null;
@@ -392,7 +420,8 @@ public final class VectorIndex {
         long label = view.content(Candidates.slot(sorted[i])).label();
         float distance = Candidates.distance(sorted[i]);
         if (distance <= radius && (seen == null || seen.add(label))) {
-          float least = seen == null ? distance : distance(label, query); // a walk may miss one
+          // The graph search may have missed a nearer vector with the same label.
+          float least = seen == null ? distance : distance(label, query);
           matches.add(new Match(label, least < distance ? least : distance));
         }
       }

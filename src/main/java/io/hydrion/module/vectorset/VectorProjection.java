@@ -8,12 +8,15 @@ import java.nio.ByteBuffer;
 
 /** The matrix of REDUCE, which maps vectors to fewer dimensions. Immutable. */
 public final class VectorProjection {
-  /** The most entries of a new matrix: each vector costs as many multiplications. */
+  /**
+   * The maximum number of entries in a new projection matrix. Projecting a vector costs one
+   * multiplication per entry.
+   */
   public static final int ENTRIES_MAX = 1 << 22;
 
   private final int inputs;
 
-  /** FLOAT32, with a row for each output. */
+  /** The projection matrix as FLOAT32 values, with one row per output dimension. */
   private final byte[] matrix;
 
   private VectorProjection(int inputs, byte[] matrix) {
@@ -21,7 +24,10 @@ public final class VectorProjection {
     this.matrix = matrix;
   }
 
-  /** The first rows of Sylvester's Hadamard matrix, so that replicas and Redis get the same one. */
+  /**
+   * Creates a projection from the first rows of Sylvester's Hadamard matrix, so that replicas and
+   * Redis compute the same projection.
+   */
   public static VectorProjection of(int inputs, int outputs) {
     int length = Float.BYTES * inputs * outputs;
     byte[] matrix = Copies.make(length, () -> new byte[length]);
@@ -45,7 +51,7 @@ public final class VectorProjection {
     out.string(matrix, 0, matrix.length);
   }
 
-  /** The dimensions of the vectors that it takes. */
+  /** Returns the number of dimensions of the projection's input vectors. */
   public int inputs() {
     return inputs;
   }

@@ -18,31 +18,38 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * Redis's format of a vector set in snapshots; an instance reads one.
+ * Reads and writes vector sets in Redis's RDB format. An instance reads one set.
  *
- * <p>The head: dimensions; count; quantization | M &lt;&lt; 8; flags; the projection, if any. Each
- * node: name; attribute, if any node has one; components; a count of the numbers that follow; ID;
- * level | 1 &lt;&lt; 24; for each layer the count of links, their limit, their IDs, and the longest
- * one as its length &lt;&lt; 32 | its index; last, range &lt;&lt; 32 | norm. Floats are their bits.
+ * <p>The header: dimensions; count; quantization | M &lt;&lt; 8; flags; the projection, if any.
+ * Each node: name; attribute, if any node has one; components; a count of the numbers that follow;
+ * ID; level | 1 &lt;&lt; 24; for each layer the count of links, their limit, their IDs, and the
+ * longest one as its length &lt;&lt; 32 | its index; last, range &lt;&lt; 32 | norm. Floats are
+ * stored as their raw bits.
  */
 final class VectorSetCodec {
   private static final int HAS_PROJECTION = 1;
   private static final int HAS_ATTRIBUTES = 2;
 
-  /** The first nodes of this format had 0 here, and no longest link. */
+  /** The version of a serialized graph node. Version 0 lacks the field for the longest link. */
   private static final int NODE_VERSION = 1;
 
-  /** Redis lets a node outgrow its limit, but not by this much. */
+  /**
+   * The maximum link count accepted when loading a graph node. Redis lets a node exceed its link
+   * limit, but never by this much.
+   */
   private static final int LINKS_MAX = 8 * VectorSetShape.M_MAX;
 
   private final ModuleInput in;
   private final VectorSetValue set;
   private final boolean hasAttributes;
 
-  /** The slots of the nodes so far, by the seeded hash of their IDs. */
+  /** Maps the seeded hash of each loaded node's ID to its slot in the node table. */
   private final Long2LongOpenHashMap slots = new Long2LongOpenHashMap();
 
-  /** Of each node, the links to earlier ones. They imply the others, since all are reciprocal. */
+  /**
+   * Each node's links to nodes loaded before it. The remaining links are implied, because all links
+   * are bidirectional.
+   */
   private final List<int[][]> links = new ArrayList<>();
 
   private VectorSetCodec(ModuleInput in, VectorSetValue set, boolean hasAttributes) {
@@ -93,7 +100,8 @@ final class VectorSetCodec {
         for (int link : links) {
           out.unsigned(link + 1);
         }
-        // The first link stands in for the longest, which Redis finds when the links change.
+        // The format stores a node's longest link. Write the first link instead; Redis recomputes
+        // the longest when the links change.
         float length =
             links.length == 0 ? 0 : space.distance(embedding.vector(), nodes.vector(links[0]));
         out.unsigned(bits(length) << 32);
@@ -155,10 +163,10 @@ final class VectorSetCodec {
     int[][] layers = new int[number(levelAndVersion & 0xff, 0, Hnsw.LEVEL_MAX, "level") + 1][];
     for (int layer = 0; layer < layers.length; layer++) {
       int degree = number(in.unsigned(), 0, LINKS_MAX, "count of links");
-      in.unsigned(); // their limit
+      in.unsigned(); // skip the layer's link limit
       layers[layer] = earlierLinks(degree);
       if (version != 0) {
-        in.unsigned(); // the longest
+        in.unsigned(); // skip the field for the longest link
       }
       numbers -= degree + (version == 0 ? 2 : 3);
     }

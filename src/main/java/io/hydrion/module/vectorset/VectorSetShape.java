@@ -3,10 +3,10 @@ package io.hydrion.module.vectorset;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the first element of a vector set decides for all.
+ * The parameters of a vector set, which are fixed when its first element is added.
  *
- * @param dimensions of the stored vectors, after the projection
- * @param m as the client has asked for it; the graph uses at most 128
+ * @param dimensions the dimensions of the stored vectors, after any projection
+ * @param m the HNSW parameter M as requested by the client; the graph uses at most 128
  */
 public record VectorSetShape(
     Quantization quantization, int dimensions, int m, @Nullable VectorProjection projection) {

@@ -60,7 +60,7 @@ public final class VectorSetValue implements ObjectValue {
     return names;
   }
 
-  /** A number that no other set of this process has. */
+  /** Returns an ID for this vector set that is unique within the process. */
   public long id() {
     return id;
   }
@@ -74,7 +74,7 @@ public final class VectorSetValue implements ObjectValue {
     return attributes;
   }
 
-  /** How many vectors it has been given since it was created or loaded. */
+  /** Returns the number of vectors inserted since the set was created or loaded. */
   public long insertions() {
     return insertions;
   }
@@ -107,9 +107,9 @@ public final class VectorSetValue implements ObjectValue {
   }
 
   /**
-   * Adds an element, in place of any with its name.
+   * Adds an element, replacing any element with the same name.
    *
-   * @param ef among how many candidates its neighbours are chosen; at most 1,024 are used
+   * @param ef the number of candidates from which its graph neighbours are chosen, capped at 1,024
    */
   public void put(VectorElement element, int ef) {
     VectorElement old = get(element.name());
@@ -123,7 +123,7 @@ public final class VectorSetValue implements ObjectValue {
     }
   }
 
-  /** Takes the place of the element with the same name and vector. */
+  /** Replaces the existing element that has the same name and vector. */
   public void replace(VectorElement element) {
     int slot = slotOf(element.name());
     count(get(slot), -1);
@@ -132,7 +132,7 @@ public final class VectorSetValue implements ObjectValue {
     names.put(element.name());
   }
 
-  /** Adds an element with a new name, and leaves it to the caller to link it. */
+  /** Adds an element whose name is not in the set yet. The caller must link it into the graph. */
   void append(VectorElement element) {
     nodes.append(nodeOf(element));
     names.put(element.name());
@@ -140,7 +140,10 @@ public final class VectorSetValue implements ObjectValue {
     insertions++;
   }
 
-  /** Its identity, and so its level, is the same on a replica. */
+  /**
+   * Creates the graph node for an element. Its identity hash uses a fixed seed, so the node gets
+   * the same HNSW level on a replica.
+   */
   private static Content nodeOf(VectorElement element) {
     byte[] name = element.name();
     long identity = SeededHash.of(name, 0, name.length, 0);
@@ -163,7 +166,7 @@ public final class VectorSetValue implements ObjectValue {
     attributes += element.attribute() == null ? 0 : sign;
   }
 
-  /** The neighbours of one of its elements, for each layer from the highest down. */
+  /** Returns an element's graph neighbours for each layer, from the highest layer down. */
   public List<List<Scored>> links(VectorElement element) {
     int slot = slotOf(element.name());
     VectorSpace space = shape.space();
@@ -190,7 +193,7 @@ public final class VectorSetValue implements ObjectValue {
         + (shape.projection() != null ? shape.projection().bytes() : 0);
   }
 
-  /** The set as it is now, in constant time. The view must be closed. */
+  /** Returns a point-in-time view of the set, in constant time. The caller must close it. */
   @Override
   public VectorSetView capture() {
     return new VectorSetView(shape, nodes.view(), attributes > 0, bytes());

@@ -18,20 +18,21 @@ import org.jspecify.annotations.Nullable;
 /** A vector set as it was at one moment. Any thread may search or save it, without a lock. */
 public final class VectorSetView implements ObjectValue, AutoCloseable {
   /**
-   * A search for the most similar elements.
+   * The parameters of a similarity search.
    *
-   * @param vector of the set's space
-   * @param count how many are wanted, at least 1
-   * @param ef how many candidates a walk keeps, if that is more; {@link #EXACT} for a scan
-   * @param stepsMax with a filter: after how many nodes a walk gives up, and returns what it has;
-   *     0: never
+   * @param vector the query, encoded by the set's {@link VectorSpace}
+   * @param count the number of results wanted, at least 1
+   * @param ef the number of candidates that the graph search keeps, if greater than {@code count};
+   *     {@link #EXACT} for a scan
+   * @param stepsMax the number of nodes after which a filtered search stops and returns its results
+   *     so far; 0 for no limit
    */
   public record Question(
       byte[] vector, int count, int ef, @Nullable AttributeFilter filter, long stepsMax) {
     public static final int EXACT = Integer.MAX_VALUE;
   }
 
-  /** How many elements tell which share a filter accepts. */
+  /** The number of elements sampled to estimate a filter's selectivity. */
   private static final int SAMPLE = 64;
 
   private final VectorSetShape shape;
@@ -51,9 +52,9 @@ public final class VectorSetView implements ObjectValue, AutoCloseable {
   }
 
   /**
-   * The answer, the most similar first.
+   * Runs a similarity search, and returns the most similar elements first.
    *
-   * @param check called after each 20 µs of work, or so; what it throws ends the search
+   * @param check called after about every 20 µs of work; may throw to abort the search
    */
   public List<Scored> search(Question question, Runnable check) {
     int size = nodes.size();
@@ -78,7 +79,10 @@ public final class VectorSetView implements ObjectValue, AutoCloseable {
         .toList();
   }
 
-  /** About how many elements are accepted; 0 in a set so small that it is scanned anyway. */
+  /**
+   * Estimates how many elements pass the filter. Returns 0 if the set is so small that it is
+   * scanned anyway.
+   */
   private long estimate(IntPredicate accepts) {
     int stride = nodes.size() / SAMPLE;
     return stride < 2
@@ -102,7 +106,7 @@ public final class VectorSetView implements ObjectValue, AutoCloseable {
     VectorSetCodec.save(shape, nodes, hasAttributes, out);
   }
 
-  /** Neither the order of the elements counts, nor their links. */
+  /** Writes a digest that is independent of the order of the elements and of their graph links. */
   @Override
   public void digest(OutputStream out) throws IOException {
     long sum = 0;

@@ -4,10 +4,10 @@ import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 
 /**
- * Vectors of one type and length, and their distance.
+ * Encodes vectors of one component type and dimension, and computes their distances.
  *
- * <p>A <i>vector</i> in this package is an array that a space has made, and that nobody changes. It
- * begins with the components, so {@link VectorType#get} reads them.
+ * <p>A <i>vector</i> in this package is an immutable byte array created by this class. It begins
+ * with the components, so {@link VectorType#get} can read them.
  *
  * @param dimensions from 1 to {@link #DIMENSIONS_MAX}
  */
@@ -15,8 +15,9 @@ public record VectorSpace(VectorType type, int dimensions, VectorMetric metric) 
   public static final int DIMENSIONS_MAX = 65_536;
 
   /*
-   * Two numbers follow the components: a float that scales them to the length 1, and for INT8 the
-   * sum of their squares. So one kernel, the inner product, serves all metrics of that type.
+   * Two numbers follow a vector's components: a float factor that normalizes the vector, and for
+   * INT8 the sum of the squared components. With these, all INT8 metrics can be derived from the
+   * inner product.
    */
   private static final int TRAILER = 8;
 
@@ -26,13 +27,14 @@ public record VectorSpace(VectorType type, int dimensions, VectorMetric metric) 
     }
   }
 
-  /** The length of a client's blob, in bytes. */
+  /** Returns the length in bytes of a vector in the binary form that clients send. */
   public int blobBytes() {
     return type.bytes(dimensions);
   }
 
   /**
-   * The vector in a client's blob, from the buffer's position to its limit, which stay as they are.
+   * Creates a vector from the remaining bytes of a client's blob, without changing the buffer's
+   * position or limit.
    *
    * @throws IllegalArgumentException if the length is wrong, or a component is not finite
    */
@@ -79,18 +81,21 @@ public record VectorSpace(VectorType type, int dimensions, VectorMetric metric) 
     return scaled(vector, squares == 0 ? 0 : (float) (1 / Math.sqrt(squares)));
   }
 
-  /** An array whose components are yet to be set. */
+  /** Allocates a vector whose components the caller must set. */
   byte[] blank() {
     return new byte[blobBytes() + TRAILER];
   }
 
-  /** Completes a {@link #blank} for the cosine, with the factor that gives it the length 1. */
+  /**
+   * Stores the normalization factor, which cosine distances need, in a vector allocated by {@link
+   * #blank}.
+   */
   static byte[] scaled(byte[] vector, float scale) {
     Bytes.putInt(vector, vector.length - TRAILER, Float.floatToRawIntBits(scale));
     return vector;
   }
 
-  /** The distance of two vectors. It is never NaN: what overflows is infinitely far. */
+  /** Returns the distance between two vectors. An overflow yields infinity, never NaN. */
   public float distance(byte[] a, byte[] b) {
     float distance =
         switch (metric) {

@@ -11,7 +11,10 @@ public enum VectorType {
   INT8(8),
   UINT8(8),
 
-  /** A set bit stands for 1, a clear one for -1. They are padded to words of 64. */
+  /**
+   * One bit per vector component: set means 1, clear means -1. Vectors are padded to a multiple of
+   * 64 bits.
+   */
   BIT(1);
 
   private final int bits;
@@ -20,12 +23,12 @@ public enum VectorType {
     this.bits = bits;
   }
 
-  /** The length of this many components, in bytes. */
+  /** Returns the size in bytes of the given number of vector components. */
   public int bytes(int dimensions) {
     return this == BIT ? Math.ceilDiv(dimensions, Long.SIZE) * Long.BYTES : bits / 8 * dimensions;
   }
 
-  /** The component at an index. */
+  /** Returns component {@code i} of a vector. */
   public double get(byte[] vector, int i) {
     return switch (this) {
       case FLOAT32 -> Float.intBitsToFloat(Bytes.getInt(vector, 4 * i));
@@ -38,7 +41,10 @@ public enum VectorType {
     };
   }
 
-  /** Whether a number can be a component: floats are rounded, but integers must be exact. */
+  /**
+   * Returns whether this vector type can hold a number. Floating-point types round, but integer
+   * types need an exact fit.
+   */
   boolean admits(double value) {
     return switch (this) {
       case INT8 -> value == (byte) value;
@@ -47,7 +53,7 @@ public enum VectorType {
     };
   }
 
-  /** Sets a component that is still zero. */
+  /** Sets a vector component, which must still be zero. */
   void set(byte[] vector, int i, double value) {
     switch (this) {
       case FLOAT32 -> Bytes.putInt(vector, 4 * i, Float.floatToRawIntBits((float) value));
@@ -55,8 +61,8 @@ public enum VectorType {
       case FLOAT16 -> Bytes.putShort(vector, 2 * i, Float.floatToFloat16((float) value));
       case BFLOAT16 -> {
         int single = Float.floatToIntBits((float) value);
-        Bytes.putShort(
-            vector, 2 * i, (single + 0x7fff + (single >> 16 & 1)) >> 16); // ties go to even
+        // Round to nearest, ties to even.
+        Bytes.putShort(vector, 2 * i, (single + 0x7fff + (single >> 16 & 1)) >> 16);
       }
       case INT8, UINT8 -> vector[i] = (byte) (int) value;
       case BIT -> vector[i >> 3] |= (byte) (value > 0 ? 1 << (i & 7) : 0);

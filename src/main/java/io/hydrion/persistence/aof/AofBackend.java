@@ -9,7 +9,7 @@ import io.hydrion.persistence.log.PersistenceBackend;
 import io.hydrion.util.SettingsView;
 import io.hydrion.util.io.Disk;
 
-/** {@code log-format aof}. */
+/** The persistence backend for {@code log-format aof}. */
 public final class AofBackend implements PersistenceBackend {
   @Override
   public String name() {

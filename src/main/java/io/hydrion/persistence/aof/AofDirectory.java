@@ -25,17 +25,20 @@ public final class AofDirectory extends LogDirectory {
   private final boolean hasSums;
   private volatile boolean keepsHistory;
 
-  /** The replication offset at which the last increment began; once resumed, the log's end. */
+  /**
+   * The replication offset at which the last incremental AOF file began or, after an existing AOF
+   * is reopened, the offset of its end.
+   */
   private volatile long offset;
 
-  /** Where the last file ended when it was loaded; padding may follow. */
+  /** The length of the last AOF file when it was loaded, excluding trailing padding. */
   private long loadedEnd = Long.MAX_VALUE;
 
   /**
-   * @param dir where a single file of older versions would be
+   * @param dir the data directory, which may hold a legacy single-file AOF
    * @param directoryName {@code appenddirname}
    * @param name {@code appendfilename}
-   * @param hasSums whether checksums are written, in commands without effect
+   * @param hasSums whether checksums are written to the AOF, as no-op commands
    */
   public AofDirectory(Disk disk, Path dir, String directoryName, String name, boolean hasSums) {
     super(disk, dir);
@@ -62,19 +65,25 @@ public final class AofDirectory extends LogDirectory {
     return files.temporarySnapshot();
   }
 
-  // ---- replication offsets, which the manifest tells
+  // ---- replication offsets recorded in the manifest
 
-  /** Where a log that has been resumed ends; too high if nobody has noted it. */
+  /**
+   * Returns the replication offset at the end of a reopened AOF. This is an overestimate if the
+   * manifest does not record it.
+   */
   public long offset() {
     return offset;
   }
 
-  /** Sets where the next file begins. */
+  /** Sets the replication offset at which the next AOF file begins. */
   public void setOffset(long value) {
     offset = value;
   }
 
-  /** Records where the log ends, once it is closed; failures do no harm. */
+  /**
+   * Records the final replication offset of the closed AOF in the manifest. Failures are harmless
+   * and ignored.
+   */
   public void endAt(long end) {
     lock.lock();
     try {
@@ -84,7 +93,7 @@ public final class AofDirectory extends LogDirectory {
         files.replaceManifest(whole.endedAt(end));
       }
     } catch (IOException e) {
-      // The next start estimates it.
+      // The next startup estimates the AOF's end offset instead.
     } finally {
       lock.unlock();
     }
@@ -110,7 +119,7 @@ public final class AofDirectory extends LogDirectory {
   }
 
   /**
-   * Reads only the file with the log's own name: a single AOF of older versions, or one file of a
+   * Loads only the file named by {@code appendfilename}: a legacy single-file AOF, or one file of a
    * multi-part AOF.
    */
   public LoadSummary loadFile(LogSink sink, LoadOptions options) throws IOException {
@@ -233,7 +242,10 @@ public final class AofDirectory extends LogDirectory {
     return base;
   }
 
-  /** A mark that covers nothing: from here on, bytes without a valid checksum were torn. */
+  /**
+   * Starts an AOF file with an empty checksum marker, if checksums are on, and syncs it. After this
+   * marker, bytes without a valid checksum count as a torn write.
+   */
   private void putHeader(Disk.Output out) throws IOException {
     if (hasSums) {
       byte[] line = new byte[AofReader.MARK_LENGTH];
@@ -286,7 +298,7 @@ public final class AofDirectory extends LogDirectory {
     try {
       out.close();
     } catch (IOException e) {
-      // Nothing was written to it.
+      // The failed close is harmless, because nothing was written to the file.
     }
   }
 
@@ -318,7 +330,10 @@ public final class AofDirectory extends LogDirectory {
     }
   }
 
-  /** Keeps only the snapshot, as Redis does when the log is turned off; failures do no harm. */
+  /**
+   * Keeps only the AOF's base file, as Redis does after a rewrite with appendonly off. Failures are
+   * harmless and ignored.
+   */
   public void endWithBase() {
     lock.lock();
     try {
@@ -327,7 +342,7 @@ public final class AofDirectory extends LogDirectory {
         clean();
       }
     } catch (IOException e) {
-      // The log has one more file, with a few commands.
+      // Harmless: the AOF keeps an extra incremental file with a few commands.
     } finally {
       lock.unlock();
     }
@@ -346,7 +361,8 @@ public final class AofDirectory extends LogDirectory {
       }
       files.replaceManifest(files.manifest().withoutHistory());
     } catch (IOException e) {
-      // The manifest still names them as history: the next rewrite or start tries again.
+      // The manifest still lists the obsolete files, so the next rewrite or startup retries
+      // deleting them.
     } finally {
       lock.unlock();
     }

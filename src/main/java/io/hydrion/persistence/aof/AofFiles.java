@@ -14,8 +14,8 @@ import java.util.function.Consumer;
 import java.util.regex.Pattern;
 
 /**
- * The files of a multi-part AOF: their names, and which of them the manifest makes part of the log.
- * For one thread at a time, except for the names.
+ * Manages the file names and the manifest of a multi-part AOF. Not thread-safe, except for the
+ * methods that only compute paths.
  */
 final class AofFiles {
   private static final int MANIFEST_MAX = 16 << 20;
@@ -30,7 +30,7 @@ final class AofFiles {
   private long lastIncrement;
 
   /**
-   * @param dir where a single file of older versions would be
+   * @param dir the data directory, which may hold a legacy single-file AOF
    * @param directoryName {@code appenddirname}
    * @param name {@code appendfilename}
    */
@@ -41,7 +41,7 @@ final class AofFiles {
     this.name = name;
   }
 
-  /** Whether there is a log; a single file of older versions counts. */
+  /** Returns whether an AOF exists, in the multi-part or the legacy single-file layout. */
   boolean exist() throws IOException {
     return disk.exists(manifestPath()) || disk.exists(oldPath());
   }
@@ -50,7 +50,7 @@ final class AofFiles {
     return manifest;
   }
 
-  // ---- names
+  // ---- file names
 
   Path path(Part part) {
     return directory.resolve(part.name());
@@ -64,7 +64,10 @@ final class AofFiles {
     return directory.resolve("temp-" + name + ".base");
   }
 
-  /** The name of an increment that joins the log only with its snapshot. */
+  /**
+   * Returns the temporary path of an incremental file that becomes part of the AOF only when its
+   * base snapshot is installed.
+   */
   Path temporaryIncrement() {
     return directory.resolve("temp-" + name + ".incr");
   }
@@ -74,17 +77,17 @@ final class AofFiles {
   }
 
   /**
-   * The file with the log's own name: a single AOF of older versions, or one file of a multi-part
-   * AOF.
+   * Returns the file named by {@code appendfilename}: a legacy single-file AOF, or one file of a
+   * multi-part AOF.
    */
   Part named() {
     return new Part(name, 1);
   }
 
   /**
-   * Names another increment.
+   * Allocates the name of the next incremental AOF file.
    *
-   * @param offset the replication offset at which it begins
+   * @param offset the replication offset at which the file begins
    */
   Part nextIncrement(long offset) {
     lastIncrement++;
@@ -96,9 +99,12 @@ final class AofFiles {
     return new Part(name + "." + lastBase + ".base." + (isRdb ? "rdb" : "aof"), lastBase);
   }
 
-  // ---- on disk
+  // ---- file operations
 
-  /** Finds the existing files; a single file of older versions becomes the base of a directory. */
+  /**
+   * Finds the existing AOF files. A legacy single-file AOF is converted to the base file of a
+   * multi-part AOF.
+   */
   void find(Consumer<String> notes) throws IOException {
     boolean hasOld = disk.exists(oldPath());
     AofManifest read = AofManifest.EMPTY;
@@ -116,7 +122,7 @@ final class AofFiles {
     lastBase = base == null ? 0 : base.seq();
     lastIncrement = read.increments().isEmpty() ? 0 : read.increments().getLast().seq();
     for (Part part : read.history()) {
-      // Their names must not be reused while they may still exist.
+      // The names of obsolete AOF files must not be reused while those files may still exist.
       if (part.name().contains(".base.")) {
         lastBase = Math.max(lastBase, part.seq());
       } else {
@@ -125,7 +131,10 @@ final class AofFiles {
     }
   }
 
-  /** Whether the manifest names a single file of older versions that has not been moved yet. */
+  /**
+   * Returns whether the manifest lists a legacy single-file AOF that has not been moved into the
+   * AOF directory yet.
+   */
   private boolean isHalfUpgraded(AofManifest read) throws IOException {
     Part base = read.base();
     return base != null
@@ -135,7 +144,7 @@ final class AofFiles {
         && !disk.exists(directory.resolve(name));
   }
 
-  /** Makes a single file of older versions the base of a new directory. */
+  /** Moves a legacy single-file AOF into a new AOF directory, as its base file. */
   private AofManifest upgrade(Consumer<String> notes) throws IOException {
     createDirectory();
     AofManifest upgraded = AofManifest.EMPTY.withBase(named());
@@ -169,7 +178,8 @@ final class AofFiles {
   /**
    * Replaces the manifest atomically.
    *
-   * @throws LogDirectory.CannotBeginException where the old one is still in force
+   * @throws LogDirectory.CannotBeginException if that failed and the old manifest is still in
+   *     effect
    */
   void replaceManifest(AofManifest next) throws IOException {
     persist(next);
@@ -193,7 +203,7 @@ final class AofFiles {
   }
 
   /**
-   * Deletes the history, and the files of the log that the manifest does not name.
+   * Deletes the AOF files that the manifest lists as history or does not list at all.
    *
    * @param current a file to keep
    */
@@ -223,7 +233,7 @@ final class AofFiles {
     }
   }
 
-  /** The size of a file that the log needs. */
+  /** Returns the size of an AOF file. A missing file is reported as damage. */
   long size(Part part) throws IOException {
     try {
       return disk.size(path(part));

@@ -13,9 +13,15 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 
-/** Reads the files of a multi-part AOF once; a torn end is cut off. For one thread. */
+/**
+ * Loads the files of a multi-part AOF, and truncates a torn write at the end. Single-use and not
+ * thread-safe.
+ */
 final class AofLoader {
-  /** How an RDB file of Redis or of Valkey begins; a log without one begins with "*" or "#". */
+  /**
+   * The magic strings that start a Redis or Valkey RDB file. An AOF without an RDB preamble starts
+   * with "*" or "#".
+   */
   private static final List<String> RDB_MAGICS = List.of("REDIS", "VALKEY");
 
   private static final int RDB_MAGIC_MAX = 6;
@@ -42,7 +48,7 @@ final class AofLoader {
     return end;
   }
 
-  /** Reads these files in order. */
+  /** Loads the given AOF files in order. */
   LoadSummary load(List<Part> parts) throws IOException {
     long total = 0;
     for (Part part : parts) {
@@ -94,7 +100,10 @@ final class AofLoader {
     progress.fileRead(size);
   }
 
-  /** A snapshot is never empty, and an encrypted file gets its header before it is listed. */
+  /**
+   * Returns whether an AOF file has lost its contents. A valid RDB base is never empty, and an
+   * encrypted file gets its header before the manifest lists it.
+   */
   private boolean isEmptied(Path path, boolean isLast) throws IOException {
     return path.toString().endsWith(".base.rdb")
         ? disk.size(path) == 0

@@ -9,8 +9,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which files make up a multi-part AOF, as in the manifest of Redis 8: a line a file, {@code file
- * NAME seq NUMBER type b|i|h [startoffset NUMBER [endoffset NUMBER]]}. Immutable.
+ * Which files make up a multi-part AOF, as in the manifest of Redis 8: one line per file, {@code
+ * file NAME seq NUMBER type b|i|h [startoffset NUMBER [endoffset NUMBER]]}. Immutable.
  *
  * @param base the snapshot before the increments; null without one
  * @param increments the files of commands, in order
@@ -22,10 +22,11 @@ record AofManifest(@Nullable Part base, List<Part> increments, List<Part> histor
   private static final int LINE_MAX = 1024;
 
   /**
-   * A file, by its name in the directory.
+   * One file of a multi-part AOF.
    *
-   * @param start the replication offset at which an increment begins; -1: not known
-   * @param end the one at which it ends; -1: not known, as while it is written
+   * @param start the replication offset at which an incremental file begins, or -1 if unknown
+   * @param end the replication offset at which it ends, or -1 if unknown, for example while it is
+   *     being written
    */
   record Part(String name, long seq, long start, long end) {
     Part(String name, long seq) {
@@ -37,7 +38,7 @@ record AofManifest(@Nullable Part base, List<Part> increments, List<Part> histor
     return base == null && increments.isEmpty();
   }
 
-  /** The files that hold the log, in the order in which they are read. */
+  /** Returns the files that make up the AOF, in loading order. */
   List<Part> parts() {
     List<Part> all = new ArrayList<>(increments);
     if (base != null) {
@@ -72,14 +73,19 @@ record AofManifest(@Nullable Part base, List<Part> increments, List<Part> histor
     return new AofManifest(newBase, List.of(increment), List.copyOf(old));
   }
 
-  /** The manifest with only the base; the increments are history. */
+  /**
+   * Returns a manifest that keeps only the base file, and marks the incremental files as history.
+   */
   AofManifest endedByBase() {
     List<Part> old = new ArrayList<>(history);
     increments.forEach(old::addFirst);
     return new AofManifest(base, List.of(), List.copyOf(old));
   }
 
-  /** The manifest with this end of the last increment, if its start is known. */
+  /**
+   * Returns a manifest that records the end offset of the last incremental file, provided that its
+   * start offset is known.
+   */
   AofManifest endedAt(long offset) {
     if (increments.isEmpty() || increments.getLast().start < 0) {
       return this;
@@ -90,7 +96,7 @@ record AofManifest(@Nullable Part base, List<Part> increments, List<Part> histor
     return new AofManifest(base, List.copyOf(ended), history);
   }
 
-  // ---- as text
+  // ---- formatting and parsing
 
   byte[] format() {
     StringBuilder text = new StringBuilder();
@@ -187,7 +193,7 @@ record AofManifest(@Nullable Part base, List<Part> increments, List<Part> histor
     return new LogDamageException(file, -1, message);
   }
 
-  /** The lines read so far. */
+  /** The manifest entries parsed so far. */
   private static final class Parts {
     private static final String INVALID = "Invalid AOF manifest file format";
 
@@ -196,7 +202,7 @@ record AofManifest(@Nullable Part base, List<Part> increments, List<Part> histor
     final List<Part> history = new ArrayList<>();
     private long lastSeq;
 
-    /** Parses a line; returns null, or what is wrong. */
+    /** Parses a manifest line. Returns an error message, or null on success. */
     @Nullable String add(String line) {
       List<String> words = split(line);
       if (words == null || words.size() < 6 || words.size() % 2 != 0) {

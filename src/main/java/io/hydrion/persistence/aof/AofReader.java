@@ -12,10 +12,10 @@ import java.util.List;
 import java.util.zip.CRC32C;
 
 /**
- * Reads a file of commands from front to back, a record at a time: one command, or all between
- * MULTI and EXEC. Lines that begin with a hash sign are annotations, which Redis skips.
+ * Reads an AOF file sequentially, a record at a time: one command, or all between MULTI and EXEC.
+ * Lines that begin with a hash sign are annotations, which Redis skips.
  *
- * <p>Each batch of writes starts with a mark, a command without effect, {@code PING CRC...}: the
+ * <p>Each batch of writes starts with a checksum mark, the no-op command {@code PING CRC...}: the
  * CRC32C of the rest, how many bytes the mark covers, how much of the file was synced before, and
  * the mark's own offset, in hexadecimal digits. It is a command because all versions of Redis, and
  * tools that read its files, ignore it, while redis-replicator 3.11 fails on unknown annotations.
@@ -36,7 +36,7 @@ final class AofReader {
   private static final int SYNCED_AT = LENGTH_AT + 8;
   private static final int OFFSET_AT = SYNCED_AT + 12;
 
-  /** The length of a mark. */
+  /** The length of an AOF checksum marker, in bytes. */
   static final int MARK_LENGTH = OFFSET_AT + 12 + 2;
 
   private static final byte[] PADDING = Bytes.of("*2\r\n$4\r\nPING\r\n$");
@@ -44,18 +44,18 @@ final class AofReader {
   private static final int PADDING_DIGITS = 6;
   private static final int PADDING_LENGTH_MAX = 999_999;
 
-  /** How many bytes at the start of padding give its length. */
+  /** The size of the header of AOF padding, which encodes the padding's length. */
   static final int PADDING_HEAD = PADDING.length + PADDING_DIGITS + PADDING_TEXT.length;
 
-  /** How a file ends. */
+  /** The reason why reading an AOF file stopped. */
   enum End {
-    /** After a whole record. */
+    /** The file ends after a complete record. */
     CLEAN,
-    /** Within something that a crash explains. */
+    /** The file ends in a torn write, as a crash can cause. */
     TORN,
-    /** At something that is not a record. */
+    /** Reading stopped at corrupt data. */
     BAD,
-    /** Before a timestamp that is too late. */
+    /** Reading stopped at a timestamp annotation later than the requested time. */
     LATER
   }
 
@@ -82,9 +82,9 @@ final class AofReader {
   private boolean sawOnlyZeros = true;
 
   /**
-   * Reads on from an offset.
+   * Creates a reader that starts at a file offset.
    *
-   * @param in positioned at its start; the bytes up to the offset are skipped
+   * @param in positioned at the start of the file; the bytes before the offset are skipped
    */
   AofReader(Disk.Input in, long offset) throws IOException {
     this.in = in;
@@ -102,7 +102,10 @@ final class AofReader {
     }
   }
 
-  /** Writes the mark before the bytes that it covers; returns where it begins. */
+  /**
+   * Writes the checksum marker for a batch into the array so that it ends at {@code from}, and
+   * returns its start index.
+   */
   static int putMark(byte[] a, int from, List<ByteBuffer> covered, long synced, long offset) {
     int start = from - MARK_LENGTH;
     System.arraycopy(MARK, 0, a, start, MARK.length);
@@ -123,7 +126,7 @@ final class AofReader {
     return start;
   }
 
-  /** Padding of the given length. */
+  /** Returns AOF padding (a no-op PING command) of the given length. */
   static byte[] padding(int bytes) {
     byte[] a = new byte[bytes];
     putPaddingHead(a, 0, bytes);
@@ -133,15 +136,15 @@ final class AofReader {
   }
 
   /**
-   * Writes the start of padding whose rest is already there.
+   * Writes the header for AOF padding whose body is already in the file.
    *
-   * @return how many bytes were put; -1 when it is too short
+   * @return the number of bytes written, or -1 if the padding is too short for a header
    */
   static int putPaddingHead(byte[] a, int at, long bytes) {
     if (bytes < PADDING_HEAD + 2) {
       return -1;
     }
-    long length = bytes - PADDING.length - PADDING_DIGITS - 4; // without the ends of two lines
+    long length = bytes - PADDING.length - PADDING_DIGITS - 4; // the 4 bytes are two CRLFs
     assert length <= PADDING_LENGTH_MAX;
     System.arraycopy(PADDING, 0, a, at, PADDING.length);
     int text = at + PADDING.length + PADDING_DIGITS;
@@ -185,7 +188,7 @@ final class AofReader {
     until = second;
   }
 
-  // ---- what was read
+  // ---- accessors for the current record
 
   byte[] bytes() {
     return buffer;
@@ -211,7 +214,10 @@ final class AofReader {
 
   // ---- reading
 
-  /** Reads the next record; false at the end, whatever its kind. */
+  /**
+   * Reads the next record. Returns false at the end of the readable data; {@link #end} then gives
+   * the reason.
+   */
   boolean next() throws IOException {
     if (isOver) {
       return false;
@@ -235,7 +241,8 @@ final class AofReader {
           return over(End.LATER);
         }
         if (base + at == sumsUpTo) {
-          sumsUpTo = base + lineEnd; // it belongs to the mark that follows
+          // Treat the annotation as part of the checksum marker that follows it.
+          sumsUpTo = base + lineEnd;
         }
       } else if (base + at < sumsUpTo) {
         return record();
@@ -326,14 +333,17 @@ final class AofReader {
     return true;
   }
 
-  /** Takes an annotation out of the middle of a group. */
+  /** Removes an AOF annotation line inside a MULTI/EXEC block from the read buffer. */
   private void remove(int from, int to) {
     System.arraycopy(buffer, to, buffer, from, limit - to);
     limit -= to - from;
     base += to - from;
   }
 
-  /** Returns the end of the command at an index; -1: the file ends first, -2: it is no command. */
+  /**
+   * Returns the end index of the command that starts at {@code from}, -1 if the file ends first, or
+   * -2 if the command is malformed.
+   */
   private int command(int from) throws IOException {
     int lineEnd = line(from);
     if (lineEnd < 0) {
@@ -402,7 +412,7 @@ final class AofReader {
     return Bytes.parseLong(buffer, first, to - first);
   }
 
-  /** Whether a command consists of that word alone. */
+  /** Returns whether the buffer range holds the named command without arguments. */
   private boolean isWord(int from, int to, String word) {
     int head = 8;
     return to - from == head + word.length() + 2
@@ -411,7 +421,10 @@ final class AofReader {
         && Bytes.equalIgnoreCase(buffer, from + head, word.length(), word);
   }
 
-  /** Whether the file has this many bytes after an index; if so, they are in the buffer. */
+  /**
+   * Tries to fill the buffer with {@code n} bytes starting at index {@code from}. Returns false if
+   * the file ends first.
+   */
   private boolean has(int from, int n) throws IOException {
     while (limit - from < n) {
       if (isAtEnd) {
@@ -453,7 +466,8 @@ final class AofReader {
   }
 
   /**
-   * Whether these bytes look like a mark with a few flipped bits, and not like a client's command.
+   * Whether these bytes look like an AOF checksum marker with a few flipped bits, and not like a
+   * client's command.
    */
   private boolean resemblesMark(int from) throws IOException {
     return has(from, MARK_LENGTH) && same(from, MARK) >= MARK.length - 3;
@@ -467,7 +481,10 @@ final class AofReader {
     return same(from, PADDING) + same(from + PADDING.length + PADDING_DIGITS, PADDING_TEXT);
   }
 
-  /** How many bytes from an index on match the expected ones. */
+  /**
+   * Counts the bytes starting at {@code from} that equal the corresponding bytes of {@code
+   * expected}.
+   */
   private int same(int from, byte[] expected) {
     int same = 0;
     for (int i = 0; i < expected.length; i++) {
@@ -476,7 +493,10 @@ final class AofReader {
     return same;
   }
 
-  /** What a mark says was synced; -1 if the mark or the bytes it covers are invalid. */
+  /**
+   * Verifies a checksum marker and returns the synced file size that it records, or -1 if the
+   * marker or the bytes it covers are invalid.
+   */
   private long checkedSynced(int from) throws IOException {
     long length = hex(from + LENGTH_AT, from + SYNCED_AT);
     int start = from + MARK_LENGTH;
@@ -495,7 +515,10 @@ final class AofReader {
         : -1;
   }
 
-  /** Whether a later mark says that the byte at an offset was synced. */
+  /**
+   * Returns whether a later checksum marker records that the byte at this file offset had been
+   * fsynced.
+   */
   private boolean wasSynced(long offset) throws IOException {
     int i = Math.toIntExact(Math.max(0, offset - base));
     while (has(i, MARK_LENGTH)) {
@@ -512,7 +535,10 @@ final class AofReader {
     return false;
   }
 
-  /** Discards the bytes before an index once they are many; returns the new index. */
+  /**
+   * Discards the buffered bytes before index {@code i} once enough have accumulated, and returns
+   * the adjusted index.
+   */
   private int forget(int i) {
     if (i < READ) {
       return i;
@@ -527,7 +553,10 @@ final class AofReader {
     return 0;
   }
 
-  /** Whether there are only zeros from an offset on; after {@link #wasSynced} has read it all. */
+  /**
+   * Returns whether the file contains only zeros after an offset. {@link #wasSynced} must already
+   * have read to the end of the file.
+   */
   private boolean isAllZero(long offset) {
     for (int i = (int) Math.max(0, offset - base); i < limit && sawOnlyZeros; i++) {
       sawOnlyZeros = buffer[i] == 0;

@@ -59,7 +59,7 @@ public final class AppendLog implements Closeable {
    * system lets it. Only when a sync under everysec takes longer than two seconds do writers wait
    * for it, since a power cut must not cost much more than a second of writes.
    *
-   * A change of file begins with a cut: the active batch is sealed under appendLock, and further
+   * A file rotation begins with a "cut": the active batch is sealed under appendLock, and further
    * records belong to the next file. That is quick and may be done while all keys are locked. When
    * the sealed batch has been written, a thread with both other locks syncs the old file, closes it
    * and opens the new one. So no file has any content before its predecessor is synced.
@@ -71,10 +71,14 @@ public final class AppendLog implements Closeable {
    * cleared when the snapshot of that moment is installed.
    */
 
-  /** How many bytes are buffered before an appender has to write. */
-  static final int BUFFER = (1 << 20) - 1024; // with its frame, it fits one region of the heap
+  /**
+   * The number of buffered bytes at which an appending thread must write the buffer to the file
+   * itself.
+   */
+  // With its headers, the buffer fits into one heap region.
+  static final int BUFFER = (1 << 20) - 1024;
 
-  /** The maximum time for which replies are gathered. */
+  /** The maximum time for which replies are held back to form a larger group commit. */
   private static final long GATHER_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(1);
 
   /** How many bytes before a record {@link #append} may overwrite. */
@@ -102,7 +106,7 @@ public final class AppendLog implements Closeable {
     setPolicy(policy);
   }
 
-  // ---- start and end
+  // ---- startup and shutdown
 
   /**
    * Continues the directory's log, which has been loaded, or creates one in an empty directory.
@@ -114,8 +118,8 @@ public final class AppendLog implements Closeable {
   }
 
   /**
-   * Prepares a log that starts with a {@link #cut}. An existing log in the directory, which has not
-   * been loaded, stays in force until the cut's rewrite is installed.
+   * Prepares an append log that will start with a rewrite ({@link #cut}). An existing log in the
+   * directory, which has not been loaded, stays valid until that rewrite is installed.
    *
    * @param from the minimum start position
    */
@@ -124,10 +128,10 @@ public final class AppendLog implements Closeable {
   }
 
   /**
-   * As {@link #prepare}, for a log that has been loaded but has no space to be resumed. It counts
-   * as failed until it is rewritten.
+   * Prepares an append log that was loaded but cannot be reopened because the disk is full. It
+   * counts as failed until it is rewritten.
    *
-   * @throws IOException the cause, if that is not a full disk
+   * @throws IOException {@code cause}, if it does not indicate a full disk
    */
   public void prepareAfter(IOException cause) throws IOException {
     if (!LogFailure.isNoSpace(cause)) {
@@ -147,7 +151,7 @@ public final class AppendLog implements Closeable {
   public void close() throws IOException {
     threads.stop();
     sync();
-    sync(); // for the mark that records the first sync
+    sync(); // the second sync makes the marker durable that the first sync appended
     complete();
     try {
       writer.close();
@@ -175,12 +179,15 @@ public final class AppendLog implements Closeable {
     return end;
   }
 
-  /** Appends a record that concerns no database, or names its own. */
+  /** Appends a record that needs no SELECT, because it uses no database or selects one itself. */
   public long append(byte[] a, int off, int len) {
     return append(a, off, len, -1, -1);
   }
 
-  /** As {@link #append}, but never waits for the file. {@link #writeIfFull} must follow. */
+  /**
+   * Appends a record like {@link #append}, but never waits for file I/O. The caller must then call
+   * {@link #writeIfFull}.
+   */
   long add(byte[] a, int off, int len, int first, int last) {
     assert len > 0;
     return buffer.fits(len)
@@ -189,8 +196,8 @@ public final class AppendLog implements Closeable {
   }
 
   /**
-   * As {@link #add}, with an array from {@link BufferPool} that the caller gives up. A long record
-   * is then written from where it is.
+   * Buffers a record like {@link #add}, and takes ownership of its array, which is from {@link
+   * BufferPool}. A long record can then be written without a copy.
    */
   long addPooled(byte[] a, int off, int len, int first, int last) {
     if (!buffer.fits(len) && buffer.hasSpaceAround(a, off, len)) {
@@ -201,13 +208,19 @@ public final class AppendLog implements Closeable {
     return end;
   }
 
-  /** Fails the log in place of a record that is missing; returns the position to wait for. */
+  /**
+   * Marks the append log as failed because there was no memory for a record. Returns the position
+   * that the reply must wait for.
+   */
   long appendGap() {
     health.fail(new LogFailure(LogFailure.Step.OVERFLOW, "no memory for a record", false));
     return buffer.skip();
   }
 
-  /** Adds a copy of a record as a batch of its own. The inserts are written from where they are. */
+  /**
+   * Copies a record into a write batch of its own. Its large arguments ({@code inserts}) are
+   * retained rather than copied.
+   */
   long addCopy(byte[] a, int off, int len, Inserts inserts, int first, int last) {
     int at = buffer.spaceBefore();
     byte[] copy = BufferPool.tryTake(at + len + directory.paddingHead());
@@ -254,7 +267,7 @@ public final class AppendLog implements Closeable {
   /**
    * Makes everything appended so far durable. Blocks; several callers share one sync.
    *
-   * @return whether it is
+   * @return whether the data is now durable
    */
   public boolean sync() {
     return writer.sync(buffer.end());
@@ -277,7 +290,10 @@ public final class AppendLog implements Closeable {
     health.onFailure(listener);
   }
 
-  /** Why nothing is acknowledged at the moment; null when all is well. */
+  /**
+   * Returns the append log failure that currently prevents writes from being acknowledged, or null
+   * if there is none.
+   */
   public @Nullable LogFailure failure() {
     return health.failure();
   }
@@ -326,7 +342,7 @@ public final class AppendLog implements Closeable {
   }
 
   void abandon(LogRotation cut, Path snapshot) {
-    writer.write(false); // changes the file, which may still be due
+    writer.write(false); // performs the file rotation, if it is still pending
     if (cut.isRestart && health.isRestarting(cut)) {
       health.fail(
           new LogFailure(
@@ -335,11 +351,11 @@ public final class AppendLog implements Closeable {
     try {
       directory.disk.delete(snapshot);
     } catch (IOException e) {
-      // It is replaced by the next rewrite.
+      // The next rewrite overwrites the leftover snapshot file.
     }
   }
 
-  // ---- waiting
+  // ---- waiting for durability
 
   /**
    * Syncs up to the position of a reply on the calling thread, if the policy requires a sync, the
@@ -352,9 +368,10 @@ public final class AppendLog implements Closeable {
   }
 
   /**
-   * Asks whether a reply may be sent, and writes on the calling thread if that is enough.
+   * Checks whether a log position is as durable as the fsync policy requires for a reply, writing
+   * on the calling thread if that suffices.
    *
-   * @return true when it may; false when the waiter will be notified
+   * @return true if the reply may be sent; false if the waiter will be notified later
    */
   public boolean whenAcknowledged(long position, LogWaiter waiter) {
     return policy == FsyncPolicy.ALWAYS
@@ -363,20 +380,26 @@ public final class AppendLog implements Closeable {
   }
 
   /**
-   * For how long to gather replies before one call of {@link #whenAcknowledged} for all of them, in
-   * ns: about as long as the sync takes that they wait for.
+   * Returns how many nanoseconds to gather replies for a group commit before calling {@link
+   * #whenAcknowledged} once for all of them: about the duration of an fsync.
    */
   public long gatherNanos() {
     return policy == FsyncPolicy.ALWAYS ? Math.min(writer.meanSyncNanos(), GATHER_NANOS_MAX) : 0;
   }
 
-  /** Whether a reply that waits for a position may be sent. */
+  /**
+   * Returns whether a log position is durable enough under the fsync policy for its reply to be
+   * sent.
+   */
   public boolean isAcknowledged(long position) {
     return (policy == FsyncPolicy.ALWAYS ? writer.synced() : writer.written()) >= position
         && health.failure() == null;
   }
 
-  /** As {@link #whenAcknowledged}, for records to survive the process. */
+  /**
+   * Returns true if a log position has been written to the operating system, and so survives a
+   * process crash. Otherwise the waiter is notified later.
+   */
   public boolean whenWritten(long position, LogWaiter waiter) {
     if (writer.written() >= position && health.failure() == null) {
       return true;
@@ -389,7 +412,10 @@ public final class AppendLog implements Closeable {
     return false;
   }
 
-  /** As {@link #whenAcknowledged}, for records to survive a power cut. */
+  /**
+   * Returns true if a log position has been fsynced, and so survives a power failure. Otherwise the
+   * waiter is notified later.
+   */
   public boolean whenSynced(long position, LogWaiter waiter) {
     if (writer.synced() >= position && health.failure() == null) {
       return true;
@@ -404,7 +430,8 @@ public final class AppendLog implements Closeable {
   }
 
   private void complete() {
-    // In this order, so that a position reached by a failed log is not reported as good.
+    // Read the positions before the failure state, so that a position reached by a failed log is
+    // not reported as durable.
     long writtenTo = writer.written();
     long syncedTo = writer.synced();
     waiters.complete(writtenTo, syncedTo, health.failure());
@@ -413,9 +440,10 @@ public final class AppendLog implements Closeable {
   // ---- the log's threads
 
   /**
-   * Does the current work of the log's threads, for a log that was not started.
+   * Runs one cycle of the append log's background work on the calling thread, for a log whose
+   * threads were not started.
    *
-   * @param isSecond whether a second has passed as well
+   * @param isSecond whether the once-per-second sync is also due
    */
   public void runOnce(boolean isSecond) {
     writerTurn();
@@ -436,7 +464,7 @@ public final class AppendLog implements Closeable {
 
   private void rotate() {
     writer.rotationBegun();
-    sync(); // leaves little to sync when writers have to wait
+    sync(); // sync ahead of the rotation, so that little remains to sync while writers are blocked
     buffer.lock.lock();
     try {
       if (health.failure() == null) {
@@ -465,7 +493,7 @@ public final class AppendLog implements Closeable {
     return policy;
   }
 
-  /** Changes what replies wait for from now on. */
+  /** Changes the fsync policy. */
   public void policy(FsyncPolicy newPolicy) {
     boolean isAwaited = policy == FsyncPolicy.ALWAYS || newPolicy == FsyncPolicy.ALWAYS;
     setPolicy(newPolicy);
@@ -484,7 +512,7 @@ public final class AppendLog implements Closeable {
     buffer.timestamps(isOn);
   }
 
-  /** The end position. */
+  /** Returns the log position after the last appended record. */
   public long appendedPosition() {
     return buffer.end();
   }
@@ -506,7 +534,7 @@ public final class AppendLog implements Closeable {
     return writer.isSyncing() ? -1 - writer.synced() : buffer.end() > written ? 1 + written : 0;
   }
 
-  /** How many bytes that task may have to bring to the disk. */
+  /** Returns the number of bytes appended but not yet fsynced. */
   public long pendingBytes() {
     return buffer.end() - writer.synced();
   }

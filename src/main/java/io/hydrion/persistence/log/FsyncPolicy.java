@@ -4,11 +4,17 @@ import io.hydrion.util.Bytes;
 
 /** When an append log syncs its file, and what a reply waits for. */
 public enum FsyncPolicy {
-  /** A reply waits until its effect is synced. */
+  /** A reply waits until the command's changes are fsynced. */
   ALWAYS,
-  /** A reply waits until its effect is written; a sync follows within a second. */
+  /**
+   * A reply waits until the command's changes are written to the operating system; an fsync follows
+   * within a second.
+   */
   EVERYSEC,
-  /** A reply waits until its effect is written; the operating system syncs when it likes. */
+  /**
+   * A reply waits until the command's changes are written to the operating system, which decides
+   * when to sync.
+   */
   NO;
 
   /** The policy of a value of {@code appendfsync}. */

@@ -8,15 +8,17 @@ import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The large arguments of a record, which stay in their spans. The record's array has all other
- * bytes. Not thread-safe.
+ * The large arguments of a log record, which are referenced in native memory instead of being
+ * copied into the record's byte array. Not thread-safe.
  */
 public final class Inserts {
-  /** For a record that is all in its array. Nothing may be added. */
+  /** The immutable empty instance, for log records without separately stored large arguments. */
   public static final Inserts NONE = new Inserts(List.of());
 
   /**
-   * @param at the position in the array before which it belongs
+   * One large argument of a log record.
+   *
+   * @param at the index in the record's array at which the argument is logically inserted
    */
   private record Insert(int at, ByteBuffer bytes, Span span) {}
 
@@ -30,12 +32,17 @@ public final class Inserts {
     this.all = all;
   }
 
-  /** Adds one after all others. The caller's reference to the span must outlast it. */
+  /**
+   * Appends a large argument. The caller must keep its reference to the memory span while the
+   * argument is in use.
+   */
   public void add(int at, ByteBuffer bytes, Span span) {
     all.add(new Insert(at, bytes, span));
   }
 
-  /** Removes those that belong after a position of the array. */
+  /**
+   * Removes the large arguments that are positioned after index {@code at} of the record's array.
+   */
   public void truncate(int at) {
     if (!all.isEmpty()) {
       all.removeIf(insert -> insert.at > at);
@@ -46,19 +53,25 @@ public final class Inserts {
     return all.isEmpty();
   }
 
-  /** Their length in bytes. */
+  /** Returns the total length of the large arguments, in bytes. */
   public long length() {
     return all.isEmpty() ? 0 : all.stream().mapToLong(insert -> insert.bytes.capacity()).sum();
   }
 
-  /** A range of the array that surrounds them all, and they, in order, as new buffers. */
+  /**
+   * Returns the log record as a list of buffers: slices of the array range, interleaved with the
+   * large arguments. The range must include all their positions.
+   */
   public List<ByteBuffer> pieces(byte[] a, int from, int to) {
     List<ByteBuffer> pieces = new ArrayList<>();
     forEachPiece(a, from, to, (piece, span) -> pieces.add(piece));
     return pieces;
   }
 
-  /** Passes those pieces on, each with its span; that is null for a piece of the array. */
+  /**
+   * Calls the action for each piece of the log record in order: array slices with a null span, and
+   * large arguments with their memory span.
+   */
   public void forEachPiece(
       byte[] a, int from, int to, BiConsumer<ByteBuffer, @Nullable Span> action) {
     int at = from;
@@ -70,7 +83,10 @@ public final class Inserts {
     action.accept(ByteBuffer.wrap(a, at, to - at), null);
   }
 
-  /** The same for a copy of the record that lies this much further on, until {@link #release}. */
+  /**
+   * Returns these large arguments with their positions moved by {@code shift}, for a copy of the
+   * record. Their memory is retained until {@link #release}.
+   */
   Inserts retain(int shift) {
     return new Inserts(
         all.stream()
@@ -78,7 +94,7 @@ public final class Inserts {
             .toList());
   }
 
-  /** Drops one reference to each span. */
+  /** Releases one reference to the native memory of each large argument. */
   public void release() {
     for (int i = 0; i < all.size(); i++) {
       all.get(i).span.release();

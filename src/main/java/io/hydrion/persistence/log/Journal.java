@@ -25,13 +25,14 @@ import org.jspecify.annotations.Nullable;
 public final class Journal {
   /*
    * Appenders hold the locks of a record's keys, so the records of one key are in the order of
-   * their effects. Small records of clients' commands are staged in a ring, without a lock, and reach the
-   * readers together when their writer's turn ends. Whoever takes the lock or asks for an offset drains the
-   * ring first, so a staged record counts as appended for all purposes.
+   * their effects. Small records of clients' commands are staged in a ring, without a lock, and
+   * reach the readers together at the end of their connection's batch of commands. Whoever takes
+   * the lock or asks for an offset drains the ring first, so a staged record counts as appended for
+   * all purposes.
    *
-   * The lock is held while the readers copy records, but never while a file is written: a writer that finds
-   * the log's buffer full writes it afterwards. A thread that holds a lock of the append log never waits for
-   * this one.
+   * The lock is held while the readers copy records, but never while a file is written: a writer
+   * that finds the log's buffer full writes it afterwards. A thread that holds a lock of the append
+   * log never waits for this one.
    */
   private static final Logger LOGGER = LogManager.getLogger(Journal.class);
   private static final byte[] SELECT = Bytes.of("*2\r\n$6\r\nSELECT\r\n$");
@@ -50,8 +51,8 @@ public final class Journal {
   public static final int TAIL = 64;
 
   /**
-   * The targets of a record, numbered as in {@code redis.set_repl}: the append log, the other
-   * readers.
+   * Bit flags for the destinations of a record, numbered as in {@code redis.set_repl}: the append
+   * log, and the other readers such as replicas.
    */
   public static final int LOG = 1;
 
@@ -62,7 +63,8 @@ public final class Journal {
   @FunctionalInterface
   public interface Reader {
     /**
-     * Called before the first record, and after a {@linkplain Journal#appendGap gap}.
+     * Called before the first journal record, and after a {@linkplain Journal#appendGap record was
+     * lost}.
      *
      * @param offset the {@link Journal#offset} at that moment
      */
@@ -76,7 +78,10 @@ public final class Journal {
      */
     void take(byte[] a, int off, int len, long offset);
 
-    /** As above, for a record with large arguments. It may retain their spans. */
+    /**
+     * Receives a journal record whose large arguments are stored outside its array. The reader may
+     * retain their memory spans.
+     */
     default void take(byte[] a, int off, int len, Inserts inserts, long offset) {
       ByteBuffer whole = ByteBuffer.allocate(len + (int) inserts.length());
       inserts.pieces(a, off, off + len).forEach(whole::put);
@@ -95,23 +100,28 @@ public final class Journal {
   /** The append log's position after the last record; 0 without one. */
   private final PaddedLong logPosition = new PaddedLong();
 
-  /** Whether the readers get another server's stream in place of this one's. */
+  /**
+   * Whether the journal's readers receive the primary's replication stream instead of this server's
+   * own records.
+   */
   @GuardedBy("lock")
   private boolean isFollowing;
 
-  /** The database of the last record; -1: readers must be told. */
+  /** The database of the last record, or -1 if the next record needs a SELECT. */
   @GuardedBy("lock")
   private int database = -1;
 
   @GuardedBy("lock")
   private boolean areSignalsPaused;
 
-  /** A part of the stream. */
+  /** A range of replication offsets. */
   private record Range(long from, long to) {
     static final Range NONE = new Range(-1, -1);
   }
 
-  /** The latest commands that change no key. */
+  /**
+   * The offset range of the latest run of replicated commands that change no key, such as pings.
+   */
   private volatile Range told = Range.NONE;
 
   public Journal() {
@@ -127,7 +137,10 @@ public final class Journal {
     return isRead;
   }
 
-  /** Whether the readers get this server's own stream, not another's. */
+  /**
+   * Returns whether the journal's readers receive this server's own records, rather than a
+   * primary's replication stream.
+   */
   public boolean isLeading() {
     lock.lock();
     try {
@@ -149,7 +162,7 @@ public final class Journal {
     }
   }
 
-  /** The length of all records so far. */
+  /** Returns the replication offset: the total length of all records so far. */
   public long offset() {
     flush();
     return offset.get();
@@ -196,7 +209,10 @@ public final class Journal {
     }
   }
 
-  /** Continues counting where an earlier server has ended; for a journal without readers. */
+  /**
+   * Sets the initial replication offset to where a previous run ended. The journal must have no
+   * readers yet.
+   */
   public void begin(long at) {
     lock.lock();
     try {
@@ -208,7 +224,10 @@ public final class Journal {
     }
   }
 
-  /** Adds a reader of all further records; the first of this server's own selects its database. */
+  /**
+   * Adds a reader of all future journal records. The next record that this server produces starts
+   * with a SELECT.
+   */
   public void add(Reader reader) {
     lock.lock();
     try {
@@ -222,7 +241,10 @@ public final class Journal {
     }
   }
 
-  /** Makes this server's next own record select its database, for those who start reading there. */
+  /**
+   * Makes the next record that this server produces start with a SELECT, for replicas that begin
+   * reading there.
+   */
   public void selectAgain() {
     lock.lock();
     try {
@@ -247,11 +269,11 @@ public final class Journal {
   }
 
   /**
-   * From now on the readers get another server's stream, which {@link #pass} continues; only the
-   * append log still gets what is appended here.
+   * Switches to replica mode: readers receive the primary's replication stream through {@link
+   * #pass}, and locally appended records go only to the append log.
    *
-   * @param at the stream's offset
-   * @param selected the database that it has selected
+   * @param at the offset in the primary's stream
+   * @param selected the database selected in that stream
    */
   public void follow(long at, int selected) {
     lock.lock();
@@ -266,7 +288,10 @@ public final class Journal {
     }
   }
 
-  /** As {@link #follow(long, int)}, for a server that continues this one's stream. */
+  /**
+   * Switches to replica mode at the current offset, for a new primary that continues this server's
+   * replication stream.
+   */
   public void follow() {
     lock.lock();
     try {
@@ -277,7 +302,7 @@ public final class Journal {
     }
   }
 
-  /** Continues the stream that {@link #follow} began with this server's own records. */
+  /** Switches to primary mode: the replication stream continues with this server's own records. */
   public void lead() {
     lock.lock();
     try {
@@ -289,14 +314,14 @@ public final class Journal {
     }
   }
 
-  /** Whether anyone but the append log reads. */
+  /** Returns whether the journal has readers other than the append log. */
   public boolean hasReaders() {
     return !readers.isEmpty();
   }
 
   /**
-   * Passes a command that changes no key to the readers, but not to the append log. Does nothing if
-   * they get another server's stream.
+   * Adds a command that changes no key to the replication stream, but not to the append log. Does
+   * nothing on a replica, which relays its primary's stream.
    */
   public void propagateToReplicas(byte[] command) {
     lock.lock();
@@ -311,7 +336,10 @@ public final class Journal {
     }
   }
 
-  /** As {@link #propagateToReplicas}, for a ping or the like, which may be left out. */
+  /**
+   * Sends an optional command, such as a PING, to the replicas, unless {@link #pauseSignals} is in
+   * effect.
+   */
   public void signal(byte[] command) {
     lock.lock();
     try {
@@ -324,7 +352,10 @@ public final class Journal {
     }
   }
 
-  /** Passes on a last {@link #signal}, and leaves out all others until {@link #resumeSignals}. */
+  /**
+   * Sends a final command to the replicas, then suppresses pings and other {@link #signal} commands
+   * until {@link #resumeSignals}.
+   */
   public void pauseSignals(byte[] last) {
     lock.lock();
     try {
@@ -346,8 +377,8 @@ public final class Journal {
   }
 
   /**
-   * As {@link #propagateToReplicas}, for a change to something besides keys: it moves {@link
-   * #changedOffset}.
+   * Replicates a change to data other than keys, without writing it to the append log. Unlike
+   * {@link #propagateToReplicas}, this advances {@link #changedOffset}.
    */
   public void notifyChange(byte[] command) {
     lock.lock();
@@ -361,7 +392,10 @@ public final class Journal {
     }
   }
 
-  /** Appends a command without effect to the append log only, unless it is empty. */
+  /**
+   * Writes a no-op marker command to the append log, but not to replicas. An empty array is
+   * ignored.
+   */
   public void appendMarker(byte[] command) {
     lock.lock();
     try {
@@ -376,10 +410,10 @@ public final class Journal {
   }
 
   /**
-   * Removes the append log after a last record.
+   * Detaches the append log after writing a final record.
    *
-   * @param last makes a command without effect, when nothing else can be appended any more; empty:
-   *     none
+   * @param last supplies a no-op marker command, or an empty array for none; called when nothing
+   *     else can be appended any more
    * @return the {@link #offset} at that moment
    */
   public long endLog(Supplier<byte[]> last) {
@@ -394,8 +428,8 @@ public final class Journal {
   }
 
   /**
-   * Passes bytes of another server's stream on. The caller holds the locks of the keys that they
-   * have changed.
+   * Relays bytes of the primary's replication stream to the journal's readers. The caller holds the
+   * locks of the keys that those commands changed.
    */
   public void pass(byte[] a, int off, int len, Inserts inserts) {
     lock.lock();
@@ -430,7 +464,7 @@ public final class Journal {
    *
    * @param a has {@link #HEAD} bytes before the commands, and {@link #TAIL} after them, that may be
    *     overwritten
-   * @param inserts what else belongs to the commands; valid during the call
+   * @param inserts the large arguments stored outside the array; valid during the call
    * @param isPooled whether the array is from {@link BufferPool}, and the caller gives it up
    * @param isGroup whether there are several commands, which need MULTI and EXEC around them
    * @param firstDatabase the database of the first command
@@ -462,11 +496,11 @@ public final class Journal {
   }
 
   /**
-   * As {@link #append}, without the lock, for a small record in one database. The caller has to
-   * {@link #commit} it soon.
+   * Stages a small, single-database record in the ring buffer, as a lock-free alternative to {@link
+   * #append}. The caller must {@link #commit} it soon.
    *
-   * @param lastStaged what this has last returned to the caller for a staged record, or 0
-   * @return what to commit, or {@link #NOT_STAGED}
+   * @param lastStaged the position returned for the caller's previous staged record, or 0
+   * @return the position to commit, or {@link #NOT_STAGED}
    */
   public long tryStage(
       byte[] a, int len, boolean isGroup, int inDatabase, int targets, long lastStaged) {
@@ -477,7 +511,7 @@ public final class Journal {
    * Passes a staged record and all earlier ones to the readers. It waits for the disk if the log's
    * buffer is full.
    *
-   * @return as {@link #append}, or a later position
+   * @return the append log position that the reply must wait for, or a later one
    */
   public long commit(long staged) {
     flush(staged);
@@ -485,7 +519,9 @@ public final class Journal {
     return logPosition.get();
   }
 
-  /** Passes all staged records on, for a caller that is about to look at a reader or at the log. */
+  /**
+   * Delivers all staged records, so that the journal's readers and the append log are up to date.
+   */
   public void flush() {
     flush(ring.end());
   }
@@ -506,7 +542,10 @@ public final class Journal {
     drain(ring.end());
   }
 
-  /** Nothing may come between the steps of an outer call that holds the lock. */
+  /**
+   * Delivers the staged records, except when the lock is held reentrantly: no record may be
+   * inserted between the steps of the outer call.
+   */
   @GuardedBy("lock")
   private void drain(long staged) {
     if (lock.getHoldCount() == 1) {
@@ -514,7 +553,8 @@ public final class Journal {
     }
   }
 
-  @SuppressWarnings("GuardedBy") // only drain passes the sink to the ring
+  // The lock is held, because this method is only called back from drain.
+  @SuppressWarnings("GuardedBy")
   private void takeStaged(
       byte[] a, int len, int records, boolean isGroup, int inDatabase, int targets) {
     passToReaders(a, len, Inserts.NONE, records, isGroup, inDatabase, inDatabase, targets);
@@ -542,7 +582,8 @@ public final class Journal {
       int commands = first == database ? HEAD : putSelect(a, HEAD, first);
       int from = isGroup ? putMulti(a, commands) : commands;
       int to = isGroup ? putExec(a, HEAD + len) : HEAD + len;
-      if (database != last) { // all writers read this cache line
+      // Avoid a needless store, because all writing threads read this cache line.
+      if (database != last) {
         database = last;
       }
       notifyReaders(a, from, to - from, inserts, records);
@@ -582,11 +623,11 @@ public final class Journal {
   }
 
   /**
-   * Stands in for a record that had no memory. The append log acknowledges nothing until it has
-   * been rewritten, and no reader can go on from before the gap. The caller holds the locks of the
-   * record's keys.
+   * Records that a command's changes could not be journaled for lack of memory. The append log then
+   * acknowledges nothing until it is rewritten, and replicas need a full sync. The caller holds the
+   * locks of the changed keys.
    *
-   * @return as {@link #append}
+   * @return the append log position that the reply must wait for
    */
   public long appendGap() {
     LOGGER.warn(

@@ -2,14 +2,14 @@ package io.hydrion.persistence.log;
 
 import org.jspecify.annotations.Nullable;
 
-/** Records that are written to the file together, and the cut that follows them. */
+/** Log records that are written to the file together, optionally followed by a file rotation. */
 final class LogBatch {
   final byte[] bytes;
   final int from;
   private final int limit;
   int to;
 
-  /** What belongs between these bytes, if the batch is one long record. */
+  /** The large arguments stored outside the batch's array, if the batch is one long record. */
   Inserts inserts = Inserts.NONE;
 
   /** The position after the last record; set when the batch is closed. */

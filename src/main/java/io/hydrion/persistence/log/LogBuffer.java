@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * lock decides the order of records ({@link AppendLog} explains the locks).
  */
 final class LogBuffer {
-  /** Returned for a mark that the active batch has no space for. */
+  /** Returned when the active batch has no space for a sync marker. */
   static final long FULL = -1;
 
   private static final VarHandle APPENDED;
@@ -30,7 +30,10 @@ final class LogBuffer {
     }
   }
 
-  /** The {@code appendLock}. */
+  /**
+   * Guards the buffer and determines the order of records. {@link AppendLog}'s overview calls it
+   * {@code appendLock}.
+   */
   final ReentrantLock lock = new AdaptiveLock();
 
   private final LogDirectory directory;
@@ -58,15 +61,18 @@ final class LogBuffer {
   @GuardedBy("lock")
   private int database = -1;
 
-  /** Written under the lock. */
+  /** The log position after the last appended record. Written under {@link #lock}. */
   private long appended;
 
-  /** Cuts that have not been done; until then only threads that may change the file write. */
+  /**
+   * The number of pending file rotations. While any is pending, only threads that may rotate the
+   * file write to it.
+   */
   private final AtomicInteger openCuts = new AtomicInteger();
 
   private volatile boolean hasTimestamps;
 
-  /** Written under the lock. */
+  /** Whether the unwritten records exceed one batch. Written under {@link #lock}. */
   private volatile boolean isFull;
 
   LogBuffer(LogDirectory directory, Clock clock, int capacity) {
@@ -144,12 +150,18 @@ final class LogBuffer {
     return directory.batchHead() + head + AppendLog.HEADROOM;
   }
 
-  /** Whether a record can become a batch where it is. */
+  /**
+   * Returns whether a record's array has enough space around it for the headers, so that it can be
+   * written as a batch without copying.
+   */
   boolean hasSpaceAround(byte[] a, int off, int len) {
     return off >= spaceBefore() && a.length - off - len >= directory.paddingHead();
   }
 
-  /** Counts a record that is missing; returns the position after it. */
+  /**
+   * Advances the log position for a record that could not be buffered, and returns the new
+   * position.
+   */
   long skip() {
     lock.lock();
     try {
@@ -200,9 +212,11 @@ final class LogBuffer {
   }
 
   /**
-   * Adds the sync marker, if the format has marks and there is space.
+   * Appends a marker that records the last fsync, if the format uses such markers and the batch has
+   * space.
    *
-   * @return the end of what needs no marker of its own, or {@link #FULL} without a mark
+   * @return the position up to which a later fsync needs no new marker, or {@link #FULL} if no
+   *     marker was added
    */
   long appendMark(long synced) {
     lock.lock();
@@ -215,7 +229,7 @@ final class LogBuffer {
       put(active, mark, 0, mark.length, directory.recordSum(mark, 0, mark.length));
       boolean isNext = appended == synced;
       long end = advance(size);
-      // After other records, the next sync deserves a mark in any case.
+      // If unsynced records precede this marker, the next fsync needs a marker of its own.
       return isNext ? end : synced;
     } finally {
       lock.unlock();
@@ -250,8 +264,8 @@ final class LogBuffer {
   }
 
   /**
-   * Starts a new batch with the first record of each second, so that the log can be cut at its
-   * timestamp; not while other batches are waiting to be written: then this second gets no
+   * Starts a new batch at the first record of each second, so that the AOF can be truncated at that
+   * timestamp. This is skipped while other batches wait to be written, so a second may get no
    * timestamp.
    */
   @GuardedBy("lock")
@@ -286,7 +300,7 @@ final class LogBuffer {
     }
   }
 
-  /** Takes back a batch that has been written. */
+  /** Recycles the buffer of a batch that has been written. */
   void recycle(LogBatch batch) {
     batch.releaseInserts();
     lock.lock();
@@ -331,7 +345,7 @@ final class LogBuffer {
     APPENDED.setRelease(this, position);
   }
 
-  /** Keeps records from now on. */
+  /** Resumes buffering appended records instead of dropping them. */
   @GuardedBy("lock")
   void keep() {
     isDropping = false;
@@ -369,13 +383,15 @@ final class LogBuffer {
     return openCuts.get() > 0;
   }
 
-  /** Called when the file has been changed, or could not be. */
+  /** Called when a file rotation has completed or failed. */
   void done(LogRotation cut) {
     cut.done();
     openCuts.decrementAndGet();
   }
 
-  /** Drops a batch that will not be written, and its cut. */
+  /**
+   * Discards a batch that will not be written, and fails the file rotation that follows it, if any.
+   */
   void forget(LogBatch batch) {
     batch.releaseInserts();
     LogRotation cut = batch.cut;

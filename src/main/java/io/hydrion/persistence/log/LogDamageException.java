@@ -2,7 +2,7 @@ package io.hydrion.persistence.log;
 
 import java.io.IOException;
 
-/** A log that must not be loaded as it is. */
+/** Thrown when an append log is damaged and must not be loaded without repair. */
 public final class LogDamageException extends IOException {
   private static final long serialVersionUID = 1;
 

@@ -37,14 +37,15 @@ public abstract class LogDirectory {
   /** Applies settings that have changed while the log is open. */
   public void configure(SettingsView settings) {}
 
-  /** Whether there is something to load; a single file of older versions counts. */
+  /** Returns whether there is an append log to load, including a legacy single-file AOF. */
   public abstract boolean exists() throws IOException;
 
   /**
    * Reads the whole log in order and repairs what a crash has left: a torn end is cut off, an
    * unfinished rewrite completed or dropped.
    *
-   * @throws LogDamageException for what a crash does not explain; the message is for the log
+   * @throws LogDamageException for damage that a crash cannot explain; the message is for the
+   *     server log
    */
   public abstract LoadSummary load(LogSink sink, LoadOptions options) throws IOException;
 
@@ -62,7 +63,7 @@ public abstract class LogDirectory {
   public abstract Path temporarySnapshot();
 
   /**
-   * How to load.
+   * Options for loading an append log.
    *
    * @param cutTruncated whether a torn end is cut off ({@code aof-load-truncated}) instead of
    *     refused
@@ -79,11 +80,11 @@ public abstract class LogDirectory {
   }
 
   /**
-   * What was loaded.
+   * The result of loading an append log.
    *
-   * @param records how many, each group counted once
-   * @param bytes of all files, without padding
-   * @param cutBytes how many of them were a torn end that has been cut off
+   * @param records the number of records; a MULTI/EXEC block counts as one
+   * @param bytes the size of all files, excluding padding
+   * @param cutBytes the number of those bytes that were truncated as a torn write
    */
   public record LoadSummary(long records, long bytes, long cutBytes, boolean hadSnapshot) {}
 
@@ -99,7 +100,9 @@ public abstract class LogDirectory {
     return 0;
   }
 
-  /** As above, for a record in pieces, which it uses up. */
+  /**
+   * Returns the checksum of a record that is split across several buffers. Consumes the buffers.
+   */
   public int recordSum(List<ByteBuffer> pieces) {
     return 0;
   }
@@ -158,8 +161,9 @@ public abstract class LogDirectory {
   }
 
   /**
-   * A mark to append after a sync, which tells the next start that earlier bytes were synced: if
-   * damaged, they were not torn by a crash. Empty if batch headers contain this.
+   * Returns a marker to append after an fsync. It tells the next startup that the earlier bytes
+   * were synced, so that errors in them are corruption rather than a torn write. Empty if the
+   * format stores this in batch headers.
    */
   public byte[] syncMark(long synced, long at) {
     return Bytes.EMPTY;
@@ -170,7 +174,10 @@ public abstract class LogDirectory {
   /** Finds the existing files without loading them; creates the directory. */
   public abstract void open() throws IOException;
 
-  /** The end position after loading; after {@link #open}, one beyond it. */
+  /**
+   * Returns the log's end position after loading. After {@link #open} without loading, returns a
+   * position beyond the end.
+   */
   public long position() {
     return 0;
   }
@@ -183,17 +190,17 @@ public abstract class LogDirectory {
     return current;
   }
 
-  /** Whether a file is so long that another should follow. */
+  /** Returns whether a log file is large enough to be rotated. */
   public boolean isFull(long fileSize) {
     return false;
   }
 
   /**
-   * Opens the next file; the previous one is complete and synced, and the caller closes it.
+   * Opens the next log file. The previous one is complete and synced, and the caller closes it.
    *
-   * @param isApart whether it joins the log only with a snapshot, since the records before it are
-   *     incomplete
-   * @throws CannotBeginException when nothing has changed
+   * @param isApart whether the file becomes part of the log only when a snapshot is installed,
+   *     because earlier records are missing
+   * @throws CannotBeginException if this failed without changing anything
    */
   public abstract Disk.Output begin(long position, boolean isApart) throws IOException;
 
@@ -201,7 +208,7 @@ public abstract class LogDirectory {
    * Replaces the log by a snapshot and the files that start at its position or later.
    *
    * @param isRdb whether it is an RDB file, and not a file of commands
-   * @throws CannotBeginException when nothing has changed
+   * @throws CannotBeginException if this failed without changing anything
    */
   public abstract void install(Path temporary, boolean isRdb, long position, boolean isApart)
       throws IOException;
@@ -210,8 +217,8 @@ public abstract class LogDirectory {
   public abstract void clean();
 
   /**
-   * Durably deletes all files that a start would not load, also those that the settings keep. Not
-   * during a rewrite.
+   * Durably deletes all append log files that a startup would not load, even those that the
+   * settings retain. Must not be called during a rewrite.
    */
   public abstract void purge() throws IOException;
 
@@ -220,7 +227,10 @@ public abstract class LogDirectory {
     currentSize = bytes;
   }
 
-  /** The step failed before it changed anything that a later start would see. */
+  /**
+   * Thrown when an operation on the append log's files fails before changing anything that a later
+   * startup would see.
+   */
   public static final class CannotBeginException extends IOException {
     private static final long serialVersionUID = 1;
 

@@ -13,15 +13,18 @@ import org.jspecify.annotations.Nullable;
  *     needs a snapshot and a new file ({@link AppendLog#cut})
  */
 public record LogFailure(Step step, String text, boolean heals) {
-  /** What the log was doing. */
+  /** The append log operation that failed. */
   public enum Step {
     WRITE,
     SYNC,
-    /** Opening the next file, or making it part of the log. */
+    /** Opening the next log file, or making it part of the log, failed. */
     ROTATE,
-    /** Records are missing: the buffer was full while nothing could be written, or the heap was. */
+    /**
+     * Records were lost, because the buffer filled up while nothing could be written, or because
+     * the heap was full.
+     */
     OVERFLOW,
-    /** There is no file yet: the log begins with a snapshot. */
+    /** The append log has no file yet, because it is waiting for its initial snapshot. */
     NOT_STARTED
   }
 

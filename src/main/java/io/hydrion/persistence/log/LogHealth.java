@@ -20,14 +20,17 @@ final class LogHealth {
       new LogFailure(LogFailure.Step.NOT_STARTED, "the append log has not been started yet", false);
   private volatile boolean isStopped = true;
 
-  /** The cut that follows a failure, until its snapshot is installed. */
+  /**
+   * The file rotation that starts recovery from a failure. Null again once the rewrite's snapshot
+   * is installed.
+   */
   private volatile @Nullable LogRotation restart;
 
   private volatile long healAtNanos;
   private volatile Consumer<@Nullable LogFailure> listener = why -> {};
 
   /**
-   * @param threads notify waiters of a failure
+   * @param threads the log's background threads, which notify waiters of a failure
    */
   LogHealth(LogBuffer buffer, Clock clock, LogThreads threads) {
     this.buffer = buffer;
@@ -37,7 +40,7 @@ final class LogHealth {
 
   // ---- state
 
-  /** Why nothing is acknowledged, or null. */
+  /** Returns the append log failure that prevents writes from being acknowledged, or null. */
   @Nullable LogFailure failure() {
     return failure;
   }
@@ -56,13 +59,16 @@ final class LogHealth {
     return restart == cut;
   }
 
-  /** Whether the cut that follows a failure is still to be done. */
+  /** Returns whether the file rotation that starts recovery from a failure is still pending. */
   boolean hasRestart() {
     LogRotation cut = restart;
     return cut != null && !cut.isDone();
   }
 
-  /** Whether only a rewrite can help, and has not yet produced a file that can be written. */
+  /**
+   * Returns whether the append log has a failure that only a rewrite can fix, and no rewrite has
+   * opened a new file yet.
+   */
   boolean isBroken() {
     LogFailure why = failure;
     return isStopped && why != null && !why.heals();
@@ -113,7 +119,7 @@ final class LogHealth {
     threads.wantWrite();
   }
 
-  /** Tells why a log that has not begun cannot. */
+  /** Records the reason why the append log could not be started. */
   void failToBegin(LogFailure why) {
     buffer.lock.lock();
     try {
@@ -156,7 +162,8 @@ final class LogHealth {
     buffer.lock.lock();
     try {
       LogFailure why = failure;
-      // After a cut the log has another file, which is not valid before its snapshot is.
+      // Once a recovery rewrite has begun, the log has a new file, which is valid only after the
+      // rewrite's snapshot is installed.
       if (why != null && why.heals() && restart == null) {
         set(null);
         isStopped = false;
@@ -167,8 +174,8 @@ final class LogHealth {
   }
 
   /**
-   * Directs further records to another file. After a failure they are kept again, but only a
-   * snapshot of this moment completes that file.
+   * Directs further records to a new log file. After a failure, records are buffered again, but the
+   * new file is usable only together with a snapshot of this instant.
    */
   LogRotation cut() {
     buffer.lock.lock();
@@ -186,7 +193,7 @@ final class LogHealth {
     }
   }
 
-  /** Called when there is a file for the records after the restart. */
+  /** Called when recovery from a failure has opened a new log file, so that writing can resume. */
   void restarted() {
     buffer.lock.lock();
     try {
@@ -196,7 +203,10 @@ final class LogHealth {
     }
   }
 
-  /** Called when the file and the snapshot before it have become the log. */
+  /**
+   * Called when a rewrite's snapshot and its new log file have been installed. Completes any
+   * recovery from a failure.
+   */
   void installed(LogRotation cut) {
     buffer.lock.lock();
     try {

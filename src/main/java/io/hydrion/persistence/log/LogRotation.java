@@ -8,12 +8,12 @@ final class LogRotation {
   final long position;
 
   /**
-   * The log had failed: the records before the position are incomplete, and only the coming
-   * snapshot replaces them.
+   * Whether this rotation recovers from a log failure. The records before it are then incomplete,
+   * and the rewrite's snapshot must replace them.
    */
   final boolean isRestart;
 
-  /** Why the file was not changed; valid once the cut {@link #isDone}. */
+  /** The error that prevented the file rotation, or null. Valid once {@link #isDone} is true. */
   volatile @Nullable IOException failure;
 
   private volatile boolean isDone;
@@ -23,7 +23,7 @@ final class LogRotation {
     this.isRestart = isRestart;
   }
 
-  /** Whether the file was changed, or never will be. */
+  /** Returns whether the file rotation has completed or failed. */
   boolean isDone() {
     return isDone;
   }

@@ -7,8 +7,9 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The two threads of a log. One writes what others must not wait for, notifies waiters, and retries
- * after the disk was full; the other syncs, every second or on demand.
+ * The two background threads of an append log. The writer does the writes that callers must not
+ * block on, notifies waiters, and retries after a full disk. The syncer calls fsync every second or
+ * on demand.
  */
 final class LogThreads {
   private static final long SECOND_NANOS = TimeUnit.SECONDS.toNanos(1);

@@ -8,6 +8,9 @@ public interface LogWaiter {
   /** The position has been written or synced, whichever was requested. */
   void reached(long position);
 
-  /** The position may be lost: what waits for it must not be acknowledged. */
+  /**
+   * Called if the records up to the position may be lost, so the waiting writes must not be
+   * acknowledged.
+   */
   void failed(long position, LogFailure why);
 }

@@ -16,16 +16,19 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes the batches of a log to the end of its file, syncs the file, and changes files at cuts.
+ * Writes the batches of a log to the end of its file, syncs the file, and rotates files.
  * Thread-safe: writing and syncing have a lock each ({@link AppendLog} explains the locks).
  */
 final class LogWriter {
-  /** Large arguments reach the file through an array of this length. */
+  /** The size of the array through which large arguments are copied to the file. */
   private static final int PASSING_BYTES = 256 * 1024;
 
   private static final long SLOW_SYNC_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-  /** The longest sync that a thread with other work may do itself. */
+  /**
+   * The longest average fsync time at which a thread with other work still syncs inline, instead of
+   * leaving it to the sync thread.
+   */
   private static final long QUICK_SYNC_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
   private static final int SYNCS_OF_MEAN = 8;
@@ -61,11 +64,11 @@ final class LogWriter {
 
   private volatile boolean pads;
 
-  /** A change of file to make before the next batch. */
+  /** A file rotation to perform before the next batch is written, or null. */
   @GuardedBy("fileLock")
   private @Nullable LogRotation due;
 
-  /** The last synced position that needs no marker of its own; guarded by syncLock. */
+  /** The log position up to which an fsync needs no new sync marker. Guarded by syncLock. */
   private long markEnd;
 
   private volatile long written;
@@ -104,12 +107,12 @@ final class LogWriter {
     pads = does;
   }
 
-  /** Up to where the operating system has the bytes. */
+  /** Returns the log position up to which data has been written to the operating system. */
   long written() {
     return written;
   }
 
-  /** Up to where the bytes survive a power cut. */
+  /** Returns the log position up to which data has been fsynced. */
   long synced() {
     return synced;
   }
@@ -133,7 +136,7 @@ final class LogWriter {
     return delayed.get();
   }
 
-  /** Whether the file is so long that another should follow. */
+  /** Returns whether the log file is large enough to be rotated. */
   boolean isRotationDue() {
     return isRotationDue;
   }
@@ -142,9 +145,12 @@ final class LogWriter {
     isRotationDue = false;
   }
 
-  // ---- start and end
+  // ---- startup and shutdown
 
-  /** See {@link AppendLog#resume}. */
+  /**
+   * Reopens the loaded append log for writing, or creates an empty one; see {@link
+   * AppendLog#resume}.
+   */
   void resume(SnapshotWriter empty) throws IOException {
     syncLock.lock();
     fileLock.lock();
@@ -163,7 +169,7 @@ final class LogWriter {
       } finally {
         buffer.lock.unlock();
       }
-      markEnd = 0; // no mark records this sync yet
+      markEnd = 0; // the fsync above still needs a sync marker
       mark(synced);
       writeOut(false, false);
     } finally {
@@ -172,7 +178,7 @@ final class LogWriter {
     }
   }
 
-  /** See {@link AppendLog#prepare}. */
+  /** Prepares an append log that will start with a rewrite; see {@link AppendLog#prepare}. */
   void prepare(long from) throws IOException {
     syncLock.lock();
     try {
@@ -247,7 +253,7 @@ final class LogWriter {
   }
 
   /**
-   * Writes what was appended, and changes the file at cuts.
+   * Writes the buffered records, and performs any pending file rotations.
    *
    * @param mayHeal whether to retry after the disk was full
    */
@@ -271,9 +277,9 @@ final class LogWriter {
   }
 
   /**
-   * Writes batches up to what was appended when it was called.
+   * Writes all batches that were appended before this call.
    *
-   * @param mayChange whether syncLock is held too, so that the file may be changed at cuts
+   * @param mayChange whether syncLock is also held, which allows file rotations
    */
   @GuardedBy("fileLock")
   private void writeOut(boolean mayChange, boolean mayHeal) {
@@ -319,7 +325,10 @@ final class LogWriter {
     }
   }
 
-  /** Drops batches that could not be written before a restart: its snapshot contains them. */
+  /**
+   * Drops the batches that a failure left unwritten. The snapshot of the recovery rewrite contains
+   * their changes.
+   */
   @GuardedBy("fileLock")
   private void dropQueue() {
     queue.forEach(buffer::forget);
@@ -359,7 +368,10 @@ final class LogWriter {
     return true;
   }
 
-  /** Writes a batch up to the end of its last insert, and returns where its array goes on. */
+  /**
+   * Writes a batch through its last large argument, and returns the array index at which the
+   * unwritten rest begins.
+   */
   private static int writeUpToLastPiece(Disk.Output out, LogBatch batch, int from)
       throws IOException {
     List<ByteBuffer> pieces = batch.inserts.pieces(batch.bytes, from, batch.to);
@@ -510,7 +522,10 @@ final class LogWriter {
     }
   }
 
-  /** Appends the sync marker, unless only the previous mark has been synced. */
+  /**
+   * Appends a marker that records an fsync, unless that fsync covered nothing but the previous
+   * marker.
+   */
   private void mark(long upTo) {
     assert syncLock.isHeldByCurrentThread();
     if (upTo > markEnd) {
@@ -520,8 +535,8 @@ final class LogWriter {
   }
 
   /**
-   * Waits for the current sync if it takes longer than two seconds, so that a power cut does not
-   * cost much more.
+   * Waits for the running fsync if it has taken more than two seconds, to limit the writes that a
+   * power failure can lose.
    */
   void awaitSlowSync() {
     long started = syncStartedNanos;
@@ -534,15 +549,18 @@ final class LogWriter {
     }
     syncLock.lock();
     try {
-      // It is over.
+      // Acquiring the lock means that the fsync has finished.
     } finally {
       syncLock.unlock();
     }
   }
 
-  // ---- changing the file
+  // ---- file rotation
 
-  /** Closes the file and opens the next one; a cut that fails early leaves the file as it is. */
+  /**
+   * Closes the log file and opens the next one. A rotation that fails early leaves the current file
+   * unchanged.
+   */
   @GuardedBy("fileLock")
   private void change(LogRotation cut) {
     assert syncLock.isHeldByCurrentThread();
@@ -591,7 +609,7 @@ final class LogWriter {
       try {
         out.close();
       } catch (IOException e) {
-        // Nothing depends on it.
+        // The file is already synced or abandoned, so a failed close is harmless.
       }
     }
   }

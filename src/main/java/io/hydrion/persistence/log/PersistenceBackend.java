@@ -11,14 +11,14 @@ public interface PersistenceBackend {
   /** The value of {@code log-format} that chooses this backend. */
   String name();
 
-  /** The folder of its files, relative to {@code dir}. */
+  /** Returns the directory for this backend's files, relative to {@code dir}. */
   default String directoryName(SettingsView settings) {
     return name();
   }
 
   /**
-   * The log in that folder, which need not exist. Changes no file: a server also asks the backends
-   * that it does not use whether they have a log.
+   * Returns a handle for this backend's append log, which need not exist. Must not change any file,
+   * because a server also asks the backends that it does not use whether they have a log.
    *
    * @param disk encrypts the files if the settings demand that
    */

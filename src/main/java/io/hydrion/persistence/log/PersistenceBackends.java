@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.ServiceLoader;
 import java.util.function.Function;
 
-/** The backends on Hydrion's class path. */
+/** The persistence backends found on the class path. */
 public final class PersistenceBackends {
   public static final List<PersistenceBackend> ALL =
       ServiceLoader.load(PersistenceBackend.class, PersistenceBackend.class.getClassLoader())
@@ -15,15 +15,15 @@ public final class PersistenceBackends {
 
   private PersistenceBackends() {}
 
-  /** The folders in which they keep their files. */
+  /** Returns the directory names of all persistence backends. */
   public static List<String> directoryNames(SettingsView settings) {
     return ALL.stream().map(backend -> backend.directoryName(settings)).toList();
   }
 
   /**
-   * The backend with this name.
+   * Returns the persistence backend with this name.
    *
-   * @param error makes what is thrown when there is none
+   * @param error creates the exception to throw if there is none
    */
   public static PersistenceBackend named(String name, Function<String, RuntimeException> error) {
     for (PersistenceBackend backend : ALL) {

@@ -4,8 +4,8 @@ import io.hydrion.memory.Heap;
 import java.io.IOException;
 
 /**
- * Sizes the array in which a log is read. A record has to be in it as a whole, beside the keys, so
- * it takes little more than the record, and only for that long.
+ * Sizes the buffer for reading an append log. The buffer must hold a whole record while the dataset
+ * is also in memory, so it grows little beyond the record and shrinks afterwards.
  */
 public final class ReadBuffers {
   /** How much is read ahead, in bytes. */

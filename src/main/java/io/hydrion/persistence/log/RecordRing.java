@@ -22,10 +22,14 @@ final class RecordRing {
   /** Returned for a record that is too long, or finds the ring full. */
   static final long REFUSED = -1;
 
-  /** Copying a longer record twice would cost more than taking the lock. */
+  /**
+   * The maximum size of a record in the ring buffer. For longer records, the extra copy would cost
+   * more than taking the journal's lock.
+   */
   private static final int RECORD_MAX = 1024;
 
-  // The header has the targets and this flag, and then these numbers of three bytes.
+  // The first header byte holds the record's destinations and the GROUP flag. The length and the
+  // database follow, three bytes each.
   private static final int GROUP = 4;
   private static final int LENGTH = 1;
   private static final int DATABASE = 4;
@@ -34,20 +38,24 @@ final class RecordRing {
   private static final int CACHE_LINE = 64;
   private static final int JOINED_MAX = 4 * RECORD_MAX;
 
-  /** Each thread has its own, whose lines stay in its core's cache. */
+  /**
+   * A scratch buffer for concatenating records. It is thread-local so that it stays in one core's
+   * cache.
+   */
   private static final ThreadLocal<byte[]> JOINED =
       ThreadLocal.withInitial(() -> new byte[Journal.HEAD + JOINED_MAX + Journal.TAIL]);
 
   private static final long WAIT_NANOS = 10_000;
   private static final VarHandle BYTES = MethodHandles.arrayElementVarHandle(byte[].class);
 
-  /** Receives what is drained. */
+  /** Receives the records drained from the ring buffer. */
   interface Sink {
     /**
-     * Takes one group, or consecutive other records with the same database and targets.
+     * Receives one MULTI/EXEC group, or a run of single-command records with the same database and
+     * destinations.
      *
-     * @param a has their commands from {@link Journal#HEAD} on, and {@link Journal#TAIL} bytes
-     *     after them
+     * @param a holds the commands starting at {@link Journal#HEAD}, followed by {@link
+     *     Journal#TAIL} free bytes
      */
     void take(byte[] a, int len, int records, boolean isGroup, int database, int targets);
   }
@@ -76,13 +84,17 @@ final class RecordRing {
     return drained.get() >= position;
   }
 
-  /** See {@link Journal#tryStage}. */
+  /**
+   * Adds a record to the ring buffer and returns its end position, or {@link #REFUSED} if it does
+   * not fit. See {@link Journal#tryStage}.
+   */
   long offer(byte[] a, int len, boolean isGroup, int database, int targets, long lastEnd) {
     assert targets != 0;
     int size = HEADER + len;
     long start;
-    long found =
-        lastEnd; // a wrong guess fetches the cache line for writing, which reading it would not
+    // Start the CAS from a guess: unlike a read, even a failed CAS fetches the cache line for
+    // writing.
+    long found = lastEnd;
     do {
       start = found;
       if (len > RECORD_MAX || start + size - drained.get() > capacity) {
@@ -105,7 +117,8 @@ final class RecordRing {
       return;
     }
     byte[] joined = JOINED.get();
-    joined[0] = prefetch(position, end); // stored, so that the compiler keeps the reads
+    // The result is stored so that the JIT compiler does not eliminate the prefetching reads.
+    joined[0] = prefetch(position, end);
     while (position < end) {
       int at = index(position);
       int flags = awaitFlags(at);
@@ -134,7 +147,10 @@ final class RecordRing {
     }
   }
 
-  /** Reads what other cores have written, so that the waits for their cache lines overlap. */
+  /**
+   * Prefetches the ring's cache lines that other cores have written, so that the cache misses
+   * overlap.
+   */
   private byte prefetch(long from, long to) {
     int sum = 0;
     for (long position = from; position < to; position += CACHE_LINE) {
@@ -145,7 +161,8 @@ final class RecordRing {
 
   private int awaitFlags(int at) {
     while (flags(at) == 0 && !spin.until(this, records -> records.flags(at) != 0)) {
-      LockSupport.parkNanos(WAIT_NANOS); // its writer has been descheduled
+      // The thread that is writing this record has been descheduled.
+      LockSupport.parkNanos(WAIT_NANOS);
     }
     return ring[at];
   }

@@ -7,7 +7,7 @@ import java.io.IOException;
 public interface SnapshotWriter {
   void write(Disk.Output out) throws IOException;
 
-  /** Whether it writes an RDB file, and not commands. */
+  /** Returns whether the snapshot is written in RDB format rather than as commands. */
   default boolean isRdb() {
     return true;
   }

@@ -7,8 +7,8 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 
 /**
- * Writes commands to a file, argument by argument, in the format of an append-only file. Belongs to
- * one thread.
+ * Writes commands to a file, argument by argument, in the format of an append-only file. Not
+ * thread-safe.
  */
 final class CommandFileWriter {
   private static final int BUFFER = 64 * 1024;
@@ -21,7 +21,7 @@ final class CommandFileWriter {
   private int used;
 
   /**
-   * @param out is not closed
+   * @param out the destination, which this writer does not close
    */
   CommandFileWriter(Disk.Output out) {
     this.out = out;
@@ -38,7 +38,7 @@ final class CommandFileWriter {
     return head('*', argc).word(name);
   }
 
-  /** Adds an ASCII word. */
+  /** Adds an ASCII argument to the command. */
   CommandFileWriter word(String text) {
     byte[] a = Bytes.of(text);
     return bytes(a, 0, a.length);

@@ -16,7 +16,7 @@ public final class ContentTypes {
 
   private ContentTypes() {}
 
-  /** Writes the field, unless the type is empty. */
+  /** Writes the content-type auxiliary field, unless the media type is empty. */
   static void write(RdbOutput out, byte[] type) {
     if (type.length > 0) {
       out.u8(RdbOpcode.AUX);
@@ -25,7 +25,10 @@ public final class ContentTypes {
     }
   }
 
-  /** The type in an auxiliary field; empty if the field is something else. */
+  /**
+   * Returns the media type in an RDB auxiliary field, or an empty array if it is not a content-type
+   * field.
+   */
   static byte[] read(RdbString name, RdbString value) {
     return value.length() <= LENGTH_MAX
             && Bytes.equalIgnoreCase(name.bytes(), name.offset(), name.length(), FIELD)
@@ -33,7 +36,7 @@ public final class ContentTypes {
         : Bytes.EMPTY;
   }
 
-  /** What DUMP would reply for a string with a type. */
+  /** Returns the DUMP payload for a string that has a media type. */
   public static RdbOutput payload(byte[] value, int off, int len, byte[] type) {
     RdbOutput payload = new RdbOutput(false);
     payload.u8(RdbType.STRING);

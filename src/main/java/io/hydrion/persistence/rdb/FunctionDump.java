@@ -33,9 +33,9 @@ public final class FunctionDump {
   }
 
   /**
-   * The code of all libraries.
+   * Returns the source code of the libraries in a FUNCTION DUMP payload.
    *
-   * @throws RdbFormatException when it is no valid dump
+   * @throws RdbFormatException if the payload is invalid
    */
   public static List<byte[]> codes(byte[] dump) {
     RdbInput in = new RdbInput(dump, 0, Math.max(0, dump.length - FOOT));

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads the hashes of Redis 8.10 whose field names are stored apart from their values, in a
- * template. They become ordinary hashes. Belongs to one reader.
+ * template. They become ordinary hashes. Each RDB reader has its own instance.
  */
 final class HashTemplates {
   /*
@@ -42,7 +42,10 @@ final class HashTemplates {
     this.in = in;
   }
 
-  /** Reads what follows {@link RdbOpcode#HASH_TEMPLATE}. */
+  /**
+   * Reads the definition of a hash template, which follows the opcode {@link
+   * RdbOpcode#HASH_TEMPLATE}.
+   */
   void readDefinition() {
     long id = in.length();
     if (byId.put(id, readNames(NAMES_COUNTED)) != null) {
@@ -52,7 +55,7 @@ final class HashTemplates {
     }
   }
 
-  /** Reads a value of one of the four types with a template. */
+  /** Reads a hash in one of the four RDB encodings that store field names in a template. */
   void readHash(int type, ValueSink sink) {
     switch (type) {
       case RdbType.HASH_TEMPLATE_ARRAY -> readFields(readNames(in.length()), in::string, sink);

@@ -3,11 +3,11 @@ package io.hydrion.persistence.rdb;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.util.ByteRanges;
 
-/** Ignores a value. */
+/** A sink that discards the RDB value it receives. */
 public class IgnoredValue implements ValueSink {
   public static final IgnoredValue INSTANCE = new IgnoredValue();
 
-  /** For a sink that wants only one type. */
+  /** Allows subclasses that handle one value type and ignore the others. */
   protected IgnoredValue() {}
 
   @Override

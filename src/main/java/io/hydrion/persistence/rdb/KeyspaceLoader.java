@@ -41,7 +41,7 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Stores the keys of an RDB file in a keyspace. Belongs to one thread; it holds a shard's lock
+ * Stores the keys of an RDB file in a keyspace. Used by one thread, which holds a shard's lock
  * while it builds a value. Short strings are stored in batches by another thread.
  */
 public final class KeyspaceLoader
@@ -114,10 +114,11 @@ public final class KeyspaceLoader
   }
 
   /**
-   * Loads the keys beside those that are served, into the databases from {@link
-   * io.hydrion.store.Stores#capacity} on, which the caller then swaps with the others.
+   * Makes this loader store keys in staging databases, numbered from {@link
+   * io.hydrion.store.Stores#capacity}, while the live ones are still served. The caller swaps them
+   * afterwards.
    *
-   * @param others gets the auxiliary fields that are not about keys
+   * @param others receives the auxiliary fields that are not about keys
    */
   public void loadInBackground(BiConsumer<RdbString, RdbString> others) {
     firstDatabase = keyspace.stores().capacity();
@@ -147,7 +148,7 @@ public final class KeyspaceLoader
     return writerMemory;
   }
 
-  /** The place of the file in the writer's replication stream. */
+  /** Returns the replication ID and offset stored in the RDB file. */
   public Replication place() {
     return streamId.isEmpty() || streamOffset < 0
         ? Replication.NONE
@@ -166,7 +167,8 @@ public final class KeyspaceLoader
       case "repl-id" -> {
         if (value.length() == ID_LENGTH) {
           streamId = value.text();
-          nowMillis = Long.MIN_VALUE; // the removal of expired keys has to be told to replicas
+          // Load expired keys too, because their deletion must be propagated to replicas.
+          nowMillis = Long.MIN_VALUE;
         }
       }
       default -> auxFields.accept(name, value);
@@ -193,7 +195,8 @@ public final class KeyspaceLoader
     }
     if (expiry <= nowMillis || keyspace.stores().isReopened(firstDatabase + inDatabase)) {
       expired += expiry <= nowMillis ? 1 : 0;
-      loaded += expiry <= nowMillis ? 0 : 1; // the disk tier has it
+      // An unexpired key counts as loaded, because the reopened disk tier already has it.
+      loaded += expiry <= nowMillis ? 0 : 1;
       isWanted = false;
       return IgnoredValue.INSTANCE;
     }
@@ -228,7 +231,8 @@ public final class KeyspaceLoader
 
   @Override
   public @Nullable ByteBuffer longString(int length) {
-    // A primary may send slowly, and clients that are served meanwhile would wait for the lock.
+    // Avoid reading a long string under the shard lock during a full sync: a slow primary would
+    // block the clients that are served meanwhile.
     boolean isServing = firstDatabase > 0;
     return isServing && Heap.fits(4L * length) ? null : value().longString(length);
   }
@@ -283,8 +287,8 @@ public final class KeyspaceLoader
 
   @Override
   public void object(ModuleInput saved) {
-    ObjectValue object =
-        ValueBuilder.load(keyspace.types(), saved, Long.MAX_VALUE); // without the lock
+    // Deserialize before taking the shard lock.
+    ObjectValue object = ValueBuilder.load(keyspace.types(), saved, Long.MAX_VALUE);
     value();
     requireNonNull(partition).storeObject(current, object, expireAt, access);
   }
@@ -401,7 +405,8 @@ public final class KeyspaceLoader
 
   /** Moves values to disk as they arrive: there may be more of them than the heap holds. */
   private void demote(NamedStore store) {
-    // A replica keeps its own keys meanwhile.
+    // During a full sync, the replica's old dataset is still in memory, so the new one gets only
+    // part of the limit.
     long limit = store.options().maxmemory() / (firstDatabase > 0 ? 8 : 1);
     store.demote(limit, accessMillis, true);
     TierException failure = firstDatabase > 0 && store.hasOutrunDisk() ? store.tierFailure() : null;
@@ -435,7 +440,7 @@ public final class KeyspaceLoader
   /**
    * Waits until all keys are stored.
    *
-   * @throws RdbFormatException when a key occurred twice, or some have types that we lack
+   * @throws RdbFormatException when a key occurred twice, or some keys have unsupported types
    */
   public void finish() {
     strings.finish();
@@ -478,7 +483,10 @@ public final class KeyspaceLoader
     }
   }
 
-  /** The entries of the catalog, which the caller has to store. */
+  /**
+   * Returns the loaded catalog entries, such as search index definitions, which the caller must
+   * install.
+   */
   public List<CatalogEntry> catalog() {
     return catalog;
   }
@@ -493,7 +501,7 @@ public final class KeyspaceLoader
   public void close() {
     unlock();
     strings.close();
-    builder = null; // these would keep a slab alive
+    builder = null; // stale references would keep a native memory slab alive
     current.clear();
   }
 

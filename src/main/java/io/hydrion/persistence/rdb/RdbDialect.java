@@ -1,14 +1,17 @@
 package io.hydrion.persistence.rdb;
 
-/** The encodings on which other servers disagree. Hydrion reads all of them. */
+/**
+ * The variants of RDB encodings that differ between Redis and Valkey versions. Hydrion reads all of
+ * them.
+ */
 public enum RdbDialect {
-  /** Redis before 8.8, and Valkey before 9.0. */
+  /** The RDB encodings of Redis before 8.8 and of Valkey before 9.0. */
   REDIS,
   REDIS_8_8,
   VALKEY_9_0,
   VALKEY_9_1;
 
-  /** The dialect of the version that a Valkey announces, such as 9.1.2. */
+  /** Returns the RDB dialect for a Valkey version string such as 9.1.2. */
   public static RdbDialect ofValkey(String version) {
     if (version.startsWith("9.0.")) {
       return VALKEY_9_0;
@@ -21,7 +24,10 @@ public enum RdbDialect {
     return neededVersion >= RdbWriter.VERSION_OF_ARRAYS ? REDIS_8_8 : this;
   }
 
-  /** The version in the header of such data. Valkey reads Redis's older versions as they are. */
+  /**
+   * Returns the version to write in the RDB header for data that needs the given Redis RDB version.
+   * Valkey reads Redis's older versions unchanged.
+   */
   public int fileVersion(int neededVersion) {
     return isValkey() && neededVersion == RdbWriter.VERSION_OF_FIELD_EXPIRIES
         ? RdbVersion.VALKEY

@@ -15,7 +15,7 @@ import java.util.BitSet;
 
 /**
  * Reads an RDB file of Redis (since 2.6) or Valkey sequentially, through a window of bounded size.
- * Belongs to one thread.
+ * Not thread-safe.
  */
 public final class RdbFileReader {
   /** How many bytes to fetch at once by default. */
@@ -50,14 +50,14 @@ public final class RdbFileReader {
   private byte[] contentType = Bytes.EMPTY;
 
   /**
-   * @param file is not closed
+   * @param file the input, which this reader does not close
    * @param checks whether to verify the checksum at the end (rdbchecksum)
    */
   public RdbFileReader(Disk.Input file, boolean checks) {
     this(file, checks, WINDOW_MAX);
   }
 
-  /** As above, fetching {@code window} bytes at once. */
+  /** Creates an RDB reader that fetches {@code window} bytes at a time. */
   public RdbFileReader(Disk.Input file, boolean checks, int window) {
     this.file = file;
     this.checks = checks;
@@ -118,7 +118,7 @@ public final class RdbFileReader {
     return type;
   }
 
-  /** The media type of the key that begins; empty: none. */
+  /** Returns the media type of the key being read, or an empty array if it has none. */
   byte[] contentType() {
     return contentType;
   }
@@ -127,7 +127,7 @@ public final class RdbFileReader {
     return type == RdbType.STRING;
   }
 
-  /** redis-check-rdb's name for that type. */
+  /** Returns redis-check-rdb's name for the type of the value being read. */
   public String typeName() {
     return RdbType.name(type, version);
   }
@@ -172,7 +172,7 @@ public final class RdbFileReader {
     version = number;
   }
 
-  /** Reads a key, or something between keys; false at the end. */
+  /** Reads the next key or metadata opcode. Returns false at the end of the RDB data. */
   private boolean readPart(RdbFileSink sink) {
     state = "read-type";
     int opcode = in.u8();
@@ -218,7 +218,8 @@ public final class RdbFileReader {
       }
       case RdbOpcode.SLOT_INFO -> {
         state = "read-len";
-        for (int i = 0; i < 3; i++) { // slot, keys, keys with expiry: a hint
+        // Skip the sizing hint: slot number, key count, and count of keys with an expiry.
+        for (int i = 0; i < 3; i++) {
           in.length();
         }
       }
@@ -252,7 +253,7 @@ public final class RdbFileReader {
     return true;
   }
 
-  /** Data of modules about the next key. */
+  /** Skips the metadata that Redis modules have attached to the next key. */
   private void readKeyMetadata() {
     state = "read-key-metadata";
     for (long classes = in.length(); classes > 0; classes--) {
@@ -274,7 +275,10 @@ public final class RdbFileReader {
     }
   }
 
-  /** -1 means no expiry; other times before 1970 are long past as well. */
+  /**
+   * Sets the next key's expiry time. -1 means no expiry; other negative times count as already
+   * expired.
+   */
   private void setExpiry(long ms) {
     expireAt = ms == -1 ? Partition.NEVER : Math.max(0, ms);
   }
@@ -291,7 +295,7 @@ public final class RdbFileReader {
         isWanted
             ? sink.beginKey(database, name, expireAt, idleSeconds, frequency)
             : IgnoredValue.INSTANCE;
-    name.set(Bytes.EMPTY, 0, 0); // the window of a long name is not needed beside the value
+    name.set(Bytes.EMPTY, 0, 0); // release the buffer of a long key name before reading the value
     if (contentType.length > 0 && kind == RdbType.STRING) {
       value.contentType(contentType);
     }
@@ -317,14 +321,14 @@ public final class RdbFileReader {
     state = "read-module-aux";
     long id = in.length();
     long opcode = in.length();
-    in.length(); // when it was written
+    in.length(); // skip the "when" field (before or after the keys)
     if (opcode != RdbModules.UNSIGNED) {
       throw new RdbFormatException("bad when_opcode");
     }
     RdbModules.read(in, id, sink::moduleAux);
   }
 
-  /** Returns false for a value that the sink does not take. */
+  /** Reads a module-typed value. Returns false if the sink declines it and it is skipped. */
   private boolean readModuleValue(int kind, RdbFileSink sink, ValueSink value) {
     long id = in.length();
     String module = RdbModules.name(id);

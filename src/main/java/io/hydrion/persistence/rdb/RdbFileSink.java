@@ -43,7 +43,7 @@ public interface RdbFileSink {
   /** The number of keys in a database, and of those with an expiry: a hint. */
   default void sizes(int database, long keys, long expiring) {}
 
-  /** An entry of the catalog. */
+  /** Receives a catalog entry, such as a search index definition. */
   default void catalogEntry(CatalogEntry entry) {}
 
   /** A module's data outside of keys. What is left unread is skipped. */

@@ -9,8 +9,8 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 
 /**
- * Writes an RDB file: header, functions, keys that other threads have encoded, end. Belongs to one
- * thread.
+ * Writes an RDB file: header, functions, keys that other threads have encoded, end. Not
+ * thread-safe.
  *
  * <p>The version is part of the header, so it has to be known at the start. Types identify their
  * encoding, and Redis uses the version only to refuse newer files: the caller chooses the oldest
@@ -22,12 +22,15 @@ public final class RdbFileWriter {
   /** The auxiliary field with the definition of a named store. It precedes all keys. */
   public static final String STORE_FIELD = "hydrion-store";
 
-  /** The auxiliary field with an entry of the catalog. It follows the stores. */
+  /**
+   * The name of the RDB auxiliary field that holds a catalog entry, such as a search index
+   * definition. These fields follow the store definitions.
+   */
   static final String CATALOG_FIELD = "hydrion-catalog";
 
   private static final int BUFFER = 64 * 1024;
 
-  /** See {@link #syncIncrementally}. */
+  /** The number of bytes written between two incremental fsyncs; see {@link #syncIncrementally}. */
   private static final int SYNCED_BYTES = 4 << 20;
 
   private final Disk.Output file;
@@ -55,7 +58,7 @@ public final class RdbFileWriter {
     syncsOften = true;
   }
 
-  /** Something that belongs into a file besides keys and functions. */
+  /** Writes additional data, other than keys and functions, to an RDB file. */
   @FunctionalInterface
   public interface Part {
     void write(RdbFileWriter to) throws IOException;

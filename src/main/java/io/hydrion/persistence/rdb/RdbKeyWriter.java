@@ -29,7 +29,10 @@ public final class RdbKeyWriter {
     values.setDialect(dialect);
   }
 
-  /** Makes the next key name its database, since it need not follow the previous key. */
+  /**
+   * Forces a database selector before the next key, because that key may not follow the previous
+   * one in the file.
+   */
   public void begin() {
     database = NONE;
   }
@@ -47,7 +50,10 @@ public final class RdbKeyWriter {
     write(ofDatabase, entry, value, idleSeconds, frequency);
   }
 
-  /** As above, for a record that does not change, with its elements; null for a string. */
+  /**
+   * Writes a key with its value and expiry from a record that no other thread changes. {@code
+   * value} is null for a string.
+   */
   public void write(
       int ofDatabase, Entry record, @Nullable Value value, long idleSeconds, int frequency) {
     Entry entry = record.isCompressed() ? ColdRecord.decompressed(record) : record;
@@ -72,7 +78,10 @@ public final class RdbKeyWriter {
     values.writeKeyAndValue(entry, value);
   }
 
-  /** The RDB version needed for everything written so far: that of the file or a lower one. */
+  /**
+   * Returns the RDB version needed for the keys written so far, which is at most the version in the
+   * file's header.
+   */
   public int version() {
     return values.version();
   }

@@ -30,12 +30,12 @@ public final class RdbModules {
   private static final int NAME_LENGTH = 9;
   private static final int VERSION_BITS = 10;
 
-  /** A string up to this length is gathered, so that it can be compressed. */
+  /** Strings up to this length are buffered whole, so that they can be compressed. */
   private static final int GATHERED_MAX = 128 * 1024;
 
   private RdbModules() {}
 
-  /** Writes the items of an object. */
+  /** Writes the numbers and strings that make up a serialized module value. */
   interface Items {
     void writeTo(ModuleOutput out) throws IOException;
   }
@@ -59,7 +59,10 @@ public final class RdbModules {
     return id << VERSION_BITS | version;
   }
 
-  /** Opens items that a module has serialized into a command, without an ID or an end marker. */
+  /**
+   * Opens module-serialized data embedded in a command, which has neither a module ID nor an end
+   * marker.
+   */
   public static ModuleInput open(String module, int version, byte[] bytes, int from, int to) {
     return new Input(new RdbInput(bytes, from, to), id(module, version));
   }
@@ -122,7 +125,7 @@ public final class RdbModules {
   static void read(RdbInput in, long id, Consumer<ModuleInput> reader) {
     Input items = new Input(in, id);
     reader.accept(items);
-    skip(in, items.peek()); // what the reader has not wanted
+    skip(in, items.peek()); // skip any module data that the reader left unread
   }
 
   private static final class Input implements ModuleInput {
@@ -132,7 +135,7 @@ public final class RdbModules {
     private long mark;
     private boolean hasMark;
 
-    /** What {@link #chunks} has not given of its last string. */
+    /** The part of the last string that {@link #chunks} has not delivered yet. */
     private ByteBuffer chunk = ByteBuffer.allocate(0);
 
     Input(RdbInput in, long id) {
@@ -140,7 +143,7 @@ public final class RdbModules {
       this.id = id;
     }
 
-    /** The kind of the next item. */
+    /** Returns the type marker of the next item of module data, without consuming the item. */
     long peek() {
       if (!hasMark) {
         mark = in.length();
@@ -247,7 +250,7 @@ public final class RdbModules {
     return new String(name);
   }
 
-  /** Skips marked numbers and strings, up to the end marker. */
+  /** Skips a module's serialized data up to its end marker. */
   static void skip(RdbInput in) {
     skip(in, in.length());
   }

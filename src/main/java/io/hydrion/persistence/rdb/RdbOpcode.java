@@ -5,7 +5,10 @@ final class RdbOpcode {
   /** Field names that several hashes share; since Redis 8.10. */
   static final int HASH_TEMPLATE = 242;
 
-  /** What modules of Redis say about the next key; for Valkey, slots that were being moved. */
+  /**
+   * In Redis, the opcode for module metadata about the next key. In Valkey, the opcode for slots
+   * that were being imported.
+   */
   static final int KEY_METADATA = 243;
 
   static final int SLOT_INFO = 244;

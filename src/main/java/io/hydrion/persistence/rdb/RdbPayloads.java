@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads the keys of an RDB file as payloads for RESTORE, with each value's bytes as they are. One
- * value at a time is in memory. Belongs to one thread.
+ * value at a time is in memory. Not thread-safe.
  */
 public final class RdbPayloads {
   private static final int VALUE_MAX = Integer.MAX_VALUE - 1024 * 1024;
@@ -40,7 +40,10 @@ public final class RdbPayloads {
     default void moduleType(String name, int version) throws IOException {}
   }
 
-  /** A key, with the numbers of {@link RdbFileSink#beginKey}. */
+  /**
+   * A key from an RDB file with its RESTORE payload. The metadata is defined as in {@link
+   * RdbFileSink#beginKey}.
+   */
   public record Key(
       int database,
       byte[] name,
@@ -52,13 +55,13 @@ public final class RdbPayloads {
       return payload.array()[0];
     }
 
-    /** Whether time alone can remove it: it expires, or has fields that do. */
+    /** Returns whether the key has an expiry, or has hash fields that expire. */
     public boolean mayExpire() {
       return expireAt != Partition.NEVER
           || (type() >= RdbType.HASH_METADATA_DRAFT && type() <= RdbType.HASH_LISTPACK_EX);
     }
 
-    /** Passes its value on, if that belongs to a module. */
+    /** Passes the key's value to the consumer if it has a module type. */
     public void readObject(Consumer<ModuleInput> to) {
       if (type() == RdbType.MODULE_2) {
         int end = payload.size() - FOOT;
@@ -74,7 +77,10 @@ public final class RdbPayloads {
       }
     }
 
-    /** Whether {@link #writeCommands} divides it. */
+    /**
+     * Returns whether the value is a collection, which {@link #writeCommands} can split into
+     * several commands.
+     */
     public boolean hasElements() {
       return type() != RdbType.STRING && type() != RdbType.MODULE_2;
     }
@@ -92,7 +98,7 @@ public final class RdbPayloads {
       file.string(name, 0, name.length);
       file.bytes(payload.array(), 1, end - 1);
       file.u8(RdbOpcode.END);
-      file.int64(0); // no checksum
+      file.int64(0); // a zero checksum disables verification
       RdbToCommands.convert(new ArrayInput(file), to, -1, () -> false);
     }
   }
@@ -106,7 +112,7 @@ public final class RdbPayloads {
   private long keptFrom;
   private int keptLength;
 
-  /** Where the value begins that is being read; -1: none is. */
+  /** The file offset of the value being read, or -1 between values. */
   private long valueFrom = -1;
 
   private boolean isOver;
@@ -120,7 +126,7 @@ public final class RdbPayloads {
    * Reads to the end of the RDB data.
    *
    * @param file is not closed
-   * @param wanted tells by their names which keys the sink gets
+   * @param wanted selects by name the keys to pass to the sink
    * @return the rest of the file
    * @throws IOException also when the data is invalid
    */
@@ -149,7 +155,10 @@ public final class RdbPayloads {
       return n;
     }
 
-    /** Drops the bytes that belong to no open value. */
+    /**
+     * Discards the buffered bytes that precede the value being read, and ensures space for {@code
+     * more} bytes.
+     */
     private void compact(int more) throws IOException {
       int dropped = (int) ((valueFrom < 0 ? reader.offset() : valueFrom) - keptFrom);
       if (dropped > 0) {
@@ -278,7 +287,10 @@ public final class RdbPayloads {
       unchecked(() -> sink.moduleAux(aux));
     }
 
-    /** The reader unwraps the exception. */
+    /**
+     * Runs a step and wraps any IOException in an unchecked exception, which the RDB reader
+     * unwraps.
+     */
     private static void unchecked(Step step) {
       try {
         step.run();

@@ -13,7 +13,7 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.text.DoubleText;
 import org.jspecify.annotations.Nullable;
 
-/** Reads values in all encodings of every {@link RdbVersion}, and trusts none of them. */
+/** Reads values in all encodings of every {@link RdbVersion}, treating the input as untrusted. */
 public final class RdbReader {
   /** The latest expiry of a field that Redis can load, in ms since the epoch. */
   private static final long FIELD_EXPIRY_MAX = (1L << 48) - 1;
@@ -36,7 +36,7 @@ public final class RdbReader {
   private final RdbString second = new RdbString();
   private final RdbString third = new RdbString();
 
-  /** Reads from a range of an array, in a version that is known. */
+  /** Creates a reader for an array range that holds data of the given RDB version. */
   public RdbReader(byte[] a, int from, int to, int version, ValueSink sink) {
     in = new RdbInput(a, from, to);
     this.version = version;
@@ -58,9 +58,9 @@ public final class RdbReader {
   }
 
   /**
-   * As {@link #readValue()}.
+   * Reads a type and its value like {@link #readValue()}, with a limit on element size.
    *
-   * @throws NoMemoryException when an element of a collection has more bytes than this
+   * @throws NoMemoryException if a collection element is longer than {@code elementBytes}
    */
   public void readValueWithElementsUpTo(long elementBytes) {
     int type = in.u8();
@@ -113,7 +113,7 @@ public final class RdbReader {
       case RdbType.HASH_METADATA_DRAFT ->
           (RdbVersion.isValkey(version) ? valkeyHash() : hashWithExpiries(1)) > 0;
       case RdbType.HASH_LISTPACK_EX -> {
-        in.int64(); // the earliest expiry, which follows from the fields
+        in.int64(); // skip the hash's earliest expiry, which can be derived from its fields
         in.string(third);
         yield fieldsWithExpiries(new Listpack(third)) > 0;
       }
@@ -383,8 +383,8 @@ public final class RdbReader {
   }
 
   /**
-   * Each field's expiry is written relative to the earliest one, plus 1; 0: none. Release
-   * candidates of Redis 7.4 wrote it as it is.
+   * Reads a hash with field expiries. Each expiry is stored as its distance from the earliest one
+   * plus 1, or 0 for none. Release candidates of Redis 7.4 stored absolute times.
    */
   private long hashWithExpiries(long earliest) {
     long n = in.count(3);
@@ -400,7 +400,7 @@ public final class RdbReader {
     return n;
   }
 
-  /** Field, value and expiry in turn, the latter as a time; -1: none. */
+  /** Reads a Valkey hash: triples of field, value and absolute expiry time (-1 for none). */
   private long valkeyHash() {
     long n = in.count(10);
     for (long i = 0; i < n; i++) {
@@ -418,7 +418,7 @@ public final class RdbReader {
     return n;
   }
 
-  /** Field, value and expiry in turn; 0: none. */
+  /** Reads packed hash entries: triples of field, value and expiry time (0 for none). */
   private long fieldsWithExpiries(PackedInput packed) {
     long n = 0;
     RdbString expiry = new RdbString();

@@ -15,13 +15,16 @@ import java.util.function.BiConsumer;
 
 /**
  * Serializes large collections and objects for the disk tier: the length of a value in RDB (4
- * bytes), and that value. A stream's entries follow it, in the blocks that they have in memory:
- * where these end decides what XTRIM ~ deletes. Thread-safe.
+ * bytes), and that value. A stream's entries follow it, in the blocks that they have in memory: the
+ * block boundaries determine what XTRIM ~ deletes. Thread-safe.
  */
 public final class RdbSerializer implements ColdRecord.Serializer {
   private final Keyspace keyspace;
 
-  /** What was not packed must not come back packed: its encoding and order would change. */
+  /**
+   * Settings that disable listpack and intset encodings. An unpacked collection must stay unpacked
+   * when read back from disk, or its encoding and element order would change.
+   */
   private final Settings neverPacked =
       new Settings(
           Config.builder()

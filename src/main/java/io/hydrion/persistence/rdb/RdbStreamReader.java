@@ -55,7 +55,7 @@ final class RdbStreamReader {
       try {
         words.begin(s.bytes());
         node(new Listpack(s), ms, seq);
-        words.begin(Bytes.EMPTY); // the node may be long
+        words.begin(Bytes.EMPTY); // drop the reference to the stream node, which may be large
       } catch (RdbFormatException e) {
         throw new RdbFormatException("Stream listpack integrity check failed: " + e.reason());
       }
@@ -70,7 +70,7 @@ final class RdbStreamReader {
     }
   }
 
-  /** Reads the idempotent IDs of producers. */
+  /** Reads the idempotency IDs that a stream stores for each producer. */
   private void marks() {
     long seconds = in.length();
     long sizeMax = in.length();
@@ -186,8 +186,8 @@ final class RdbStreamReader {
   }
 
   private void state(int type) {
-    in.length(); // the number of entries, which follows from them and was wrong in drafts of
-    // Redis 5
+    // Skip the entry count: it can be derived, and pre-releases of Redis 5 wrote it incorrectly.
+    in.length();
     long ms = in.length();
     long seq = in.length();
     if (length > 0 && compare(ms, seq, lastMs, lastSeq) < 0) {
@@ -295,8 +295,8 @@ final class RdbStreamReader {
   }
 
   /**
-   * The strings of an entry; the fields of a node come first. They stay in the node's array until a
-   * number needs space for its digits.
+   * The fields and values of a stream entry, preceded by the listpack node's master fields. They
+   * refer to the node's array, and are copied only when an integer must be converted to text.
    */
   private static final class Words implements ByteRanges {
     private final IntArrayList offsets = new IntArrayList();
@@ -340,7 +340,10 @@ final class RdbStreamReader {
       lengths.add(len);
     }
 
-    /** Copies a word behind its predecessor, and returns its offset. */
+    /**
+     * Copies a field or value into the scratch buffer after the previous one, and returns its
+     * offset.
+     */
     private int copy(int word, byte[] a, int off, int len) {
       int used = word == 0 ? 0 : offsets.getInt(word - 1) + lengths.getInt(word - 1);
       if (len > copies.length - used) {
@@ -356,7 +359,7 @@ final class RdbStreamReader {
       return used;
     }
 
-    /** Numbers the ranges from a given string on. */
+    /** Sets which of the stored strings is exposed as index 0. */
     void setFirst(int word) {
       first = word;
     }

@@ -18,21 +18,28 @@ final class RdbStreamWriter {
   private static final int NODE_ENTRIES = 100;
   private static final int NODE_BYTES = 4096;
 
-  /** A longer entry gets a node of its own, which is not built in memory. */
+  /**
+   * The maximum size of a stream entry in a shared listpack node. A longer entry gets its own node,
+   * which is written without being built in memory.
+   */
   private static final int PACKED_ENTRY_MAX = 128 * 1024;
 
   private static final int ID_BYTES = 16;
   private static final int NODES_KEPT_BYTES = 256 * 1024;
 
   /**
-   * Redis's defaults for how long, and how many, idempotent IDs are kept, for streams without any.
+   * Redis's default for both the retention time and the maximum count of idempotency IDs. Written
+   * for streams that have no such IDs.
    */
   static final int UNUSED = 100;
 
   private final RdbOutput out;
   private final ListpackWriter pack;
 
-  /** The fields with which those of all entries of a node are compared. */
+  /**
+   * The master fields of the current listpack node, with which each stream entry's fields are
+   * compared.
+   */
   private final RdbOutput common = new RdbOutput(false);
 
   private final IntArrayList commonEnds = new IntArrayList();
@@ -50,14 +57,16 @@ final class RdbStreamWriter {
   }
 
   /**
-   * @param asNew whether as Redis 8.8 does
+   * Writes a stream.
+   *
+   * @param asNew whether to use the format of Redis 8.8
    */
   void write(StreamValue stream, boolean asNew) {
     entries(stream);
     rest(stream, asNew);
   }
 
-  /** Writes a type and a value that has all of a stream but its entries. */
+  /** Writes the RDB type and a stream's metadata and consumer groups, omitting its entries. */
   void writeWithoutEntries(StreamValue stream) {
     out.u8(RdbType.STREAM_LISTPACKS_5);
     out.length(0);
@@ -104,8 +113,8 @@ final class RdbStreamWriter {
   }
 
   /**
-   * Nodes are counted first, since their number precedes them. Those of a small stream are kept
-   * meanwhile, those of a large one are encoded twice.
+   * Writes a stream's listpack nodes. Their count precedes them, so a small stream's nodes are
+   * buffered while they are counted, and a large stream's are encoded twice.
    */
   private void entries(StreamValue stream) {
     RdbOutput kept = new RdbOutput(out.compresses());

@@ -20,8 +20,8 @@ import java.util.function.BooleanSupplier;
 
 /**
  * Converts an RDB file to commands that create the same keys, as Redis 7.0 writes them when it
- * rewrites its log without an RDB preamble; for hash fields that expire, as Redis 7.4 does. Belongs
- * to one thread.
+ * rewrites its log without an RDB preamble; for hash fields that expire, as Redis 7.4 does. Not
+ * thread-safe.
  *
  * <p>Memory is bounded: only the elements of one command are buffered, at most 64, or one object
  * value. If they are very large, a command has fewer than Redis's would.
@@ -137,7 +137,7 @@ public final class RdbToCommands {
 
     @Override
     public void dropKey() {
-      // Without an element there is no command.
+      // An empty collection produced no commands, so there is nothing to undo.
     }
 
     @Override
@@ -162,7 +162,7 @@ public final class RdbToCommands {
     }
   }
 
-  /** The value of the current key. */
+  /** Converts the current key's value to commands. */
   private final class Value implements ValueSink {
     private String command = "";
     private final byte[] digits = new byte[32];
@@ -257,7 +257,10 @@ public final class RdbToCommands {
       }
     }
 
-    /** Buffers the strings of an element. A large one is a command of its own, without a copy. */
+    /**
+     * Buffers a collection element for the next command. A large element is written as its own
+     * command, without copying.
+     */
     private void add(String name, RdbString... element) {
       long bytes = 0;
       for (RdbString s : element) {
@@ -371,10 +374,13 @@ public final class RdbToCommands {
 
     @Override
     public void idempotencyCounts(long added, long duplicates) {
-      // No command can create them.
+      // No command can restore a stream's idempotency counters.
     }
 
-    /** A consumer without pending entries has not been created yet. */
+    /**
+     * Writes XGROUP CREATECONSUMER for a consumer without pending entries, which no earlier command
+     * has created.
+     */
     private void endConsumer() {
       if (isIdle) {
         isIdle = false;

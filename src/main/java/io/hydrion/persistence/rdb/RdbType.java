@@ -42,7 +42,7 @@ final class RdbType {
   static final int HASH_TEMPLATE_ARRAY = 31;
   static final int HASH_TEMPLATE_ARRAY_REFERENCE = 32;
 
-  /** redis-check-rdb's names, in the order of the numbers. */
+  /** redis-check-rdb's names for the value types, indexed by type number. */
   private static final String[] NAMES = {
     "string",
     "list-linked",

@@ -8,13 +8,13 @@ import java.util.Locale;
  * release 9.0 and counts from 80 on, so that the number alone tells the two apart.
  */
 public final class RdbVersion {
-  /** The version of Valkey 9.0, and the first of its own. */
+  /** The RDB version of Valkey 9.0, the first in Valkey's own numbering. */
   public static final int VALKEY = 80;
 
   /** The version of Redis 8.10, which adds hash templates. */
   private static final int REDIS_8_10 = 15;
 
-  /** Valkey's header has three digits. */
+  /** The highest possible RDB version, because Valkey's header has three digits for it. */
   private static final int MAX = 999;
 
   private RdbVersion() {}
@@ -41,7 +41,7 @@ public final class RdbVersion {
     return version >= VALKEY;
   }
 
-  /** The first bytes of a file. */
+  /** Returns the magic string and version number that start an RDB file. */
   static byte[] header(int version) {
     return Bytes.of(
         String.format(Locale.ROOT, isValkey(version) ? "VALKEY%03d" : "REDIS%04d", version));

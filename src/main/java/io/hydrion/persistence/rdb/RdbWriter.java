@@ -19,7 +19,7 @@ public final class RdbWriter {
   /** The RDB version of Redis 7.0. */
   public static final int VERSION = 10;
 
-  /** The first RDB version that has when a stream's consumer was last active: Redis 7.2's. */
+  /** The first RDB version that stores a stream consumer's last active time (Redis 7.2). */
   private static final int VERSION_OF_ACTIVE_TIMES = 11;
 
   /** The first RDB version in which hash fields can expire: Redis 7.4's. */
@@ -31,7 +31,10 @@ public final class RdbWriter {
    */
   public static final int VERSION_OF_ARRAYS = 14;
 
-  /** The oldest RDB version that loses nothing of a partition; its lock is held. */
+  /**
+   * Returns the oldest RDB version that can represent all data in a partition. The caller holds the
+   * partition's lock.
+   */
   public static int versionFor(Partition partition) {
     if (partition.newer() > 0) {
       return VERSION_OF_ARRAYS;
@@ -52,14 +55,20 @@ public final class RdbWriter {
   private boolean hasLinks = true;
   private RdbDialect dialect = RdbDialect.REDIS;
 
-  /** The entry whose key goes between type and value; null: none. */
+  /**
+   * The entry whose key name is written between the RDB type and the value; null when only a value
+   * is written.
+   */
   private @Nullable Entry named;
 
   public RdbWriter(RdbOutput out) {
     this.out = out;
   }
 
-  /** Leaves the {@linkplain ObjectValue#links links} of objects out from now on. */
+  /**
+   * Omits the {@linkplain ObjectValue#links references to other keys} from module values written
+   * from now on.
+   */
   public void omitLinks() {
     hasLinks = false;
   }
@@ -130,7 +139,10 @@ public final class RdbWriter {
     list.forEach(out::string);
   }
 
-  /** Redis has types of its own for elements that are numbers or short, but reads strings too. */
+  /**
+   * Writes an array with all elements as strings. Redis has special encodings for numbers and short
+   * elements, but also accepts strings.
+   */
   private void array(ArrayValue array) {
     begin(RdbType.ARRAY);
     version = VERSION_OF_ARRAYS;
@@ -189,7 +201,7 @@ public final class RdbWriter {
         });
   }
 
-  /** Fields with an expiry need a type of a later version. */
+  /** Writes a hash. If any field has an expiry, this requires a newer RDB type and version. */
   private void hash(HashValue hash) {
     long[] earliest = {Partition.NEVER};
     hash.forEach((a, f, fl, v, vl, at) -> earliest[0] = Math.min(earliest[0], at));

@@ -16,8 +16,8 @@ import io.hydrion.util.Slots;
 import java.util.Arrays;
 
 /**
- * Keys of one database with short strings, to be stored together: so their lookups overlap their
- * waits for memory, and each shard is locked once. For one thread at a time.
+ * A batch of short string keys to be stored in one database. Batching overlaps the cache misses of
+ * the lookups, and locks each shard only once. Not thread-safe.
  */
 final class StringBatch {
   /** The maximum length of a key and its value together, in bytes. */

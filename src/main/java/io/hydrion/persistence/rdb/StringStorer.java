@@ -101,7 +101,9 @@ final class StringStorer implements AutoCloseable {
     }
   }
 
-  /** There is always space, since the number of batches is fixed. */
+  /**
+   * Queues a batch for storing. The queue always has space, because the number of batches is fixed.
+   */
   private void put(StringBatch next) {
     full.add(next);
   }

@@ -5,9 +5,12 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
-/** Counts the keys of a file whose module types we lack. */
+/** Counts the keys in an RDB file that have unsupported module types. */
 final class UnknownTypes {
-  /** Further types are counted together. */
+  /**
+   * The maximum number of unsupported types that are reported by name. Further types are counted
+   * together.
+   */
   private static final int NAMED_MAX = 20;
 
   private final TypeRegistry known;
@@ -17,7 +20,7 @@ final class UnknownTypes {
     this.known = known;
   }
 
-  /** Counts a key unless its type is known, and returns whether it has. */
+  /** Counts a key if its module type is unsupported, and returns whether it was counted. */
   boolean add(String module, int version) {
     if (known.objectType(module, version) != null) {
       return false;
@@ -34,7 +37,7 @@ final class UnknownTypes {
     return counts.isEmpty();
   }
 
-  /** Names the types with their counts. */
+  /** Lists the unsupported module types with their key counts. */
   @Override
   public String toString() {
     return counts.entrySet().stream()

@@ -27,7 +27,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
-/** Builds a value that is being read in an entry without a record. */
+/** Builds a deserialized RDB value in a keyspace entry that has no value yet. */
 public final class ValueBuilder implements ValueSink {
   private final AggregateValue.Owner owner;
   private final Entry entry;
@@ -43,7 +43,7 @@ public final class ValueBuilder implements ValueSink {
   private long objectBytesMax = Long.MAX_VALUE;
 
   /**
-   * @param owner creates the entry's records
+   * @param owner allocates the storage for the entry's value
    */
   public ValueBuilder(AggregateValue.Owner owner, Partition partition, Entry entry) {
     this.owner = owner;
@@ -59,7 +59,10 @@ public final class ValueBuilder implements ValueSink {
     open(partition);
   }
 
-  /** Refuses larger objects: a few bytes of a payload can stand for gigabytes. */
+  /**
+   * Limits the size of deserialized module values, because a few bytes of payload can expand to
+   * gigabytes.
+   */
   public ValueBuilder limitObjects(long bytesMax) {
     objectBytesMax = bytesMax;
     return this;
@@ -164,7 +167,10 @@ public final class ValueBuilder implements ValueSink {
     stream.append(ms, seq, words, 0, count);
   }
 
-  /** See {@link StreamValue#importBlock}. */
+  /**
+   * Imports a block of stream entries in their in-memory format; see {@link
+   * StreamValue#importBlock}.
+   */
   int streamBlock(byte[] a, int at) {
     return stream.importBlock(ByteBuffer.wrap(a), at);
   }

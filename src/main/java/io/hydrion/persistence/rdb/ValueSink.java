@@ -12,20 +12,29 @@ import org.jspecify.annotations.Nullable;
  * method may throw {@link RdbFormatException}, for example for a duplicate element.
  */
 public interface ValueSink {
-  /** The number of entries that a group has read, in formats that do not contain it. */
+  /**
+   * The placeholder for a consumer group's entries-read counter in RDB formats that do not store
+   * it.
+   */
   long UNSPECIFIED = -2;
 
   void string(RdbString value);
 
-  /** The place for a long string, to be filled by the caller; null: it wants {@link #string}. */
+  /**
+   * Returns a buffer for the caller to fill with a long string, or null to receive the string
+   * through {@link #string}.
+   */
   default @Nullable ByteBuffer longString(int length) {
     return null;
   }
 
-  /** The media type of a string: in a file it precedes the string, in a payload it follows. */
+  /**
+   * Receives a string's media type. It precedes the string in an RDB file, and follows it in a DUMP
+   * payload.
+   */
   default void contentType(byte[] type) {}
 
-  /** The items of an object value; the rest of them is skipped. */
+  /** Receives a serialized module value. Any data left unread is skipped. */
   default void object(ModuleInput saved) {}
 
   void listElement(RdbString element);
@@ -42,14 +51,16 @@ public interface ValueSink {
   /** An element of an array, whose index is unsigned and not -1. */
   void arrayElement(long index, RdbString element);
 
-  /** The index at which ARINSERT goes on in an array; follows all elements. */
+  /**
+   * Receives the index at which the next ARINSERT writes. Called after all elements of the array.
+   */
   void arrayNext(long index);
 
   /**
-   * An entry of a stream, in the order of IDs.
+   * Receives a stream entry, in ID order.
    *
-   * @param words fields and values in turn
-   * @param count the number of words
+   * @param words alternating fields and values
+   * @param count the total number of fields and values
    */
   void streamEntry(long ms, long seq, ByteRanges words, int count);
 
@@ -57,9 +68,10 @@ public interface ValueSink {
   void stream(StreamState state);
 
   /**
-   * A consumer group.
+   * Receives a consumer group.
    *
-   * @param entriesRead -1: unknown; {@link #UNSPECIFIED}: to be derived from the rest
+   * @param entriesRead -1 if unknown, or {@link #UNSPECIFIED} if it must be derived from the
+   *     stream's other metadata
    */
   void streamGroup(RdbString name, long lastMs, long lastSeq, long entriesRead);
 
@@ -80,7 +92,7 @@ public interface ValueSink {
    */
   void idempotencySettings(int seconds, int sizeMax);
 
-  /** An idempotent ID of an entry, oldest first. */
+  /** Receives a producer's idempotency ID for a stream entry. IDs arrive oldest first. */
   void idempotentId(byte[] producer, RdbString mark, long ms, long seq);
 
   /** How many idempotent IDs there have ever been, and how many duplicates were detected. */

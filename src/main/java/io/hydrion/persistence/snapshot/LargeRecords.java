@@ -25,30 +25,33 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The records of a snapshot that take long to encode: they are written to the file after all
- * others, and nobody waits for them. Except for {@link #take}, it belongs to the walker thread.
+ * Handles the keys of a snapshot that take long to encode. They are written after all other keys,
+ * so that no client waits for them. Except for {@link #take}, only the walker (the thread that
+ * scans the keyspace) uses this class.
  */
 final class LargeRecords {
   /*
-   * The walker skips large records and returns to them at the end, one by one. It reads them in
-   * place; only when a thread starts to change the record that is being read does the value move to
-   * other memory. If a record changes before that, the changing thread first takes an image of it.
-   * The walker soon copies the image, since until then each page must be saved before it is written
-   * to. So only values that change are in memory twice.
+   * The walker (the snapshot's scanning thread) skips large records and returns to them at the end,
+   * one by one. It reads them in place; only when a thread starts to change the record that is
+   * being read does the value move to other memory. If a record changes before that, the changing
+   * thread first takes a copy-on-write image of it. The walker soon copies the image, since until
+   * then each page must be saved before it is written to. So only values that change are in memory
+   * twice.
    *
-   * Only one snapshot at a time may do so. A concurrent one encodes a large record at once when it
-   * is about to change, and the others after the first snapshot has ended.
+   * Only one snapshot at a time may take images. A concurrent one encodes a large record at once
+   * when it is about to change, and the others after the first snapshot has ended.
    */
 
   private static final long WAIT_NANOS = 1_000_000;
 
   /**
-   * Strings, and objects that have to be copied, are encoded when they change once this much, or a
-   * sixteenth of the data, is copied.
+   * A snapshot may copy this many bytes, or a sixteenth of the dataset if that is more, of large
+   * strings and objects that are about to change. Beyond that, they are encoded immediately
+   * instead.
    */
   private static final int STRING_COPIES_MAX = 16 << 20;
 
-  /** A record that has been skipped. */
+  /** A large key that the snapshot's scan skipped, to be written at the end. */
   private record DeferredKey(Shard shard, Partition partition, byte[] key, int slot, int hash) {}
 
   private final Snapshot snapshot;
@@ -61,25 +64,31 @@ final class LargeRecords {
   private final List<DeferredKey> left = new ArrayList<>();
   private final AtomicLong stringCopiesLeft;
 
-  /** How much of a cache's collections and tables the images may still keep alive. */
+  /**
+   * The remaining byte budget for old versions of collections and tables that the snapshot keeps
+   * alive in databases with eviction.
+   */
   private final AtomicLong sharedBytesLeft;
 
   private final Stores stores;
   private boolean isLast;
 
-  /** The name of the skipped record that the walker has returned to. */
+  /** The name of the deferred large key that the snapshot is now writing. */
   private byte[] wantedKey = Bytes.EMPTY;
 
-  /** Whether this snapshot may take images. */
+  /**
+   * Whether this snapshot may take copy-on-write images of large values. Only one snapshot at a
+   * time may.
+   */
   private volatile boolean mayImage;
 
   /** The record being read in place; set under the lock of its shard. */
   private volatile @Nullable BeforeImage current;
 
-  /** Images that still share blocks with values. */
+  /** Copy-on-write images that still share memory blocks with the live values. */
   private final Queue<BeforeImage> taken = new ConcurrentLinkedQueue<>();
 
-  /** Images that no longer share anything. */
+  /** Images of large values that are fully copied, and share no memory with the live values. */
   private final Queue<BeforeImage> copied = new ArrayDeque<>();
 
   LargeRecords(Snapshot snapshot, Keyspace keyspace, int number, boolean compresses) {
@@ -103,16 +112,17 @@ final class LargeRecords {
   }
 
   /**
-   * Receives a large record from the walker, or from a thread that is about to change it; the
-   * shard's lock is held.
+   * Receives a large record from the snapshot's scan, or from a thread that is about to change it.
+   * The caller holds the shard lock.
    *
-   * @return false when the record must be shown again before it changes
+   * @return false if the record must be passed in again before it changes
    */
   boolean take(int database, Shard shard, Partition partition, Entry of) {
     if (snapshot.isWalker() && !isLast) {
       byte[] key = of.tryCopyKey();
       if (key == null) {
-        encode(database, of, partition.valueOf(of)); // it could not be found again
+        // Encode the value now: without a copy of its key, it could not be looked up later.
+        encode(database, of, partition.valueOf(of));
         return true;
       }
       left.add(new DeferredKey(shard, partition, key, of.slot(), of.hash()));
@@ -146,7 +156,10 @@ final class LargeRecords {
         : BeforeImage.of(database, partition, of);
   }
 
-  /** A cache may replace all of its values during a snapshot, and must not double. */
+  /**
+   * Returns whether the snapshot's memory budget allows keeping the old version of a large value. A
+   * cache may replace all its values during a snapshot, and its memory use must not double.
+   */
   private boolean mayKeep(int database, Partition partition, Entry of) {
     long copiedAtOnce =
         of.isObject() ? partition.object(of).captureBytes() : of.isString() ? of.valueLength() : 0;
@@ -157,7 +170,7 @@ final class LargeRecords {
         || sharedBytesLeft.getAndAdd(-BeforeImage.sharedBytes(partition, of)) > 0;
   }
 
-  /** Copies the images taken since the last call. */
+  /** Makes full copies of the copy-on-write images taken since the last call. */
   void copyTaken() {
     for (BeforeImage image; (image = taken.poll()) != null; ) {
       copied.add(image);
@@ -167,7 +180,7 @@ final class LargeRecords {
     }
   }
 
-  /** Writes all large records; every other record has been taken. */
+  /** Writes the deferred large records, after all other records have been captured. */
   void writeAll() {
     while (!mayImage && !left.isEmpty() && !snapshot.isAborted()) {
       LockSupport.parkNanos(WAIT_NANOS);
@@ -212,7 +225,7 @@ final class LargeRecords {
     image.close();
   }
 
-  /** Releases what is left after a failure; no further records will be shown. */
+  /** Releases the value images left after a failure. No further records may be passed in. */
   void close() {
     copied.addAll(taken);
     copied.forEach(BeforeImage::close);
@@ -235,7 +248,7 @@ final class LargeRecords {
           database, of, value, usage.idleSeconds(database, of), usage.frequency(database, of));
       out.drain();
     } catch (CancellationException e) {
-      // nobody wants the rest
+      // the snapshot was aborted, so the rest of the value is not needed
     } catch (RuntimeException | Error failed) {
       snapshot.fail(failed);
     } finally {

@@ -34,11 +34,11 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Snapshot {
   /*
-   * At the moment of the snapshot, under the locks of all shards, it registers with each shard and
-   * notes the existing partitions. From then on two kinds of threads take records that have not
-   * been taken yet: one that is about to change a record (Partition.beforeChange), and the walker,
-   * which goes through all slots, a few records at a time under the lock of their shard. Both
-   * encode records into the shard's buffer, which the lock guards, and move full buffers to a
+   * At the moment of the snapshot, under the locks of all shards, the snapshot registers with each
+   * shard and notes the existing partitions. From then on two kinds of threads take records that
+   * have not been taken yet: one that is about to change a record (Partition.beforeChange), and the
+   * walker, which goes through all slots, a few records at a time under the lock of their shard.
+   * Both encode records into the shard's buffer, which the lock guards, and move full buffers to a
    * queue. The thread that writes the file takes no shard's lock, so a thread that finds the queue
    * full waits only for the disk, even under a lock. The walker waits for space in the queue before
    * it locks. So the memory of a snapshot is bounded: the queue and a buffer per shard.
@@ -54,8 +54,8 @@ public final class Snapshot {
    * Up to Keyspace.SNAPSHOTS_MAX snapshots can be made at the same time; each has a bit of its own
    * in every record.
    *
-   * Records that the disk tier has as they are count as taken. They are read from a snapshot of the
-   * tier, after all others.
+   * Records whose current version is in the disk tier count as taken. They are read from a snapshot
+   * of the tier, after all others.
    *
    * After a failure, records are still marked as taken, since the next snapshot relies on the
    * marks, but no longer encoded.
@@ -65,10 +65,13 @@ public final class Snapshot {
   private static final int BUFFER = SnapshotQueue.PIECE_MAX;
   private static final int HANDED_FROM = BUFFER - 4 * 1024;
 
-  /** While the queue has this many bytes, the walker keeps out of the way of others. */
+  /**
+   * When this many bytes are queued, the snapshot's scan pauses, leaving queue space for threads
+   * that change keys.
+   */
   private static final int QUEUED_BUSY = 2 << 20;
 
-  /** The most bytes taken, and buckets scanned, each time a lock is held. */
+  /** The maximum bytes encoded and hash buckets scanned per acquisition of a shard lock. */
   private static final int STEP_BYTES = 16 * 1024;
 
   private static final int STEP_BUCKETS = 64;
@@ -86,7 +89,7 @@ public final class Snapshot {
    * What a snapshot is made for.
    *
    * @param isDurable whether it stays on disk, and so leaves out the stores that are not persisted
-   * @param dialect that of the server that will load it
+   * @param dialect the RDB dialect of the server that will load it
    */
   public record Purpose(boolean isDurable, RdbDialect dialect) {
     public static final Purpose FILE = new Purpose(true, RdbDialect.REDIS);
@@ -112,7 +115,9 @@ public final class Snapshot {
 
   private final List<Part> parts = new ArrayList<>();
 
-  /** The keys of a partition that were on disk at the moment, and how many. */
+  /**
+   * The keys of a partition that were in the disk tier when the snapshot began, and their count.
+   */
   private record ColdPart(Shard shard, int database, ColdKeys keys, int count) {}
 
   private final List<ColdPart> coldParts = new ArrayList<>();
@@ -237,9 +242,10 @@ public final class Snapshot {
   }
 
   /**
-   * As above, with the keys of some slots only.
+   * Begins a snapshot of the keys in the given slots. Returns null if too many snapshots are
+   * running.
    *
-   * @param slots null: all
+   * @param slots the slots to include, or null for all
    */
   public static @Nullable Snapshot begin(
       Keyspace keyspace,
@@ -263,17 +269,17 @@ public final class Snapshot {
     }
   }
 
-  /** The named stores at its moment. */
+  /** Returns the definitions of the named stores at the time of the snapshot. */
   public List<StoreDefinition> stores() {
     return stores;
   }
 
-  /** The catalog at its moment. */
+  /** Returns the catalog entries, such as search index definitions, at the time of the snapshot. */
   public List<CatalogEntry> catalog() {
     return catalog;
   }
 
-  /** The sources of the function libraries at its moment. */
+  /** Returns the source code of the function libraries at the time of the snapshot. */
   public List<byte[]> functions() {
     return functions;
   }
@@ -296,12 +302,12 @@ public final class Snapshot {
     replicationOffset = value;
   }
 
-  /** How many keys there are. */
+  /** Returns the total number of keys in the snapshot. */
   public long size() {
     return size;
   }
 
-  /** How many of them have been taken so far. */
+  /** Returns the number of keys that the snapshot has captured so far. */
   public long taken() {
     return taken.get();
   }
@@ -329,7 +335,7 @@ public final class Snapshot {
     fail(new IOException("the snapshot was aborted"));
   }
 
-  /** Whether it has failed or been aborted. */
+  /** Returns whether the snapshot has failed or been aborted. */
   public synchronized boolean isAborted() {
     return failure != null;
   }
@@ -348,7 +354,7 @@ public final class Snapshot {
     }
   }
 
-  // ---- for LargeRecords
+  // ---- internals used by LargeRecords
 
   Usage usage() {
     return usage;
@@ -358,17 +364,19 @@ public final class Snapshot {
     return queue;
   }
 
-  /** Held while the pieces of one key are put into the queue. */
+  /** Returns the lock that keeps the chunks of one key contiguous in the write queue. */
   ReentrantLock order() {
     return order;
   }
 
-  /** Whether the calling thread is the walker. */
+  /** Returns whether the current thread is the one that scans the keyspace for this snapshot. */
   boolean isWalker() {
     return Thread.currentThread() == walker;
   }
 
-  /** Counts bytes that were copied or encoded early because of a change. */
+  /**
+   * Counts bytes that the snapshot had to copy or encode early because a key was about to change.
+   */
   void copied(long bytes) {
     bytesBeforeChanges.addAndGet(bytes);
   }
@@ -395,8 +403,8 @@ public final class Snapshot {
   }
 
   /**
-   * Takes all records that have not been taken because of a change, and ends the snapshot in all
-   * shards.
+   * Scans the keyspace, capturing every record that was not already captured before a write, and
+   * then ends the snapshot in all shards.
    */
   private void walk() {
     try {
@@ -479,7 +487,10 @@ public final class Snapshot {
   static final class Pace {
     private long began = System.nanoTime();
 
-    /** Pauses for as long as the thread has worked, if that was long enough. */
+    /**
+     * Pauses for as long as the thread has worked since its last pause, once that reaches {@code
+     * WORK_NANOS}.
+     */
     void keep() {
       long worked = System.nanoTime() - began;
       if (worked >= WORK_NANOS) {
@@ -543,7 +554,7 @@ public final class Snapshot {
           enqueueBuffer();
         }
       } catch (RuntimeException | Error failed) {
-        fail(failed); // the thread that changes the key must not fail
+        fail(failed); // fail the snapshot, not the command that is changing the key
       } finally {
         if (order.isHeldByCurrentThread()) {
           order.unlock();
@@ -556,7 +567,10 @@ public final class Snapshot {
       }
     }
 
-    /** Takes whole keys, or the first part of a key whose rest must follow directly in the file. */
+    /**
+     * Queues the encoded bytes for the file. They may end in the middle of a key, so this takes the
+     * {@code order} lock to keep the key contiguous.
+     */
     private void drain(byte[] a, int length) {
       if (!order.isHeldByCurrentThread()) {
         order.lock();
@@ -578,7 +592,7 @@ public final class Snapshot {
       }
     }
 
-    /** Takes all records that have not been taken because of a change. */
+    /** Scans this shard, capturing every record that was not already captured before a write. */
     void walk() {
       for (Partition partition : partitions) {
         if (partition != null) {
@@ -617,13 +631,16 @@ public final class Snapshot {
         }
         large.copyTaken();
         delay(walked - before);
-        if (!othersWait) { // for all of the snapshot
+        // Do not throttle if other threads are blocked until the whole snapshot is done.
+        if (!othersWait) {
           pace.keep();
         }
       }
     }
 
-    /** Whether a step continues after a bucket. */
+    /**
+     * Returns whether the scan may process another hash bucket before it releases the shard lock.
+     */
     private boolean wantsMore() {
       return --stepBuckets > 0 && bytes + out.size() < stepUntil;
     }

@@ -26,7 +26,7 @@ final class SnapshotQueue {
   /** The length of a chunk when there is little data, or little memory. */
   private static final int SMALL_CHUNK = 64 * 1024;
 
-  /** The longest piece. */
+  /** The maximum number of bytes in one call of {@link #put}. */
   static final int PIECE_MAX = SMALL_CHUNK / 2;
 
   /** A byte array and how much of it is filled. */
@@ -113,7 +113,7 @@ final class SnapshotQueue {
     }
   }
 
-  /** Takes back a chunk that has been written. */
+  /** Returns a written chunk to the queue for reuse. */
   void recycle(Chunk chunk) {
     lock.lock();
     try {
@@ -126,7 +126,7 @@ final class SnapshotQueue {
     }
   }
 
-  /** Marks the end: what has been put can still be taken. */
+  /** Marks the end of the input. Data already in the queue can still be taken. */
   void end() {
     lock.lock();
     try {
@@ -162,7 +162,10 @@ final class SnapshotQueue {
     full.forEach(chunk -> BufferPool.release(chunk.bytes));
   }
 
-  /** Makes an empty chunk the last one, if there is one. */
+  /**
+   * Queues the current chunk for writing and starts filling a spare one. Returns false if there is
+   * no spare chunk.
+   */
   private boolean reuseChunk() {
     Chunk next = spare.poll();
     if (next == null) {

@@ -8,7 +8,7 @@ import io.hydrion.persistence.log.PersistenceBackend;
 import io.hydrion.util.SettingsView;
 import io.hydrion.util.io.Disk;
 
-/** {@code log-format wal}. */
+/** The persistence backend for {@code log-format wal}. */
 public final class WalBackend implements PersistenceBackend {
   @Override
   public String name() {

@@ -32,7 +32,7 @@ import java.util.zip.CRC32C;
  * without the headers of segments.
  */
 public final class WalDirectory extends LogDirectory {
-  /** Bytes in front of the first record. */
+  /** The size of a WAL segment's header in bytes. */
   public static final int SEGMENT_HEAD = 32;
 
   /** Bytes in front of every record's payload: its length and its checksum. */
@@ -115,7 +115,7 @@ public final class WalDirectory extends LogDirectory {
     return (int) crc.getValue();
   }
 
-  /** The checksum of a record with such a payload. */
+  /** Returns the checksum of a WAL record with the given payload. */
   public static int sum(byte[] a, int off, int len) {
     CRC32C crc = sumOfLength(len);
     crc.update(a, off, len);
@@ -247,7 +247,7 @@ public final class WalDirectory extends LogDirectory {
     lock.lock();
     try {
       if (!isApart && current.equals(files.segment(at))) {
-        // Nothing has been appended to it yet.
+        // The current segment is still empty, so reuse it.
         return disk.append(current);
       }
       long before = currentSize;
@@ -271,7 +271,7 @@ public final class WalDirectory extends LogDirectory {
       try {
         made = new WalCheckpoint(at, WalFiles.snapshotName(at), disk.size(temporary), isApart);
         disk.rename(temporary, files.snapshot(made));
-        // What the checkpoint names must be durable before the checkpoint is.
+        // The files that a checkpoint refers to must be durable before the checkpoint is.
         files.syncDirectory();
       } catch (IOException e) {
         throw new CannotBeginException(e);

@@ -10,8 +10,8 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * The files of a segmented log: their names, and which of them exist. For one thread at a time,
- * except for the names.
+ * Manages the names and the list of WAL files. Not thread-safe, except for the methods that only
+ * compute paths.
  */
 final class WalFiles {
   private static final int DIGITS = 20;
@@ -33,7 +33,7 @@ final class WalFiles {
     this.directory = directory;
   }
 
-  /** Whether there is a log. */
+  /** Returns whether the directory has any WAL segment or checkpoint. */
   boolean exist() throws IOException {
     return disk.list(directory).stream()
         .anyMatch(
@@ -41,17 +41,17 @@ final class WalFiles {
                 positionOf(file, "", SUFFIX) >= 0 || positionOf(file, CHECKPOINT_PREFIX, "") >= 0);
   }
 
-  /** The segments by their first positions, in order. */
+  /** Returns the start positions of the WAL segments, in ascending order. */
   List<Long> segments() {
     return segments;
   }
 
-  /** The checkpoints by their positions, in order. */
+  /** Returns the log positions of the checkpoints, in ascending order. */
   List<Long> checkpoints() {
     return checkpoints;
   }
 
-  // ---- names
+  // ---- file names
 
   Path segment(long first) {
     return directory.resolve(segmentName(first));
@@ -61,7 +61,10 @@ final class WalFiles {
     return digits(first) + SUFFIX;
   }
 
-  /** The name of a segment that joins the log only with its snapshot. */
+  /**
+   * Returns the temporary path of a segment that becomes part of the WAL only when its snapshot is
+   * installed.
+   */
   Path apart(long first) {
     return directory.resolve(APART_PREFIX + digits(first) + SUFFIX);
   }
@@ -91,7 +94,10 @@ final class WalFiles {
     return "0".repeat(DIGITS - text.length()) + text;
   }
 
-  /** The position in a file's name; -1 if it is named differently. */
+  /**
+   * Parses the log position from a file name. Returns -1 if the name does not have the expected
+   * form.
+   */
   private static long positionOf(String file, String prefix, String suffix) {
     if (file.length() != prefix.length() + DIGITS + suffix.length()
         || !file.startsWith(prefix)
@@ -109,7 +115,7 @@ final class WalFiles {
     return number;
   }
 
-  // ---- on disk
+  // ---- file operations
 
   /** Finds the existing files. */
   void find() throws IOException {
@@ -165,7 +171,7 @@ final class WalFiles {
   /**
    * Adds a checkpoint atomically.
    *
-   * @throws LogDirectory.CannotBeginException when nothing has changed
+   * @throws LogDirectory.CannotBeginException if this failed without changing anything
    */
   void add(WalCheckpoint made) throws IOException {
     long at = made.position();
@@ -180,7 +186,7 @@ final class WalFiles {
    * @param current a file to keep
    */
   void deleteBefore(long oldest, Path current) throws IOException {
-    // Checkpoints are deleted first: the files they name may only be missing when they are gone.
+    // Delete the checkpoints first, so that no checkpoint ever refers to a missing file.
     boolean isAny = false;
     for (long at : checkpoints) {
       if (at < oldest) {
@@ -205,7 +211,9 @@ final class WalFiles {
     segments.removeIf(first -> first < oldest);
   }
 
-  /** As {@link #deleteBefore} the last checkpoint, and also what failures have left. */
+  /**
+   * Deletes all WAL files older than the last checkpoint, and any files left over from failures.
+   */
   void deleteUnused(long last, Path current) throws IOException {
     List<String> names = disk.list(directory);
     deleteBefore(last, current);

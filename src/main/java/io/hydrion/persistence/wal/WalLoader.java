@@ -64,7 +64,7 @@ final class WalLoader {
     return new LoadSummary(records, total - padding, cut, start != null);
   }
 
-  // ---- where to start
+  // ---- choosing the checkpoint to load
 
   /**
    * The newest readable checkpoint; an older one works too, as long as all later segments exist.
@@ -96,8 +96,8 @@ final class WalLoader {
   }
 
   /**
-   * Completes a restart after a failure, if a crash came between its checkpoint and the renaming of
-   * its segment.
+   * Completes an interrupted recovery from a log failure, where the process crashed after writing
+   * the checkpoint but before renaming the new segment.
    */
   private void finishRestart(long from) throws IOException {
     if (disk.exists(files.apart(from))) {
@@ -147,7 +147,7 @@ final class WalLoader {
     position = reader.position();
     boolean isComplete = reader.end() == WalReader.End.CLEAN;
     if (next >= 0 ? isComplete && position == next : isComplete) {
-      if (reader.valid() < size) { // left by a killed process
+      if (reader.valid() < size) { // truncate the padding left by a killed process
         files.cutOff(first, reader.valid());
         padding += size - reader.valid();
       }
@@ -174,7 +174,7 @@ final class WalLoader {
     return false;
   }
 
-  /** Segments after ignored damage are no longer part of the log. */
+  /** Removes from the WAL, by renaming them, the segments that follow a damaged record. */
   private void discard(List<Long> rest) throws IOException {
     files.discard(rest);
     for (long first : rest) {

@@ -21,13 +21,13 @@ public final class WalReader {
   private static final int MARK_DIGITS = 20;
   private static final int MARK_LENGTH = MARK.length + 2 * MARK_DIGITS + 3;
 
-  /** How a segment ends. */
+  /** The reason why reading a WAL segment stopped. */
   public enum End {
-    /** After a whole record; nothing but zeros may follow. */
+    /** The segment ends after a complete record, followed by nothing but zeros. */
     CLEAN,
-    /** Within something that a crash explains, if this is the last segment. */
+    /** The segment ends in a torn write, which a crash can explain only in the last segment. */
     TORN,
-    /** At something that was synced and is now damaged. */
+    /** Reading stopped at data that had been fsynced and is now corrupt. */
     BAD
   }
 
@@ -46,14 +46,14 @@ public final class WalReader {
   private End end = End.CLEAN;
 
   /**
-   * @param first the position of the segment's first record, by its name
+   * @param first the log position of the segment's first record, taken from its file name
    */
   public WalReader(Disk.Input in, long first) {
     this.in = in;
     this.first = first;
   }
 
-  /** What is appended after a sync, as the payload of a record. */
+  /** Returns the payload of the marker record that is appended after an fsync. */
   public static byte[] mark(long synced, long at) {
     byte[] mark = new byte[MARK_LENGTH];
     System.arraycopy(MARK, 0, mark, 0, MARK.length);
@@ -81,7 +81,7 @@ public final class WalReader {
     return number;
   }
 
-  // ---- what was read
+  // ---- accessors for the current record
 
   public byte[] bytes() {
     return buffer;
@@ -95,7 +95,7 @@ public final class WalReader {
     return recordEnd - recordAt;
   }
 
-  /** Whether the record is one of the log's own. */
+  /** Returns whether the current record is a sync marker rather than commands. */
   public boolean isMark() {
     return isMark;
   }
@@ -156,7 +156,10 @@ public final class WalReader {
     return hasHead;
   }
 
-  /** Nothing is written after a header before the header is synced. */
+  /**
+   * Returns whether the segment has data after its header. If so, a bad header is corruption,
+   * because nothing is appended until the header is synced.
+   */
   private boolean isLongAndNotZero() throws IOException {
     return has(0, WalDirectory.SEGMENT_HEAD + 1);
   }
@@ -182,12 +185,17 @@ public final class WalReader {
     return length == MARK_LENGTH && Bytes.equal(buffer, from, MARK, 0, MARK.length);
   }
 
-  /** Whether a later mark says that the byte at a file offset was synced. */
+  /**
+   * Returns whether a later sync marker records that the byte at this file offset had been fsynced.
+   */
   private boolean wasSynced(long offset) throws IOException {
     return endBefore(offset) == End.BAD;
   }
 
-  /** How the segment ends at a file offset, judged by what follows. */
+  /**
+   * Classifies the end of the valid records as clean, torn or corrupt, based on the bytes after the
+   * given file offset.
+   */
   private End endBefore(long offset) throws IOException {
     long lost = first + Math.max(0, offset - WalDirectory.SEGMENT_HEAD);
     int keptAt = at;
@@ -211,7 +219,10 @@ public final class WalReader {
     return found;
   }
 
-  /** The synced position in a mark at an index; -1 if there is no mark. */
+  /**
+   * Returns the synced position recorded by the sync marker at a buffer index, or -1 if no valid
+   * marker is there.
+   */
   private long markAt(int from) throws IOException {
     int text = from + WalDirectory.RECORD_HEAD;
     if (!has(from, WalDirectory.RECORD_HEAD + MARK_LENGTH)

@@ -8,8 +8,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param token the literal word before a value, or, for a pure token, without one; null when there
  *     is none, empty for the rare argument that is an empty string
- * @param keySpecIndex the index of the row's key spec that finds this argument, -1 if it is not a
- *     key
+ * @param keySpecIndex the index of the command's key spec that finds this argument, -1 if it is not
+ *     a key
  * @param since the version that added this argument, null when it is as old as its command
  * @param deprecatedSince the version that deprecated it, null when it is not deprecated
  * @param children the alternatives of a {@link Type#ONEOF}, the parts of a {@link Type#BLOCK}

@@ -46,8 +46,8 @@ public final class CommandFlags {
   public static final int WHILE_SUBSCRIBED = 1 << 23;
 
   /**
-   * Takes constant time apart from copying its arguments, though it is not {@link #FAST}: it need
-   * not be timed alone. Not shown by COMMAND.
+   * The command takes constant time apart from copying its arguments, although it is not {@link
+   * #FAST}, so it need not be timed individually. Not shown by COMMAND.
    */
   public static final int BRIEF = 1 << 24;
 
@@ -73,15 +73,15 @@ public final class CommandFlags {
   public static final int NO_MANDATORY_KEYS = 1 << 28;
 
   /**
-   * May touch the keys that the values of its keys link to, as a time series does to its
-   * compactions. While a link of the server leaves its slot, this implies {@link #UNDECLARED_KEYS}.
-   * Not shown by COMMAND.
+   * The command may access keys that its keys' values refer to, such as the compaction targets of a
+   * time series. While any such reference on the server crosses hash slots, this implies {@link
+   * #UNDECLARED_KEYS}. Not shown by COMMAND.
    */
   public static final int FOLLOWS_LINKS = 1 << 29;
 
   /**
-   * Its arguments are keys, and it only replies with their strings, so it is first tried without
-   * locks. Not shown by COMMAND.
+   * The command's arguments are all keys, and it only returns their string values, so it is first
+   * tried without locks. Not shown by COMMAND.
    */
   public static final int OPTIMISTIC_READ = 1 << 30;
 

@@ -187,7 +187,10 @@ public final class CommandSpec {
     }
   }
 
-  /** The name in lower case, without its container's name. */
+  /**
+   * Returns the command's name in lower case, without the parent command's name if it is a
+   * subcommand.
+   */
   public String name() {
     return name;
   }
@@ -219,7 +222,7 @@ public final class CommandSpec {
     return flags;
   }
 
-  /** The flags of a call. */
+  /** Returns the command flags for an invocation with these arguments. */
   public int flags(Arguments arguments) {
     return flagFinder == null ? flags : flagFinder.flags(arguments);
   }
@@ -238,8 +241,8 @@ public final class CommandSpec {
   }
 
   /**
-   * Reports the keys of a call, in the order of the specs, without arguments that are only routed
-   * like keys.
+   * Reports the keys of a call, in key spec order, excluding arguments such as shard channels that
+   * are only routed like keys.
    *
    * @return false when the arguments are wrong and their keys are not known
    */
@@ -255,7 +258,8 @@ public final class CommandSpec {
   }
 
   /**
-   * As {@link #keys}, with the arguments that are only routed like keys, such as shard channels.
+   * Reports the arguments that determine cluster routing: the {@link #keys}, and non-key arguments
+   * such as shard channels.
    */
   public boolean route(Arguments arguments, KeyFinder.Keys to) {
     boolean fits = keys(arguments, to);
@@ -305,8 +309,8 @@ public final class CommandSpec {
   }
 
   /**
-   * The position of the argument by which the command looks up an element of its key's value; 0:
-   * none. The lookups of a pipeline are prefetched together.
+   * Returns the index of the argument that names an element within the key's value, such as a hash
+   * field, or 0 if there is none. Used to prefetch the lookups of a pipeline.
    */
   public int element() {
     return element;
@@ -348,7 +352,7 @@ public final class CommandSpec {
     return keyStep;
   }
 
-  /** Whether it is EVAL, FCALL or one of their variants. */
+  /** Returns whether the command is EVAL, FCALL or one of their variants. */
   public boolean runsScript() {
     return has(CommandFlags.UNDECLARED_KEYS) && has(CommandFlags.NO_MANDATORY_KEYS);
   }
@@ -385,7 +389,7 @@ public final class CommandSpec {
     id = value;
   }
 
-  /** Builds a row. */
+  /** Builds a command specification. */
   public abstract static class Builder<B extends Builder<B>> {
     private final @Nullable CommandSpec parent;
     private final String name;
@@ -433,18 +437,21 @@ public final class CommandSpec {
                 case "generic" -> "keyspace";
                 case "sorted-set" -> "sortedset";
                 case "transactions" -> "transaction";
-                case "pubsub" -> ""; // follows from the flag
+                case "pubsub" -> ""; // the pubsub ACL category is derived from the PUBSUB flag
                 default -> group;
               });
     }
 
-    /** Its arguments, in the language of {@link SyntaxParser}. */
+    /** Sets the command's argument syntax, in the notation of {@link SyntaxParser}. */
     public B syntax(String text) {
       syntax = text;
       return self();
     }
 
-    /** Keys from one position to another; a negative last position counts from the end. */
+    /**
+     * Declares that a range of argument positions holds keys. A negative last position counts from
+     * the end.
+     */
     public B keys(int first, int last, int step, String keyFlags) {
       return keys(KeySpec.range(first, last, step, keyFlags));
     }
@@ -523,7 +530,10 @@ public final class CommandSpec {
       return self();
     }
 
-    /** The position of the argument by which the command looks up an element of its key's value. */
+    /**
+     * Sets the index of the argument that names an element within the key's value, such as a hash
+     * field, for prefetching.
+     */
     public B element(int argument) {
       element = argument;
       return self();

@@ -33,8 +33,8 @@ public final class CommandTable {
   /**
    * Fills the table; called once, before any command runs.
    *
-   * @param commands the rows of all families, subcommands within their containers
-   * @param renamed new names by name, in lower case; an empty one removes the command
+   * @param commands all top-level commands, which contain their subcommands
+   * @param renamed maps original to new names, in lower case; an empty new name removes the command
    */
   public void define(Collection<CommandSpec> commands, Map<String, String> renamed) {
     for (CommandSpec command : commands) {
@@ -42,7 +42,8 @@ public final class CommandTable {
       if (!name.equals(command.name())) {
         renamedByName.put(command.name(), command);
       }
-      add(command); // includes removed ones: a command has the same ID in all servers of a process
+      // Disabled commands get an ID too, so that IDs are the same in all servers of a process.
+      add(command);
       command.subcommands().values().forEach(this::add);
       if (!name.isEmpty() && byName.put(name, command) != null) {
         throw new IllegalStateException("two commands named " + name);

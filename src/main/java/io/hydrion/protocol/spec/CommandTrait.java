@@ -1,58 +1,76 @@
 package io.hydrion.protocol.spec;
 
-/** What the core has to know of a command beyond its flags. COMMAND does not show it. */
+/** Internal properties of a command beyond its flags. COMMAND does not show them. */
 public enum CommandTrait {
-  /** It changes the state of its connection, so a node does not forward it over a pooled one. */
+  /**
+   * The command changes connection state, so a cluster node does not forward it over a pooled
+   * connection.
+   */
   BINDS_CONNECTION,
 
   /**
-   * Its keys name data beside the keyspace, which all databases share. Clients cannot cache its
-   * replies, and what it has done in the background stays done if the slot moves.
+   * The command's keys name data outside the keyspace, which all databases share. Clients cannot
+   * cache its replies, and its background work is not undone if the slot migrates.
    */
   EXTERNAL_STATE,
 
-  /** It names no key, but changes the selected database. */
+  /** The command names no key, but modifies the contents of the selected database. */
   USES_DATABASE,
 
-  /** It reads the definitions of stores, which a node gets from its cluster. */
+  /** The command reads the definitions of named stores, which a node receives from its cluster. */
   READS_STORES,
 
-  /** It frees disk space, and needs neither log nor snapshot, so it runs when those fail. */
+  /**
+   * The command frees disk space and needs neither the AOF nor a snapshot, so it is allowed even
+   * when persistence has failed.
+   */
   FREES_DISK,
 
-  /** It is read-only, but changes idle times or cursors, so HTTP's GET must not run it. */
+  /**
+   * The command is read-only, but changes idle times or cursors, so an HTTP GET must not run it.
+   */
   HAS_SIDE_EFFECTS,
 
   /**
-   * It reports on the server, and monitoring tools poll it. INFO.HISTORY counts it apart from the
-   * load. It is checked, logged and counted everywhere else like any other command.
+   * The command reports server status and is polled by monitoring tools. INFO.HISTORY counts it
+   * separately from the workload. Everywhere else it is checked, logged and counted like any other
+   * command.
    */
   MONITORING,
 
   /**
-   * It may compute for long, as a query. A transaction or script that has it runs on a thread of
-   * its own, so that the event loop goes on serving other clients.
+   * The command is a query that may run for a long time. A transaction or script that contains it
+   * runs on its own thread, so that the event loop keeps serving other clients.
    */
   QUERY,
 
-  /** The code that it runs may be replaced while it waits for its locks, and may then take long. */
+  /**
+   * The command runs stored code, which may be replaced by long-running code while the command
+   * waits for its locks.
+   */
   REPLACEABLE_CODE,
 
-  /** It also exists on {@code sentinel-port}. */
+  /** The command is also available on {@code sentinel-port}. */
   SENTINEL,
 
-  /** It exists only on {@code sentinel-port}, and so do its subcommands. */
+  /** The command and its subcommands are available only on {@code sentinel-port}. */
   SENTINEL_ONLY,
 
   /**
-   * Clients use it to choose a Sentinel or to find the primary, so a node without a lease refuses
-   * it on {@code sentinel-port}.
+   * Clients use the command to choose a Sentinel or to find the primary, so a node without a lease
+   * refuses it on {@code sentinel-port}.
    */
   SENTINEL_DISCOVERY,
 
-  /** It replies with an element for each key. A cluster gathers those from any slots. */
+  /**
+   * The command replies with one element per key, so a cluster can gather the reply from keys in
+   * different slots.
+   */
   GATHERS_KEYS,
 
-  /** It writes its keys all or none. A cluster splits it only with cluster-split-commands. */
+  /**
+   * The command writes all its keys atomically. A cluster splits it across slots only if
+   * cluster-split-commands is enabled.
+   */
   SPLITS_ON_REQUEST
 }

@@ -1,6 +1,6 @@
 package io.hydrion.protocol.spec;
 
-/** Finds the keys of a call when the row's key specs do not cover them all. */
+/** Finds the keys of a call when the command's key specs do not cover them all. */
 @FunctionalInterface
 public interface KeyFinder {
   /** Receives the position of each key, and how the command accesses it. */

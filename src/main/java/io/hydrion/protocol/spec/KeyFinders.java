@@ -3,7 +3,7 @@ package io.hydrion.protocol.spec;
 import io.hydrion.util.Bytes;
 import java.util.List;
 
-/** Key finders for rows whose key specs do not say all. */
+/** Key finders for commands whose key specs do not fully describe their keys. */
 public final class KeyFinders {
   private static final List<String> SQL_CHANGES =
       List.of("insert", "update", "delete", "create", "drop");
@@ -58,7 +58,7 @@ public final class KeyFinders {
     return true;
   }
 
-  /** The keys that TABLE.QUERY reads, and the one behind an INTO that follows them. */
+  /** Reports the keys that TABLE.QUERY reads, and the destination key after INTO, if any. */
   public static boolean into(Arguments arguments, KeyFinder.Keys to) {
     int into = intoAt(arguments);
     for (int i = 2; i < into; i++) {
@@ -70,13 +70,19 @@ public final class KeyFinders {
     return into > 0;
   }
 
-  /** As {@link #into}, for TABLE.SQL, whose statement may change the first key. */
+  /**
+   * Reports the source keys and any INTO key of TABLE.SQL, whose statement may also modify the
+   * first key.
+   */
   public static boolean sql(Arguments arguments, KeyFinder.Keys to) {
     boolean changes = !sqlChange(arguments).isEmpty();
     return into(arguments, (i, flags) -> to.key(i, changes && i == 2 ? "RW ACCESS UPDATE" : flags));
   }
 
-  /** The first word of the statement of a TABLE.SQL if that changes a table; otherwise empty. */
+  /**
+   * Returns the first keyword of a TABLE.SQL statement that modifies a table, or an empty string
+   * for any other statement.
+   */
   public static String sqlChange(Arguments arguments) {
     int statement = intoAt(arguments);
     if (statement == 0 || statement == arguments.argc()) {
@@ -96,7 +102,10 @@ public final class KeyFinders {
     return "";
   }
 
-  /** The position after a blank or a comment of SQL; the same if there is none. */
+  /**
+   * Skips one whitespace character or SQL comment and returns the new position, or {@code from} if
+   * there is none.
+   */
   private static int afterBlank(byte[] a, int from, int end) {
     int at = from + 2;
     if (at > end) {
@@ -121,7 +130,10 @@ public final class KeyFinders {
     return into > 0 && into < arguments.argc() && arguments.is(into, "into");
   }
 
-  /** The position behind as many keys as argument 1 says; 0: there are not as many. */
+  /**
+   * Returns the argument index after the keys, whose count is argument 1, or 0 if that count is
+   * invalid.
+   */
   private static int intoAt(Arguments arguments) {
     boolean isNumber = arguments.argc() > 2 && arguments.isLong(1);
     long keys = isNumber ? arguments.longAt(1) : -1;

@@ -5,7 +5,7 @@ import io.hydrion.util.Bytes;
 /**
  * The positions of a command's keys: starting at a first argument, either a range or a number given
  * by another argument. An unknown spec only means that there may be more keys, which a {@link
- * KeyFinder} of the row may find.
+ * KeyFinder} of the command may find.
  *
  * @param begin how the first argument is found
  * @param beginIndex its position, or where the search for {@code keyword} starts
@@ -53,12 +53,17 @@ public record KeySpec(
     return new KeySpec(Begin.INDEX, first, "", Find.RANGE, relative, step, 0, flags);
   }
 
-  /** As many keys as the argument at a position says, directly after it. */
+  /**
+   * Returns a key spec for a numkeys argument at the given position, followed directly by the keys.
+   */
   public static KeySpec keyNum(int position, String flags) {
     return keyNum(position, 1, flags);
   }
 
-  /** As above, with the given distance from one key to the next. */
+  /**
+   * Returns a key spec for a numkeys argument, followed by keys that are {@code step} arguments
+   * apart.
+   */
   public static KeySpec keyNum(int position, int step, String flags) {
     return new KeySpec(Begin.INDEX, position, "", Find.KEYNUM, 0, step, 1, flags);
   }
@@ -77,7 +82,10 @@ public record KeySpec(
     return new KeySpec(Begin.KEYWORD, from, keyword, Find.RANGE, last, step, limit, flags);
   }
 
-  /** Keys that no rule finds, since they depend on other options or on data. */
+  /**
+   * Returns a key spec for keys whose positions cannot be described, because they depend on other
+   * options or on data.
+   */
   public static KeySpec unknown(String flags) {
     return new KeySpec(Begin.UNKNOWN, 0, "", Find.UNKNOWN, 0, 0, 0, flags);
   }

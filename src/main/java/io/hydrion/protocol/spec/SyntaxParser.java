@@ -11,14 +11,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the syntax string of a command table row into the argument tree of COMMAND DOCS.
+ * Reads the syntax string of a command definition into the argument tree of COMMAND DOCS.
  *
- * <p>An instance parses one string and is confined to the caller's thread; rows are parsed once, at
- * start-up or on the first COMMAND DOCS.
+ * <p>An instance parses one string and is confined to the caller's thread; definitions are parsed
+ * once, at start-up or on the first COMMAND DOCS.
  */
 public final class SyntaxParser {
   /*
-   * The language is the one that manuals use, plus a few marks where a manual leaves a fact out.
+   * The notation is that of the Redis manual, plus a few marks for facts that it omits.
    *
    *   sequence := item*                     items stand in the order in which they are sent
    *   item     := word | group | repeat
@@ -32,8 +32,8 @@ public final class SyntaxParser {
    * Words. A text with a lower-case letter names an argument, any other text is a token that is
    * sent as it stands; '' is the empty token. An argument's type comes from TYPES by its name, and
    * from ':type' where the same name means different things (value:integer). Arguments of type key
-   * take the key specs of the row in order; #0 says that one shares a spec, #-1 that it has none,
-   * and pattern#1 that a pattern stands for keys.
+   * take the key specs of the command in order; #0 says that one shares a spec, #-1 that it has
+   * none, and pattern#1 that a pattern stands for keys.
    *
    * Tokens. Inside a group, a token takes what follows it: with one argument it becomes that
    * argument's token ([EX seconds]), with several the token of a block ([AUTH username password]).
@@ -49,7 +49,7 @@ public final class SyntaxParser {
    * token comes once. Labels and marks need not be repeated.
    *
    * Errors are programmer errors in a table: IllegalArgumentException with the position, so that a
-   * bad row stops the server at start-up.
+   * bad definition stops the server at start-up.
    */
 
   private static final int DEPTH_MAX = 16;
@@ -71,7 +71,10 @@ public final class SyntaxParser {
           .flatMap(entries -> entries.entrySet().stream())
           .collect(Collectors.toUnmodifiableMap(Map.Entry::getKey, Map.Entry::getValue));
 
-  /** Special names of groups, by the children's joined names. */
+  /**
+   * Overrides for the names of argument groups in COMMAND DOCS, keyed by the members' names joined
+   * with underscores.
+   */
   private static final Map<String, String> GROUP_NAMES =
       Map.ofEntries(
           Map.entry("nx_xx", "condition"),
@@ -110,7 +113,7 @@ public final class SyntaxParser {
   /**
    * Returns the argument tree of a syntax string; empty for an empty string.
    *
-   * @throws IllegalArgumentException if the string is not of the language above
+   * @throws IllegalArgumentException if the string is malformed
    */
   public static List<ArgumentSpec> parse(String syntax) {
     SyntaxParser parser = new SyntaxParser(syntax);
@@ -140,23 +143,26 @@ public final class SyntaxParser {
     return Stream.of(names.split(" ")).collect(Collectors.toMap(name -> name, name -> type));
   }
 
-  /** The marks after an item. */
+  /**
+   * The annotations after an item in a syntax string: its key spec index, and the versions that
+   * added and deprecated it.
+   */
   private record Marks(@Nullable Integer keySpec, @Nullable String since, @Nullable String until) {
     static final Marks NONE = new Marks(null, null, null);
   }
 
   private sealed interface Node {}
 
-  /** A token, or, with a type, a named argument. */
+  /** One word of a syntax string: a literal token or, if it has a type, a named argument. */
   private record Word(
       @Nullable String label, String text, @Nullable Type type, Marks marks, boolean multiple)
       implements Node {}
 
   /**
-   * A bracketed group, or items combined by a repeat.
+   * A group in a syntax string: bracketed items, or items that repeat together.
    *
-   * @param repeatToken whether a repeat includes the leading token again
-   * @param folded whether a repeat created this group, so that the string has no brackets
+   * @param repeatToken whether each repetition includes the leading token
+   * @param folded whether the group was implied by a repetition rather than written in brackets
    */
   private record Group(
       @Nullable String label,
@@ -172,7 +178,7 @@ public final class SyntaxParser {
     }
   }
 
-  // Reading.
+  // Parsing the syntax string.
 
   private List<Node> sequence(int depth) {
     if (depth > DEPTH_MAX) {
@@ -296,7 +302,10 @@ public final class SyntaxParser {
     return new Word(label, empty ? "" : text, type, marks(), false);
   }
 
-  /** Whether a '~' at the position starts a version, rather than being the token of that name. */
+  /**
+   * Returns whether the current character is a '~' that introduces a deprecation version, rather
+   * than a literal '~' token.
+   */
   private boolean isDeprecationMark() {
     return syntax.charAt(position) == '~'
         && position + 1 < syntax.length()
@@ -346,7 +355,7 @@ public final class SyntaxParser {
         "syntax \"" + syntax + "\", position " + position + ": " + problem);
   }
 
-  // Building the tree. Keys take their specs in the order in which this visits them.
+  // Building the argument tree. Key arguments are assigned to key specs in visiting order.
 
   private ArgumentSpec argument(Node node) {
     return switch (node) {
@@ -390,8 +399,8 @@ public final class SyntaxParser {
   }
 
   /**
-   * The single argument that a sequence inside a group represents: a leading token takes what
-   * follows.
+   * Converts a sequence inside a syntax group to one argument. A leading token is attached to what
+   * follows it, as in "EX seconds".
    */
   private Draft bound(@Nullable String label, List<Node> nodes) {
     if (label == null && nodes.size() == 1) {
@@ -482,7 +491,7 @@ public final class SyntaxParser {
     }
   }
 
-  // Printing.
+  // Printing the syntax without annotations.
 
   private static String plainSequence(List<Node> nodes) {
     return nodes.stream().map(SyntaxParser::plainNode).collect(Collectors.joining(" "));

@@ -10,7 +10,7 @@ public final class WordArguments implements Arguments {
   private final int[] offsets;
 
   /**
-   * @param words with one character per byte
+   * @param words the command's arguments, with one character per byte
    */
   public WordArguments(List<String> words) {
     this.words = List.copyOf(words);

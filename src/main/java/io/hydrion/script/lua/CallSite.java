@@ -2,12 +2,12 @@ package io.hydrion.script.lua;
 
 import org.jspecify.annotations.Nullable;
 
-/** A place in a program where a value is called. Outcomes are those of {@link LuaFunction}. */
+/** A call site in a Lua program. Results are encoded as described in {@link LuaFunction}. */
 public final class CallSite extends Site {
   /** Whether the call is the last thing that its function does. */
   private final boolean isTail;
 
-  /** A call of the function that the operand names. */
+  /** Creates a call site. {@code function} names the callee in error messages. */
   public CallSite(ChunkName chunk, int line, @Nullable Operand function, boolean isTail) {
     super(chunk, line, function);
     this.isTail = isTail;
@@ -93,15 +93,19 @@ public final class CallSite extends Site {
     return callAll(caller, f, Values.prepend(value, args));
   }
 
-  /** Whether the call must wait until its caller has returned, so that the stack stays shallow. */
+  /**
+   * Returns whether this tail call must be deferred until its caller has returned, to keep the Java
+   * stack shallow.
+   */
   private boolean defers(LuaState state, LuaFunction function) {
     return isTail && state.isDeep() && function instanceof LuaClosure;
   }
 
   /**
-   * Records that an error is propagating through this call; a tail call has no position.
+   * Adds this call's source position to a propagating error and rethrows it; a tail call adds no
+   * position.
    *
-   * @return the call's result if the error was a request to its caller
+   * @return the call's result, if the exception is really a getfenv or setfenv request
    */
   private Object passed(LuaError e, LuaFunction function, LuaClosure caller) {
     if (e instanceof EnvironmentRequest request) {

@@ -2,7 +2,7 @@ package io.hydrion.script.lua;
 
 import org.jspecify.annotations.Nullable;
 
-/** A local variable that inner functions use too. */
+/** Holds a Lua local variable that closures capture. */
 public final class Cell {
   public @Nullable Object value;
 

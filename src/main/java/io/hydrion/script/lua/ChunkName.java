@@ -14,7 +14,10 @@ public record ChunkName(String given, String shown) {
     return new ChunkName(given, show(given));
   }
 
-  /** {@code =name} and {@code @file} without the prefix, else the first line of the source. */
+  /**
+   * Returns a Lua chunk's name for messages: {@code =name} or {@code @file} without the prefix,
+   * otherwise the first line of the source.
+   */
   private static String show(String name) {
     if (name.startsWith("=")) {
       return name.substring(1, Math.min(name.length(), SHOWN_MAX));

@@ -22,7 +22,7 @@ public abstract class Code {
   /** Called once, when the function has become hot. */
   public void onHot(Prototype prototype) {}
 
-  /** Whether this is bytecode. */
+  /** Returns whether the function is compiled to JVM bytecode rather than interpreted. */
   public boolean isCompiled() {
     return true;
   }
@@ -34,7 +34,7 @@ public abstract class Code {
         : LuaFunction.NONE;
   }
 
-  /** The values of {@code ...} for a function that may write to its arguments. */
+  /** Copies the varargs ({@code ...}), because a callee may modify its argument array. */
   public static @Nullable Object[] copy(@Nullable Object[] values) {
     return values.clone();
   }

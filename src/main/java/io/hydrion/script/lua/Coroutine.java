@@ -21,7 +21,10 @@ public final class Coroutine {
   private @Nullable Coroutine resumer;
   private Status status = Status.SUSPENDED;
 
-  /** The depth of Java callbacks when it was resumed. It can't yield from a greater depth. */
+  /**
+   * The nesting depth of Java callbacks when the coroutine was resumed. It cannot yield from a
+   * greater depth.
+   */
   private int nested;
 
   public Coroutine(LuaState state, LuaFunction function) {
@@ -35,10 +38,10 @@ public final class Coroutine {
   }
 
   /**
-   * Runs it until it yields, returns or fails.
+   * Runs the coroutine until it yields, returns or fails.
    *
-   * @return what it yields or returns, as an outcome
-   * @throws LuaError if the coroutine fails or can't be resumed
+   * @return the yielded or returned values, encoded as in {@link LuaFunction}
+   * @throws LuaError if the coroutine fails or cannot be resumed
    */
   public @Nullable Object resume(@Nullable Object[] args) {
     if (status() != Status.SUSPENDED) {

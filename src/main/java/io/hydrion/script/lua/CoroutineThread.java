@@ -5,13 +5,13 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A thread that runs a part of a program on a stack of its own, while the thread that resumed it
- * waits: one of the two runs at any time. Coroutines are strands, and calls that nest too deeply
- * for their current stack continue in one. Work that must run on the program's first thread is
- * passed back to the waiting thread, strand by strand.
+ * A thread (or "strand") that runs part of a Lua program on its own stack while the resuming thread
+ * waits, so only one of them runs at a time. It is used for coroutines, and for calls that nest too
+ * deeply for the current stack. Work that must run on the program's original thread is passed back
+ * through the chain of waiting threads.
  */
 final class CoroutineThread {
-  /** Ends an abandoned strand: no program can catch it. */
+  /** Thrown to terminate an abandoned coroutine thread. Lua code cannot catch it. */
   private static final class Abandoned extends Error {
     private static final long serialVersionUID = 1;
 
@@ -20,7 +20,7 @@ final class CoroutineThread {
     }
   }
 
-  /** What one side hands to the other: a value, an error or something to do. */
+  /** A message between a coroutine thread and its resumer: a value, an error, or a task to run. */
   private record Message(
       @Nullable Object value, @Nullable Throwable error, @Nullable Supplier<Object> request) {}
 
@@ -34,7 +34,7 @@ final class CoroutineThread {
   private volatile boolean isStrandsTurn;
   private volatile boolean isAbandoned;
 
-  /** The strand from which this one was resumed, null for the program's first thread. */
+  /** The coroutine thread that resumed this one, or null if the program's original thread did. */
   private @Nullable CoroutineThread below;
 
   private long depth;
@@ -55,7 +55,7 @@ final class CoroutineThread {
         last = new Message(task.get(), null, null);
       } catch (Abandoned e) {
         return;
-      } catch (Throwable e) { // rethrown in the waiting thread
+      } catch (Throwable e) { // the exception is rethrown in the resuming thread
         last = new Message(null, e, null);
       }
       body = null;
@@ -64,13 +64,13 @@ final class CoroutineThread {
     }
   }
 
-  /** Whether the body has returned or failed. */
+  /** Returns whether this thread's task has returned or failed. */
   boolean isDone() {
     return isStarted && body == null;
   }
 
   /**
-   * Begins a body; the strand must be new or done.
+   * Starts a task on this coroutine thread, which must be new or have finished its previous task.
    *
    * @param from the initial value of {@link LuaState#depth}
    */
@@ -81,10 +81,10 @@ final class CoroutineThread {
   }
 
   /**
-   * Runs the strand until it yields or its body ends.
+   * Runs this coroutine thread until it yields or its task ends.
    *
-   * @param value what its call of {@link #suspend} returns
-   * @return what it yields or returns
+   * @param value the value that its pending {@link #suspend} call returns
+   * @return the value yielded or returned
    */
   @Nullable Object resume(@Nullable Object value) {
     below = state.strand;
@@ -131,19 +131,20 @@ final class CoroutineThread {
   private static Message answer(Supplier<Object> request) {
     try {
       return new Message(request.get(), null, null);
-    } catch (Throwable e) { // rethrown in the requesting strand
+    } catch (Throwable e) {
+      // The exception is rethrown in the coroutine thread that made the request.
       return new Message(null, e, null);
     }
   }
 
-  // ---- on the strand's own thread
+  // ---- methods called on the coroutine's own thread
 
-  /** Suspends the strand until it is resumed. */
+  /** Suspends this coroutine thread until it is resumed. */
   @Nullable Object suspend(@Nullable Object value) {
     return exchange(new Message(value, null, null));
   }
 
-  /** Runs a request on the waiting thread, and waits for the result. */
+  /** Runs a task on the thread that resumed this coroutine, and waits for the result. */
   @Nullable Object ask(Supplier<@Nullable Object> request) {
     return exchange(new Message(null, null, request));
   }
@@ -179,7 +180,7 @@ final class CoroutineThread {
     return isAbandoned;
   }
 
-  /** Ends a strand that nobody will resume. */
+  /** Terminates a coroutine thread that will never be resumed. */
   void abandon() {
     isAbandoned = true;
     LockSupport.unpark(thread);

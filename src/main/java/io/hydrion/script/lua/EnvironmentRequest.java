@@ -11,7 +11,10 @@ public final class EnvironmentRequest extends LuaError {
 
   private final transient @Nullable LuaTable replacement;
 
-  /** A request to set the environment, or to get it where there is no replacement. */
+  /**
+   * Creates a request to set the calling function's environment, or to get it if {@code
+   * replacement} is null.
+   */
   public EnvironmentRequest(@Nullable LuaTable replacement) {
     super(LuaString.of("no function environment for this level"), 1, 0);
     this.replacement = replacement;

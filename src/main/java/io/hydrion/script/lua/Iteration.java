@@ -7,10 +7,16 @@ import org.jspecify.annotations.Nullable;
  * values from the table without calls.
  */
 public final class Iteration {
-  /** {@code next}; loops over {@code pairs} recognise it. */
+  /**
+   * Lua's {@code next} function. Loops over {@code pairs} recognise it, and read the table
+   * directly.
+   */
   public static final LuaFunction NEXT = LuaFunction.of(Iteration::next);
 
-  /** The iterator that {@code ipairs} returns; loops recognise it too. */
+  /**
+   * The iterator function that {@code ipairs} returns. Loops recognise it, and read the table
+   * directly.
+   */
   public static final LuaFunction IPAIRS_NEXT =
       new LuaFunction() {
         @Override
@@ -33,7 +39,7 @@ public final class Iteration {
   private int position;
   private @Nullable Object outcome;
 
-  /** Begins a loop with the values after {@code in}. */
+  /** Starts a generic {@code for} loop, given the values of the expressions after {@code in}. */
   public Iteration(LuaState state, Site site, @Nullable Object[] values) {
     this.state = state;
     this.site = site;
@@ -45,7 +51,7 @@ public final class Iteration {
     table = isKnown && subject instanceof LuaTable t ? t : null;
   }
 
-  /** Takes the next step; false at the end. */
+  /** Advances to the next loop iteration. Returns false at the end. */
   public boolean next() {
     if (table == null) {
       return call();

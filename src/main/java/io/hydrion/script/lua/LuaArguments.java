@@ -26,7 +26,7 @@ public final class LuaArguments {
     return get(args, index) == null;
   }
 
-  /** A string; numbers are converted. */
+  /** Returns an argument as a string, converting a number if necessary. */
   public static LuaString string(@Nullable Object[] args, int index) {
     LuaString s = Values.toString(get(args, index));
     if (s == null) {
@@ -35,7 +35,7 @@ public final class LuaArguments {
     return s;
   }
 
-  /** A number; numeric strings are converted. */
+  /** Returns an argument as a number, converting a numeric string if necessary. */
   public static double number(@Nullable Object[] args, int index) {
     Double d = Values.toNumber(get(args, index));
     if (d == null) {
@@ -54,7 +54,7 @@ public final class LuaArguments {
     return isNone(args, index) ? otherwise : integer(args, index);
   }
 
-  /** A number as C converts it to 64 bits on x86-64. */
+  /** Converts a double to a 64-bit integer as C does on x86-64. */
   public static long toInteger(double value) {
     return value >= -0x1p63 && value < 0x1p63 ? (long) value : Long.MIN_VALUE;
   }
@@ -73,7 +73,7 @@ public final class LuaArguments {
     throw typeError(args, index, "function");
   }
 
-  /** "string expected, got nil", as an error about an argument. */
+  /** Creates an argument type error such as "string expected, got nil". */
   public static LuaError typeError(@Nullable Object[] args, int index, String expected) {
     String got = index < args.length ? Values.type(args[index]) : "no value";
     return LuaError.argument(index + 1, expected + " expected, got " + got);

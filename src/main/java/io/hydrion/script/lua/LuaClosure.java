@@ -8,7 +8,7 @@ public final class LuaClosure extends LuaFunction {
   public final LuaState state;
   public final Cell[] upvalues;
 
-  /** The table of its global variables. */
+  /** The table that holds this closure's global variables. */
   public LuaTable environment;
 
   LuaClosure(Prototype prototype, LuaState state, Cell[] upvalues, LuaTable environment) {

@@ -10,10 +10,13 @@ import org.jspecify.annotations.Nullable;
 public sealed class LuaError extends RuntimeException permits EnvironmentRequest {
   private static final long serialVersionUID = 1;
 
-  /** The number of calls to unwind until the position is known; 0 if the value is complete. */
+  /**
+   * The number of calls to unwind before the source position is added to the error message; 0 if
+   * the message is final.
+   */
   private int level;
 
-  /** The argument that an error is about, from 1; 0 for others. */
+  /** The 1-based index of the argument in a "bad argument" error; 0 for other errors. */
   private int argument;
 
   private transient @Nullable Object value;
@@ -46,7 +49,7 @@ public sealed class LuaError extends RuntimeException permits EnvironmentRequest
     return of(LuaString.of("not enough memory"), 0);
   }
 
-  /** "bad argument #1 to 'f' (detail)"; arguments count from 1. */
+  /** Creates an error of the form "bad argument #1 to 'f' (detail)". Arguments count from 1. */
   public static LuaError argument(int index, String detail) {
     return new LuaError(LuaString.of(detail), 1, index);
   }

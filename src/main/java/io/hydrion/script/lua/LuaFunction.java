@@ -30,7 +30,7 @@ public abstract class LuaFunction {
     @Nullable Object call(LuaState state, @Nullable Object[] args);
   }
 
-  /** A function that has the general form only. */
+  /** Creates a Lua function that implements only the variable-arity call. */
   public static LuaFunction of(Body body) {
     return new LuaFunction() {
       @Override
@@ -65,7 +65,7 @@ public abstract class LuaFunction {
     return call(state, new Object[] {a, b, c});
   }
 
-  /** The first result of an outcome, nil where there is none. */
+  /** Returns the first value of a call's results, or nil if there is none. */
   public static @Nullable Object first(@Nullable Object outcome) {
     if (outcome instanceof Object[] results) {
       return results.length == 0 ? null : results[0];
@@ -73,7 +73,7 @@ public abstract class LuaFunction {
     return outcome;
   }
 
-  /** All results of an outcome. */
+  /** Returns all values of a call's results as an array. */
   public static @Nullable Object[] all(@Nullable Object outcome) {
     return outcome instanceof Object[] results ? results : new Object[] {outcome};
   }

@@ -8,7 +8,9 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** The memory of the running programs of several states, in bytes. Thread-safe. */
+/**
+ * Tracks the combined memory of the programs running in several Lua states, in bytes. Thread-safe.
+ */
 public class LuaMemory {
   private final LongSupplier limit;
   private final LongSupplier available;
@@ -24,14 +26,17 @@ public class LuaMemory {
     reservation = null;
   }
 
-  /** For programs that share a server's work-memory. */
+  /** Creates a tracker that charges Lua programs to the server's {@code work-memory} budget. */
   public LuaMemory(WorkMemory work) {
     limit = work::max;
     available = work::available;
     reservation = work.reservation(Part.LUA);
   }
 
-  /** What the running programs, except small ones, hold or are about to allocate. */
+  /**
+   * Returns the bytes that running Lua programs hold or are about to allocate, excluding programs
+   * that use little memory.
+   */
   public long claimed() {
     return claimed.get();
   }
@@ -40,7 +45,10 @@ public class LuaMemory {
     return limit.getAsLong();
   }
 
-  /** Negative when more has been claimed than other work leaves. */
+  /**
+   * Returns the bytes still available to Lua programs; negative if the shared budget is
+   * overcommitted.
+   */
   long available() {
     return available.getAsLong();
   }
@@ -52,12 +60,12 @@ public class LuaMemory {
     }
   }
 
-  /** Whether it may ask for a collection. */
+  /** Returns whether a garbage collection may be requested. */
   boolean canCollect() {
     return HeapTrimmer.isRunning();
   }
 
-  /** Finds out what is garbage, if that is possible. */
+  /** Runs a garbage collection, if possible. */
   void collect() {
     HeapTrimmer.collect();
   }

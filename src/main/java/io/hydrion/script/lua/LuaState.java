@@ -17,12 +17,16 @@ public final class LuaState {
   /*
    * Call depth is measured in JVM frames, based on how deeply a function's nodes nest. A frame
    * takes at most about 160 bytes, so a program uses at most 200 KB of the stack it started on;
-   * deeper calls continue in a strand with its own stack. Calls are counted too, in the bits above
-   * the frame count, because Lua 5.1 limits their number whether or not the functions are compiled.
+   * deeper calls continue on another thread with its own stack. Calls are counted too, in the bits
+   * above the frame count, because Lua 5.1 limits their number whether or not the functions are
+   * compiled.
    */
   private static final int DEPTH_MAX = 1200;
 
-  /** Enough for the calls that Lua allows, at the 25 frames of a simple interpreted function. */
+  /**
+   * The frame limit on a large stack: enough for Lua's maximum call depth, at 25 JVM frames per
+   * simple interpreted function.
+   */
   private static final int DEEP_MAX = 410_000;
 
   private static final long DEEP_STACK_BYTES = 96L << 20;
@@ -41,12 +45,17 @@ public final class LuaState {
   /** How many large stacks a program may use at once; each coroutine can need one. */
   private static final int DEEP_STRANDS_MAX = 20;
 
-  /** The strand that runs now, null on the thread that called {@link #run}. */
+  /**
+   * The coroutine thread that is running now, or null if it is the thread that called {@link #run}.
+   */
   @Nullable CoroutineThread strand;
 
   public @Nullable Coroutine running;
 
-  /** The number of frames in use on this stack, plus {@link #CALL} times the number of calls. */
+  /**
+   * Two packed counters: the JVM frames in use on this stack, plus {@link #CALL} times the Lua call
+   * depth.
+   */
   long depth;
 
   int depthLimit = DEPTH_MAX;
@@ -60,10 +69,10 @@ public final class LuaState {
   private @Nullable LuaFunction tailFunction;
   private @Nullable Object[] tailArguments = LuaFunction.NONE;
 
-  /** Strands that wait in a coroutine. */
+  /** The threads of coroutines that have started but not finished. */
   private final Set<CoroutineThread> suspended = new LinkedHashSet<>();
 
-  /** All strands with a large stack, free or not. */
+  /** All large-stack threads created for deep recursion, whether idle or in use. */
   private final List<CoroutineThread> deepStrands = new ArrayList<>();
 
   /** A state without any global variables, which shares a memory limit with others. */
@@ -121,7 +130,7 @@ public final class LuaState {
     return charged(LuaString.of(bytes), bytes.length + 32L);
   }
 
-  /** A string of a copy of the bytes from one index up to another. */
+  /** Creates a Lua string from a copy of the byte range [from, to). */
   public LuaString newString(byte[] bytes, int from, int to) {
     reserve(to - from);
     return newString(Arrays.copyOfRange(bytes, from, to));
@@ -143,7 +152,10 @@ public final class LuaState {
     return object;
   }
 
-  /** The estimated bytes that have outlived their programs. Any thread may call this. */
+  /**
+   * Returns the estimated bytes that this Lua state retained after its last program ended. Any
+   * thread may call this.
+   */
   public long retainedBytes() {
     return account.retained();
   }
@@ -153,7 +165,10 @@ public final class LuaState {
     return account.held();
   }
 
-  /** Called before a program that cannot reach anything that earlier ones have made. */
+  /**
+   * Resets the memory accounting. Called before a program that cannot reach any object created by
+   * earlier programs.
+   */
   public void forgetHeldBytes() {
     account.clear();
   }
@@ -223,7 +238,7 @@ public final class LuaState {
    * Runs a program or one of its functions from the host. Any coroutines that it leaves suspended
    * are terminated.
    *
-   * @return an outcome, see {@link LuaFunction}
+   * @return the results, encoded as in {@link LuaFunction}
    * @throws LuaError an error that the program did not catch
    */
   public @Nullable Object run(LuaFunction function, @Nullable Object... args) {
@@ -250,7 +265,7 @@ public final class LuaState {
   /**
    * Calls any value, including one with a {@code __call} metamethod, from a Java function.
    *
-   * @return an outcome, see {@link LuaFunction}
+   * @return the results, encoded as in {@link LuaFunction}
    */
   public @Nullable Object call(@Nullable Object function, @Nullable Object... args) {
     checkInterrupt();
@@ -298,7 +313,7 @@ public final class LuaState {
     }
     depth = outerDepth;
     nested = outerNested;
-    checkInterrupt(); // a program that is being killed does not get to see the error
+    checkInterrupt(); // check for a kill first, so that a killed program cannot handle the error
     try {
       return new Object[] {false, handler.apply(value)};
     } catch (LuaError e) {
@@ -348,7 +363,7 @@ public final class LuaState {
     return outcome;
   }
 
-  // ---- strands
+  // ---- coroutine threads
 
   private void abandonStrands() {
     suspended.forEach(CoroutineThread::abandon);
@@ -357,7 +372,7 @@ public final class LuaState {
     deepStrands.clear();
   }
 
-  /** Continues in a strand with a large stack. */
+  /** Runs a deeply nested call on a thread with a large stack. */
   public @Nullable Object callDeeper(Supplier<@Nullable Object> call) {
     if (depthLimit == DEEP_MAX) {
       throw new LuaError("stack overflow");
@@ -380,12 +395,12 @@ public final class LuaState {
     return deepStrands.getLast();
   }
 
-  /** Calls a function again, in a strand with a large stack. */
+  /** Retries a call that did not fit on the current stack, on a thread with a large stack. */
   public @Nullable Object callDeeper(LuaClosure closure, @Nullable Object[] args) {
     return callDeeper(() -> closure.prototype.code.call(closure, args));
   }
 
-  /** Creates a strand for a coroutine and charges it to the program. */
+  /** Creates the thread for a coroutine, and charges its memory to the program. */
   CoroutineThread newStrand(Coroutine coroutine, int bytes) {
     account.charge(coroutine, bytes);
     account.checkHeld((suspended.size() + 1L) * bytes);

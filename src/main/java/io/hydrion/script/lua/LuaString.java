@@ -17,7 +17,10 @@ public final class LuaString implements Comparable<LuaString> {
     }
   }
 
-  /** Messages are copied several times, and the copies are not charged to any program. */
+  /**
+   * The length at which {@link #toString} truncates, because messages are copied several times
+   * without being charged to any script's memory.
+   */
   private static final int TEXT_MAX = 32 * 1024;
 
   private static final int UNCHECKED_MAX = 1024;

@@ -36,7 +36,8 @@ public final class LuaTable {
   private static final int CHAIN_MAX = 64;
 
   /**
-   * Both include 16 bytes for each number that may be stored: numbers are not counted separately.
+   * The accounted sizes of an array slot and a hash node. They include 16 bytes for each boxed
+   * number that they may hold, because numbers are not charged separately.
    */
   private static final int SLOT_BYTES = 4 + 16;
 
@@ -47,14 +48,17 @@ public final class LuaTable {
   private @Nullable Object[] nodes = EMPTY;
   private int[] links = NO_LINKS;
 
-  /** Every node from here on has a key. */
+  /** All hash nodes at or above this index are occupied. */
   private int free;
 
   private @Nullable LuaTable metatable;
   private boolean isReadOnly;
   private boolean isSeeded;
 
-  /** Bits of the {@link Metamethod}s that this table is known not to have, as a metatable. */
+  /**
+   * A bit set that caches which {@link Metamethod}s are absent when this table is used as a
+   * metatable.
+   */
   private int absent;
 
   /** A table with space for elements 1 to {@code elements}, and for other fields. */
@@ -104,7 +108,7 @@ public final class LuaTable {
 
   public @Nullable Object get(int index) {
     @Nullable Object[] a = array;
-    int at = index - 1; // MAX_VALUE for the least index
+    int at = index - 1; // Integer.MIN_VALUE wraps to MAX_VALUE, which fails the bounds check
     return at >= 0 && at < a.length ? a[at] : getHashed(index);
   }
 
@@ -142,7 +146,10 @@ public final class LuaTable {
     return -1;
   }
 
-  /** A border: {@code t[n]} is not nil and {@code t[n+1]} is, or 0. This is {@code #}. */
+  /**
+   * Implements Lua's {@code #} operator: returns an n for which {@code t[n]} is not nil and {@code
+   * t[n+1]} is nil, or 0.
+   */
   public int length() {
     int high = array.length;
     if (high > 0 && array[high - 1] == null) {
@@ -250,7 +257,7 @@ public final class LuaTable {
     if (node >= 0) {
       nodes[node + 1] = value;
     } else {
-      insert(key, value); // even nil takes a node, as in Lua 5.1
+      insert(key, value); // as in Lua 5.1, even assigning nil to a new key occupies a hash node
     }
   }
 
@@ -333,7 +340,7 @@ public final class LuaTable {
     return Integer.remainderUnsigned((int) bits + (int) (bits >>> 32), links.length - 1 | 1);
   }
 
-  // ---- sizes
+  // ---- resizing
 
   private void rehash(Object added) {
     int[] counts = new int[ARRAY_BITS_MAX + 1];
@@ -368,7 +375,10 @@ public final class LuaTable {
     resize(size, total - inArray);
   }
 
-  /** Counts a key by its magnitude if the array part could hold it. */
+  /**
+   * Adds a key to the power-of-two histogram if it is an integer that the table's array part could
+   * hold. Returns 1 if so, otherwise 0.
+   */
   private static int countIndex(@Nullable Object key, int[] counts) {
     if (key instanceof Double d && d >= 1 && d <= ARRAY_MAX && d.intValue() == d) {
       counts[ceilLog2(d.intValue())]++;
@@ -432,7 +442,7 @@ public final class LuaTable {
     return 0;
   }
 
-  /** Up to this position the key is the position itself. */
+  /** Returns the size of the table's array part, in which iteration positions equal the keys. */
   public int arraySize() {
     return array.length;
   }
@@ -492,7 +502,10 @@ public final class LuaTable {
     this.isReadOnly = isReadOnly;
   }
 
-  /** Whether assignments simply set the field, with no further checks. */
+  /**
+   * Returns whether the table is writable and has no metatable, so that assignments need no further
+   * checks.
+   */
   boolean isPlain() {
     return metatable == null && !isReadOnly;
   }

@@ -11,44 +11,60 @@ import java.util.List;
  */
 final class MemoryAccount {
   /*
-   * The estimate includes garbage, so only samples that have survived a collection count. When the
-   * estimate exceeds the limit by an eighth, a server with a JVM of its own waits for a concurrent
-   * cycle. An embedded one relies on the collections that happen anyway. These may not find old
-   * garbage for long, so a program that catches the error is believed once to have freed all.
+   * The estimate includes garbage, so only samples that have survived a garbage collection count.
+   * When the estimate exceeds the limit by an eighth, a standalone server waits for a concurrent GC
+   * cycle. An embedded server relies on the collections that happen anyway. Those may not find old
+   * garbage for a long time, so a program that catches the out-of-memory error is assumed, once, to
+   * have freed everything.
    */
   private static final int STEP = 1 << 16;
 
-  /** A program that holds less has the share of small commands. */
+  /**
+   * A Lua program that holds fewer bytes than this reserves no shared memory, like other small
+   * commands.
+   */
   private static final int SMALL = 4 * STEP;
 
-  /** So much all programs may hold together even when other work has taken the rest. */
+  /**
+   * The total memory that all Lua programs are guaranteed, even when other work has used up the
+   * rest.
+   */
   private static final int WITHIN_MARGIN = 32 * STEP;
 
-  /** A program that catches the error and frees nothing causes at most this many collections. */
+  /**
+   * The maximum number of garbage collections triggered by a program that keeps catching the
+   * out-of-memory error without freeing anything.
+   */
   private static final int FUTILE_COLLECTIONS_MAX = 3;
 
   private final LuaMemory shared;
   private final List<Sample> samples = new ArrayList<>();
 
-  /** Bytes until the next sample. */
+  /** The number of bytes that may be allocated before the next allocation is sampled. */
   private long credit = STEP;
 
-  /** The bytes of all samples, and of those that have survived a collection. */
+  /**
+   * The bytes represented by all allocation samples, and by those that have survived a garbage
+   * collection.
+   */
   private long sampled;
 
   private long survived;
   private int futileCollections;
 
-  /** How much of what has survived is believed to be garbage. */
+  /**
+   * The sampled bytes that survived a garbage collection, but are nevertheless assumed to be
+   * garbage.
+   */
   private long forgiven;
 
-  /** Cleared by the next collection. */
+  /** Detects garbage collections: the next one clears this weak reference. */
   private WeakReference<Object> sentinel = new WeakReference<>(null);
 
-  /** This account's part of {@link LuaMemory#claimed}. */
+  /** The bytes that this Lua state has reserved in the shared total, {@link LuaMemory#claimed}. */
   private long claimed;
 
-  /** What had survived when the last program ended. */
+  /** The estimated live bytes when the last program ended. */
   private volatile long retained;
 
   private static final class Sample extends WeakReference<Object> {
@@ -73,10 +89,10 @@ final class MemoryAccount {
     retained = 0;
   }
 
-  /** A program has ended. */
+  /** Releases the memory reservation when a Lua program ends. */
   void endRun() {
     if (sampled >= SMALL && !shared.canCollect() && sampled > shared.limit() / 4) {
-      clear(); // its garbage must not make the next one fail
+      clear(); // this program's garbage must not make the next program run out of memory
     }
     futileCollections = 0;
     forgiven = 0;
@@ -133,14 +149,17 @@ final class MemoryAccount {
     throw LuaError.outOfMemory();
   }
 
-  /** Whether it fits beside what all programs hold. */
+  /**
+   * Returns whether an allocation fits both this program's limit and the memory shared by all
+   * programs.
+   */
   private boolean fits(long bytes) {
     if (sentinel.refersTo(null)) {
       review();
     }
     claim(survived + bytes);
-    // A large object bypasses the young generation, so no collection has to count it before the
-    // next.
+    // Only small allocations may use the guaranteed margin. Large objects bypass the young
+    // generation, so several could be allocated before a garbage collection counts them.
     boolean isWithinMargin = bytes < SMALL && shared.claimed() <= WITHIN_MARGIN;
     return survived - forgiven + bytes <= shared.limit()
         && (isWithinMargin || (shared.available() + forgiven >= 0 && Heap.fits(shared.claimed())));
@@ -154,13 +173,16 @@ final class MemoryAccount {
   }
 
   private void review() {
-    samples.removeIf(sample -> sample.refersTo(null)); // get() would keep the object alive
+    // Use refersTo, because get() would keep the object alive.
+    samples.removeIf(sample -> sample.refersTo(null));
     sampled = samples.stream().mapToLong(sample -> sample.bytes).sum();
     survived = sampled;
     sentinel = new WeakReference<>(new Object());
   }
 
-  /** Refuses bytes that are certainly held all at once, if they exceed the limit. */
+  /**
+   * Throws "not enough memory" if an amount that is known to be live exceeds the per-program limit.
+   */
   void checkHeld(long bytes) {
     if (bytes > shared.limit()) {
       throw LuaError.outOfMemory();
@@ -171,7 +193,7 @@ final class MemoryAccount {
     return retained;
   }
 
-  /** The estimate, in bytes. */
+  /** Returns the estimated number of bytes that the program holds. */
   long held() {
     return sampled + STEP - credit;
   }

@@ -1,8 +1,7 @@
 package io.hydrion.script.lua;
 
-/** The events for which a metatable can have a field. */
-public // bits in memory; a string keeps its hash
-enum Metamethod {
+/** Lua's metamethods, such as {@code __index}. */
+public enum Metamethod {
   INDEX("__index"),
   NEWINDEX("__newindex"),
   CALL("__call"),

@@ -21,7 +21,10 @@ public final class Numbers {
   public static final byte[] NAN = Bytes.of("nan");
   public static final byte[] INFINITY = Bytes.of("inf");
 
-  /** Prints as {@code -nan}; {@code -Double.NaN} is folded into the other one. */
+  /**
+   * A NaN with the sign bit set, which prints as {@code -nan}. The compiler would fold {@code
+   * -Double.NaN} to the positive NaN.
+   */
   private static final double NEGATIVE_NAN = Double.longBitsToDouble(0xfff8L << 48);
 
   private Numbers() {}
@@ -38,7 +41,7 @@ public final class Numbers {
     return LuaString.copyOf(text, 0, put(text, 0, value));
   }
 
-  /** Writes what {@link #format} returns; see {@link #put(byte[], int, double, int)}. */
+  /** Writes a number as Lua's {@code tostring} does, and returns the offset after it. */
   public static int put(byte[] a, int at, double value) {
     return put(a, at, value, PRECISION);
   }
@@ -99,7 +102,7 @@ public final class Numbers {
     return startsWith(a, at, to, "nan") ? payloadEnd(a, at + 3, to) : from;
   }
 
-  /** The value of a range that {@link #end} has found; too large a number is an infinity. */
+  /** Parses a number whose end was found by {@link #end}. An overflow yields an infinity. */
   public static double value(byte[] a, int from, int end) {
     int start = skipBlanks(a, from, end);
     int last = Bytes.lower(a[end - 1]);

@@ -8,13 +8,13 @@ public final class Operations {
 
   private Operations() {}
 
-  /** {@code object[key]}. */
+  /** Evaluates Lua's {@code object[key]}, including metamethods. */
   public static @Nullable Object index(
       LuaState state, @Nullable Object object, @Nullable Object key) {
     return NOWHERE.index(state, object, key);
   }
 
-  /** {@code a < b}. */
+  /** Evaluates Lua's {@code a < b}, including metamethods. */
   public static boolean lessThan(LuaState state, @Nullable Object a, @Nullable Object b) {
     return NOWHERE.lessThan(state, a, b);
   }

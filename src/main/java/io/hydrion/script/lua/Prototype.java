@@ -6,7 +6,10 @@ public final class Prototype {
 
   public final Syntax.Function function;
 
-  /** Threads may see an older value for a while: every value works. */
+  /**
+   * The function's interpreted or compiled code. Not volatile: a thread may see an older version,
+   * but all versions behave the same.
+   */
   public Code code;
 
   /** The number of calls and loop iterations so far. */
@@ -21,7 +24,8 @@ public final class Prototype {
   public void countInvocations(int count) {
     int before = countInvocations;
     if (before >= HOT) {
-      return; // threads that share it would write to one cache line
+      // Stop counting once the function is hot, to avoid cache line contention between threads.
+      return;
     }
     countInvocations = before + count;
     if (before + count >= HOT) {

@@ -80,7 +80,7 @@ public class Site {
     }
   }
 
-  /** The next results of a loop's iterator. */
+  /** Calls the iterator function of a generic {@code for} loop, and returns its results. */
   @Nullable Object iterate(
       LuaState state, @Nullable Object function, @Nullable Object subject, @Nullable Object key) {
     if (!(function instanceof LuaFunction) && state.metamethod(function, Metamethod.CALL) == null) {
@@ -89,7 +89,7 @@ public class Site {
     return callBack(state, operands[0], function, subject, key);
   }
 
-  /** A bound of a loop as a number. */
+  /** Converts the start, limit or step of a numeric {@code for} loop to a number. */
   public double loopNumber(@Nullable Object value, String what) {
     Double number = Values.toNumber(value);
     if (number == null) {
@@ -100,7 +100,7 @@ public class Site {
 
   // ---- fields
 
-  /** {@code object[key]}. */
+  /** Evaluates Lua's {@code object[key]}. */
   public final @Nullable Object get(LuaState state, @Nullable Object object, @Nullable Object key) {
     if (object instanceof LuaTable t) {
       Object value = t.get(key);
@@ -111,7 +111,7 @@ public class Site {
     return index(state, object, key);
   }
 
-  /** {@code object.key}. */
+  /** Evaluates Lua's {@code object.key}. */
   public final @Nullable Object get(LuaState state, @Nullable Object object, LuaString key) {
     if (object instanceof LuaTable t) {
       Object value = t.get(key);
@@ -133,7 +133,7 @@ public class Site {
     return index(state, object, key);
   }
 
-  /** {@code object[key] = value}. */
+  /** Performs Lua's {@code object[key] = value}. */
   public final void set(
       LuaState state, @Nullable Object object, @Nullable Object key, @Nullable Object value) {
     if (object instanceof LuaTable t && t.isPlain()) {

@@ -15,7 +15,10 @@ import org.jspecify.annotations.Nullable;
  * do, record their depth in {@code spine}.
  */
 public final class Syntax {
-  /** Chains that nest deeper to the left are not traversed recursively. */
+  /**
+   * The maximum depth at which left-nested expressions, such as {@code a + b + c}, are still
+   * traversed recursively.
+   */
   public static final int SPINE_MAX = 50;
 
   private Syntax() {}
@@ -24,13 +27,13 @@ public final class Syntax {
   public static final class Variable {
     public final LuaString name;
 
-    /** Its index among the variables in scope at its declaration. */
+    /** The variable's index among the locals in scope at its declaration. */
     public final int slot;
 
-    /** Whether an inner function uses it. */
+    /** Whether a closure captures this variable. */
     public boolean captured;
 
-    /** Whether anything is assigned to it after its declaration. */
+    /** Whether the variable is reassigned after its declaration. */
     public boolean assigned;
 
     public Variable(LuaString name, int slot) {
@@ -54,10 +57,10 @@ public final class Syntax {
     public final List<Upvalue> upvalues;
     public final Block body;
 
-    /** How many slots its local variables take. */
+    /** The number of frame slots for the function's local variables. */
     public final int slots;
 
-    /** Whether {@code ...} appears in its body. */
+    /** Whether the function's body uses the vararg expression {@code ...}. */
     public final boolean usesDots;
 
     /** The variable {@code arg} of a vararg function; it holds a table unless {@link #usesDots}. */
@@ -124,18 +127,18 @@ public final class Syntax {
   public record Binary(Operator operator, Expression left, Expression right, int line, int spine)
       implements Expression {}
 
-  /** {@code and}, {@code or}. */
+  /** An {@code and} or {@code or} expression. */
   public record Logical(boolean isAnd, Expression left, Expression right, int spine)
       implements Expression {}
 
   public record Unary(Operator operator, Expression operand, int line) implements Expression {}
 
-  /** An expression in parentheses that would otherwise have several values. */
+  /** A call or vararg expression in parentheses, which truncate its results to one value. */
   public record Single(Expression expression) implements Expression {}
 
   /** A table constructor. Each item has a key, or null if it is positional. */
   public record Constructor(List<Item> items, int line) implements Expression {
-    /** How many items have a key. */
+    /** Returns the number of table constructor items with an explicit key. */
     public int fields() {
       return (int) items.stream().filter(item -> item.key() != null).count();
     }
@@ -181,8 +184,8 @@ public final class Syntax {
   // ---- order of evaluation
 
   /**
-   * Whether an operand is a local variable to which a later operand may assign, by a call. Lua 5.1
-   * reads local variables only when all operands are known.
+   * Returns whether an operand is a local variable that a call in a later operand could modify.
+   * This matters because Lua 5.1 reads local variables only after evaluating all other operands.
    */
   public static boolean readsLate(Expression... operands) {
     boolean isRead = false;
@@ -200,7 +203,10 @@ public final class Syntax {
     return e instanceof Local l && l.variable().captured;
   }
 
-  /** Long chains are assumed to contain a call. */
+  /**
+   * Returns whether an expression may contain a function call. Very deeply nested expressions are
+   * assumed to.
+   */
   private static boolean mayCall(Expression e) {
     return switch (e) {
       case Constant c -> false;
@@ -242,10 +248,11 @@ public final class Syntax {
   public record Assignment(List<Expression> targets, List<Expression> values, int line)
       implements Statement {
     /**
-     * Tells, given the index of a target and its table or key, whether that is read only when the
-     * target is assigned. Lua 5.1 leaves a local variable in its register, where a call among the
-     * values may still change it, unless a later target is that variable. Call this once for a
-     * statement: it looks at all targets.
+     * Returns a predicate that takes an assignment target's index and its table or key expression,
+     * and tells whether that expression is read only at the time of the store. Lua 5.1 leaves a
+     * local variable in its register, where a call on the right-hand side may still change it,
+     * unless a later target is that variable. Call this once per statement, because it scans all
+     * targets.
      */
     public BiPredicate<Integer, Expression> lateReads() {
       Map<Expression, Integer> lastAssigned = new HashMap<>();
@@ -278,7 +285,7 @@ public final class Syntax {
       int line)
       implements Statement {}
 
-  /** The three hidden variables of the loop take the slots from {@code state} on. */
+  /** A generic {@code for ... in} loop. */
   public record GenericFor(List<Variable> variables, List<Expression> values, Block body, int line)
       implements Statement {}
 

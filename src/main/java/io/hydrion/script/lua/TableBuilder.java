@@ -16,7 +16,10 @@ public final class TableBuilder {
   private int waiting;
   private int stored;
 
-  /** The sizes are those of {@link #roundUp}. */
+  /**
+   * Creates a builder for a presized table. The sizes must already be rounded with {@link
+   * #roundUp}.
+   */
   public TableBuilder(LuaState state, Site site, int elements, int fields) {
     this.state = state;
     this.site = site;
@@ -48,7 +51,7 @@ public final class TableBuilder {
     batch[waiting++] = value;
   }
 
-  /** Ends the table with all values of an outcome. */
+  /** Appends all results of the constructor's last expression, and returns the finished table. */
   public LuaTable finish(@Nullable Object outcome) {
     if (!(outcome instanceof Object[] results)) {
       element(outcome);

@@ -55,7 +55,7 @@ public final class Values {
     return value instanceof Double d ? Numbers.format(d) : null;
   }
 
-  /** Prepends a value to an outcome. */
+  /** Prepends a value to the results of a Lua call. */
   public static @Nullable Object[] prepend(@Nullable Object first, @Nullable Object outcome) {
     if (!(outcome instanceof Object[] results)) {
       return new Object[] {first, outcome};
@@ -66,12 +66,12 @@ public final class Values {
     return all;
   }
 
-  /** Appends the values of an outcome to an array of values. */
+  /** Appends the results of a Lua call to an array of values. */
   public static @Nullable Object[] append(@Nullable Object[] values, @Nullable Object outcome) {
     return join(values, values.length, LuaFunction.all(outcome));
   }
 
-  /** The first {@code count} values, followed by the rest. */
+  /** Concatenates the first {@code count} elements of {@code values} and all of {@code rest}. */
   public static @Nullable Object[] join(
       @Nullable Object[] values, int count, @Nullable Object[] rest) {
     @Nullable Object[] all = new Object[count + rest.length];

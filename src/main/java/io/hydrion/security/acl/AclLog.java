@@ -16,10 +16,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Records denied requests for ACL LOG and the INFO counters. Thread-safe. */
 public final class AclLog {
-  /** Similar refusals within this time share an entry. */
+  /** Similar denials within this time share one ACL LOG entry. */
   private static final long SIMILAR_MILLIS = 60_000;
 
-  /** How many of the newest entries are searched for a similar one. */
+  /** The number of recent ACL LOG entries that are searched for one to merge a new denial into. */
   private static final int SEARCHED_MAX = 10;
 
   /** Longer names of keys, channels and users, and descriptions of clients, are cut. */
@@ -38,11 +38,11 @@ public final class AclLog {
   }
 
   /**
-   * A refusal, or several similar ones.
+   * An ACL LOG entry for one denial or several similar ones.
    *
    * @param object the command, key or channel, with one character per byte
    * @param client the last client, as CLIENT LIST shows it
-   * @param id counts all entries since the start
+   * @param id the entry's sequence number since startup
    */
   public record Entry(
       long count,
@@ -73,9 +73,9 @@ public final class AclLog {
   }
 
   /**
-   * Adds a refusal.
+   * Records a denial in the ACL log.
    *
-   * @param client describes the client, if that is needed
+   * @param client supplies the client's description, and is called only if needed
    */
   public synchronized void add(
       Denial.Reason reason,
@@ -127,7 +127,7 @@ public final class AclLog {
     entries.clear();
   }
 
-  /** How often something was refused for a reason. */
+  /** Returns the number of ACL denials with the given reason. */
   public synchronized long count(Denial.Reason reason) {
     return counts[reason.ordinal()];
   }

@@ -15,7 +15,7 @@ import java.util.function.Predicate;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
-/** How a user logs in, and what it may do. Never modified once the user has it. */
+/** A user's credentials and ACL permissions. Never modified after being assigned to the user. */
 public final class AclRules {
   private static final String NO_HASH =
       "The password hash must be exactly 64 characters and contain only lowercase hexadecimal"
@@ -55,7 +55,7 @@ public final class AclRules {
         table, startsWithAllChannels.getAsBoolean(), AllowedDatabases.all(numberOfStore));
   }
 
-  /** The same permissions, to be changed for a user. */
+  /** Returns a modifiable copy of these ACL rules. */
   AclRules copy() {
     AclRules copy = new AclRules(table, startsWithAllChannels, numberOfStore);
     copy.isEnabled = isEnabled;
@@ -72,7 +72,8 @@ public final class AclRules {
   /**
    * Joins selectors that are spread over several arguments.
    *
-   * @throws RuleException when a parenthesis is not closed; the message is complete
+   * @throws RuleException when a parenthesis is not closed; its message can be sent to the client
+   *     as is
    */
   static List<String> joinSelectors(List<String> rules) throws RuleException {
     List<String> joined = new ArrayList<>();
@@ -192,7 +193,8 @@ public final class AclRules {
     }
     byte[] given = Bytes.of(hash(password));
     boolean isRight = false;
-    for (String wanted : passwords) { // check all of them, so that timing reveals nothing
+    // Compare against every password, so that timing reveals nothing.
+    for (String wanted : passwords) {
       isRight |= MessageDigest.isEqual(given, Bytes.of(wanted));
     }
     return isRight;
@@ -226,7 +228,10 @@ public final class AclRules {
     return denial;
   }
 
-  /** The keys that a call may read, or also write, besides those among its arguments. */
+  /**
+   * Returns the permission for keys that a command accesses without naming them in its arguments:
+   * for reading, and also for writing if {@code writes} is set.
+   */
   KeyPermission keys(CommandSpec command, Arguments arguments, int database, boolean writes) {
     return new KeyPermission(
         all().stream().filter(each -> each.check(command, arguments, database) == null).toList(),
@@ -242,7 +247,7 @@ public final class AclRules {
     return allows.test(root) || selectors.stream().anyMatch(allows);
   }
 
-  /** Whether the databases of any selector pass a test. */
+  /** Returns whether any ACL selector's allowed databases satisfy the predicate. */
   boolean anyDatabases(Predicate<AllowedDatabases> test) {
     return test.test(root.databases())
         || selectors.stream().anyMatch(selector -> test.test(selector.databases()));
@@ -284,7 +289,7 @@ public final class AclRules {
     return channels;
   }
 
-  // ---- descriptions
+  // ---- formatting as ACL rules
 
   /** What a selector allows, as rules. */
   public record Description(String commands, String keys, String channels, String databases) {
@@ -297,7 +302,7 @@ public final class AclRules {
     }
   }
 
-  /** The permissions outside parentheses. */
+  /** Describes the root selector: the ACL rules outside parentheses. */
   public Description describeRoot() {
     return Description.of(root);
   }
@@ -325,7 +330,7 @@ public final class AclRules {
     return String.join("\n", rules);
   }
 
-  /** As {@link #definition}, without the rules for logging in. */
+  /** Returns the user's ACL rules, one per line, without passwords and login flags. */
   public String permissions() {
     StringBuilder rules = new StringBuilder(root.toString().replace(' ', '\n'));
     selectors.forEach(selector -> rules.append("\n(").append(selector).append(')'));

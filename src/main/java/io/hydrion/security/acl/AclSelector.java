@@ -30,7 +30,7 @@ final class AclSelector {
   /** The allowed commands by ID. */
   private final BitSet commands = new BitSet();
 
-  /** Whether everything is allowed except what later rules have taken away. */
+  /** Whether the command rules start from {@code +@all} rather than {@code -@all}. */
   private boolean startsWithAll;
 
   private boolean hasAllCommands;
@@ -128,7 +128,7 @@ final class AclSelector {
     firstArguments.clear();
   }
 
-  /** A rule such as {@code %R~pattern}. */
+  /** Applies a key pattern rule with access flags, such as {@code %R~pattern}. */
   private void addKeysWithAccess(String rule) throws RuleException {
     requireNotAllKeys();
     int access = 0;
@@ -188,7 +188,10 @@ final class AclSelector {
     }
   }
 
-  /** Whether a name or a pattern could not be written in a file as it is. */
+  /**
+   * Returns whether a name or pattern contains whitespace or a zero byte, which an ACL file cannot
+   * represent.
+   */
   static boolean hasSpaces(String text) {
     return text.chars().anyMatch(c -> c == 0 || c == ' ' || (c >= '\t' && c <= '\r'));
   }
@@ -296,7 +299,10 @@ final class AclSelector {
                     Bytes.string(arguments.bytes(1), arguments.offset(1), arguments.length(1)))));
   }
 
-  /** Whether it has all keys, or a pattern that gives some access and passes a test. */
+  /**
+   * Returns whether this selector allows all keys, or has a key pattern that grants the given
+   * access and satisfies the predicate.
+   */
   boolean allowsKeys(int access, Predicate<KeyPattern> test) {
     return hasAllKeys || keys.stream().anyMatch(each -> each.allows(access) && test.test(each));
   }
@@ -342,20 +348,23 @@ final class AclSelector {
         : allowed.stream().anyMatch(pattern -> Glob.matches(Bytes.of(pattern), Bytes.of(name)));
   }
 
-  // ---- descriptions
+  // ---- formatting as ACL rules
 
-  /** The rules about commands. */
+  /** Returns this selector's command permissions as ACL rules. */
   String describeCommands() {
     String start = startsWithAll ? "+@all" : "-@all";
     return commandRules.isEmpty() ? start : start + " " + String.join(" ", commandRules);
   }
 
-  /** The rules about keys. */
+  /** Returns this selector's key patterns as ACL rules. */
   String describeKeys() {
     return hasAllKeys ? "~*" : String.join(" ", keys.stream().map(KeyPattern::toString).toList());
   }
 
-  /** The rules about channels, without the one that takes all of them away first. */
+  /**
+   * Returns this selector's channel patterns as ACL rules, without the leading {@code
+   * resetchannels}.
+   */
   String describeChannels() {
     return hasAllChannels
         ? "&*"

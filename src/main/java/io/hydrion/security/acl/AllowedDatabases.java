@@ -20,26 +20,32 @@ import org.jspecify.annotations.Nullable;
 /**
  * The databases that a selector may use, by their numbers or as named stores. Immutable.
  *
- * @param numberOfStore the database that has a name now; -1: none
+ * @param numberOfStore maps a store name to its current database number, or to -1 if there is no
+ *     such store
  */
 record AllowedDatabases(
     ToIntFunction<String> numberOfStore, boolean areAll, Set<Integer> numbers, Set<String> names) {
   /** How the channels of keyspace notifications begin. */
   private static final Pattern NOTIFICATION = Pattern.compile("__(?:sub)?key[a-z]+@(\\d{1,9})__:");
 
-  /** Longer than any name of a store, and any such beginning. */
+  /**
+   * The number of bytes of an argument that are examined: more than any store name or keyspace
+   * notification prefix has.
+   */
   private static final int TEXT_MAX = StoreDefinition.NAME_MAX + 1;
 
   static AllowedDatabases all(ToIntFunction<String> numberOfStore) {
     return new AllowedDatabases(numberOfStore, true, Set.of(), Set.of());
   }
 
-  /** All databases, or none. */
+  /** Returns a permission for all databases if {@code all} is true, otherwise for none. */
   AllowedDatabases reset(boolean all) {
     return new AllowedDatabases(numberOfStore, all, Set.of(), Set.of());
   }
 
-  /** Only those of a list with commas. */
+  /**
+   * Returns a permission for only the database numbers and store names in a comma-separated list.
+   */
   AllowedDatabases only(String list) throws RuleException {
     Set<Integer> byNumber = new TreeSet<>();
     Set<String> byName = new TreeSet<>();
@@ -69,7 +75,9 @@ record AllowedDatabases(
     return false;
   }
 
-  /** False for a channel with the keyspace notifications of another database. */
+  /**
+   * Returns false if the channel carries keyspace notifications of a database that is not allowed.
+   */
   boolean hasChannel(byte[] a, int offset, int length) {
     if (areAll || length == 0 || a[offset] != '_') {
       return true;
@@ -97,7 +105,8 @@ record AllowedDatabases(
       case "publish" -> checkChannels(arguments, 2);
       case "subscribe" -> checkChannels(arguments, arguments.argc());
       case "flushall", "store.create", "debug", "monitor", "sync", "psync" -> Denial.DATABASE;
-      // A function runs with the permissions of whoever calls it, in any database.
+      // Changing functions requires access to all databases, because a function runs with its
+      // caller's permissions in any database.
       case "function|load", "function|restore", "function|delete", "function|flush" ->
           Denial.DATABASE;
       case "cluster|countkeysinslot", "cluster|getkeysinslot" -> unless(has(selected));
@@ -114,10 +123,13 @@ record AllowedDatabases(
         || command.keySpecs().stream().anyMatch(KeySpec::isKey);
   }
 
-  /** A store that does not exist is denied like one that does, so that names cannot be guessed. */
+  /**
+   * Checks an argument that names a database. A nonexistent store is denied like a forbidden one,
+   * so that store names cannot be probed.
+   */
   private @Nullable Denial checkArgument(Arguments arguments, int i) {
     if (i >= arguments.argc()) {
-      return null; // the call is refused for its arity
+      return null; // the argument is missing, so the command will fail its arity check
     }
     boolean isAllowed;
     if (arguments.isLong(i)) {

@@ -9,7 +9,7 @@ import io.hydrion.util.Bytes;
  *     itself
  */
 public record Denial(Reason reason, int argument) {
-  /** What a user lacks. When several apply, the last one in this order is reported. */
+  /** The reason for an ACL denial. When several apply, the one declared last is reported. */
   public enum Reason {
     COMMAND,
     DATABASE,
@@ -25,7 +25,10 @@ public record Denial(Reason reason, int argument) {
 
   static final Denial COMMAND = new Denial(Reason.COMMAND, 0);
 
-  /** For the selected database, or for all of them. */
+  /**
+   * The denial for a user who lacks access to the selected database, or to all databases when a
+   * command needs them all.
+   */
   public static final Denial DATABASE = new Denial(Reason.DATABASE, 0);
 
   /** Whether this denial takes precedence over another one. */
@@ -35,7 +38,7 @@ public record Denial(Reason reason, int argument) {
   }
 
   /**
-   * The error without its code.
+   * Returns the error message without its code prefix.
    *
    * @param object the refused key, channel or database; empty: it is not shown
    */

@@ -43,8 +43,8 @@ final class KeyPattern {
   }
 
   /**
-   * Whether it matches every key that begins with a prefix. It does if it matches the prefix, and
-   * its last character is an asterisk that is neither escaped nor within brackets.
+   * Returns whether this pattern matches every key with the given prefix. That holds if it matches
+   * the prefix and ends in an asterisk that is neither escaped nor within brackets.
    */
   boolean matchesAllAfter(String prefix) {
     return text.endsWith("*")
@@ -54,7 +54,7 @@ final class KeyPattern {
         && (text.equals("*") || Glob.matches(bytes, Bytes.of(prefix)));
   }
 
-  /** The same keys with more permissions. */
+  /** Returns the same key pattern with additional access bits. */
   KeyPattern with(int more) {
     return new KeyPattern(text, access | more);
   }

@@ -4,15 +4,17 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keys on which a user may run one command, in one database. Every command that finds keys by
- * itself asks this. One selector has to allow the command, the database and the key together.
- * Immutable.
+ * The keys on which a user may run one command, in one database. Commands check this for keys that
+ * are not among their arguments. One selector has to allow the command, the database and the key
+ * together. Immutable.
  */
 public final class KeyPermission {
-  /** That of a user who may do everything. */
+  /** The key permission of an unrestricted user. */
   public static final KeyPermission ALL = new KeyPermission(null, 0);
 
-  /** Those that allow the command and the database; null if nothing is restricted. */
+  /**
+   * The ACL selectors that allow the command and the database; null if the user is unrestricted.
+   */
   private final @Nullable List<AclSelector> selectors;
 
   private final int access;
@@ -22,7 +24,7 @@ public final class KeyPermission {
     this.access = access;
   }
 
-  /** Whether it includes the key in a range of an array. */
+  /** Returns whether the user may access the key in the given array range. */
   public boolean allows(byte[] key, int offset, int length) {
     return selectors == null
         || selectors.stream()
@@ -30,7 +32,9 @@ public final class KeyPermission {
                 selector -> selector.allowsKeys(access, keys -> keys.matches(key, offset, length)));
   }
 
-  /** Whether it includes all keys that begin with a prefix, which has one character per byte. */
+  /**
+   * Returns whether the user may access all keys with a prefix, given with one character per byte.
+   */
   public boolean allowsPrefix(String prefix) {
     return selectors == null
         || selectors.stream()
@@ -38,7 +42,7 @@ public final class KeyPermission {
                 selector -> selector.allowsKeys(access, keys -> keys.matchesAllAfter(prefix)));
   }
 
-  /** Whether it includes every key. */
+  /** Returns whether the user may access every key. */
   public boolean allowsAll() {
     return allowsPrefix("");
   }

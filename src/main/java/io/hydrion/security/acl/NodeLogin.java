@@ -50,7 +50,10 @@ public final class NodeLogin {
         .formatHex(Hmac.sha256(key).doFinal((role + ' ' + exchange).getBytes(UTF_8)));
   }
 
-  /** Whether nodes log in this way; otherwise they need what clients need. */
+  /**
+   * Returns whether cluster nodes authenticate with {@code cluster-secret}. Otherwise they log in
+   * like ordinary clients.
+   */
   public static boolean isOn(Settings settings) {
     return settings.get(CLUSTER_ENABLED) && !settings.get(CLUSTER_SECRET).isEmpty();
   }
@@ -66,7 +69,10 @@ public final class NodeLogin {
     return sign(secrets.getFirst(), "connect");
   }
 
-  /** The accepting node's answer to a proof; null if that is wrong. */
+  /**
+   * Verifies the connecting node's proof of the cluster secret. Returns the confirmation to send
+   * back, or null if the proof is wrong.
+   */
   public @Nullable String confirm(byte[] proof) {
     return secrets.stream()
         .filter(secret -> MessageDigest.isEqual(proof, sign(secret, "connect").getBytes(UTF_8)))

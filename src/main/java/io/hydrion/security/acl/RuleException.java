@@ -19,7 +19,7 @@ public final class RuleException extends Exception {
     return of("Syntax error");
   }
 
-  /** For a command or a category that does not exist. */
+  /** Creates the exception for an ACL rule that names an unknown command or category. */
   static RuleException unknownName() {
     return new RuleException("Unknown command or category name in ACL", true);
   }

@@ -9,7 +9,10 @@ public final class User {
   private final String name;
   private volatile AclRules rules;
 
-  /** Its part of {@link Users#memory}; guarded by the lock of {@link Users}. */
+  /**
+   * The bytes that this user contributes to {@link Users#memory}. Guarded by the lock of {@link
+   * Users}.
+   */
   long countedBytes;
 
   User(String name, AclRules rules) {
@@ -40,12 +43,15 @@ public final class User {
     return rules.check(command, arguments, database);
   }
 
-  /** The part of {@link #check} that depends on which stores there are. */
+  /**
+   * Checks only the database permissions for a command. This is the part of {@link #check} that
+   * depends on which named stores exist.
+   */
   public boolean mayUseDatabases(CommandSpec command, Arguments arguments, int selected) {
     return rules.anyDatabases(databases -> databases.check(command, arguments, selected) == null);
   }
 
-  /** Whether reports may tell the user of a database. */
+  /** Returns whether a database may be shown to this user in listings and statistics. */
   public boolean maySee(int database) {
     return rules.anyDatabases(databases -> databases.has(database));
   }
@@ -55,7 +61,10 @@ public final class User {
     return rules.allowMessage(channel);
   }
 
-  /** The keys that a call may read, or also write, besides those among its arguments. */
+  /**
+   * Returns the permission for keys that a command accesses without naming them in its arguments:
+   * for reading, and also for writing if {@code writes} is set.
+   */
   public KeyPermission keys(
       CommandSpec command, Arguments arguments, int database, boolean writes) {
     return isLimited() ? rules.keys(command, arguments, database, writes) : KeyPermission.ALL;

@@ -49,12 +49,13 @@ public final class Users {
   private static final int USER_BYTES = 512;
   private static final int RULE_BYTES = 96;
 
-  /** Is notified of changes that affect clients. */
+  /** A listener for ACL changes that affect connected clients. */
   public interface Clients {
     /**
      * The permissions of a user have changed.
      *
-     * @param channels what its clients may still be subscribed to; null: all that they were allowed
+     * @param channels the channel patterns to which the user's clients may stay subscribed; null if
+     *     no subscription is affected
      */
     void changed(User user, @Nullable List<String> channels);
 
@@ -82,9 +83,10 @@ public final class Users {
       };
 
   /**
-   * Begins with the default user; {@link #start} must follow.
+   * Creates the user registry with only the default user. The caller must then call {@link #start}.
    *
-   * @param numberOfStore the database that has a name now; -1: none
+   * @param numberOfStore maps a store name to its current database number, or to -1 if there is no
+   *     such store
    */
   public Users(
       Settings settings, CommandTable table, Clock clock, ToIntFunction<String> numberOfStore) {
@@ -233,7 +235,10 @@ public final class Users {
     return defaultUser;
   }
 
-  /** The user of another node, which only a {@link NodeLogin} gives. */
+  /**
+   * Returns the internal user for other cluster nodes. It can only be obtained through a {@link
+   * NodeLogin}.
+   */
   public User node() {
     return node;
   }
@@ -345,9 +350,10 @@ public final class Users {
   }
 
   /**
-   * Gives a user a {@link AclRules#definition}, or no permissions if that is invalid here.
+   * Replaces a user's rules with a serialized {@link AclRules#definition}. If that is invalid on
+   * this node, the user gets no permissions.
    *
-   * @return null, or the error without its code
+   * @return null on success, or the error message without its code
    */
   public synchronized @Nullable String define(String name, String definition) {
     try {
@@ -360,7 +366,8 @@ public final class Users {
   }
 
   /**
-   * An unlisted user for a client of another node, with {@link AclRules#permissions}; empty: all.
+   * Creates an unregistered user for a client whose commands another node forwards. The rules are
+   * in the form of {@link AclRules#permissions}; an empty string means unrestricted.
    */
   public User guest(String name, String permissions) throws RuleException {
     if (AclSelector.hasSpaces(name)) {
@@ -415,7 +422,7 @@ public final class Users {
     return user != null;
   }
 
-  // ---- file
+  // ---- the ACL file
 
   private Path file() {
     return settings.resolveExternal(settings.get(ACLFILE));
@@ -436,7 +443,10 @@ public final class Users {
     return error;
   }
 
-  /** Reads the users of the file into an empty map; returns null, or what is wrong. */
+  /**
+   * Reads the users from the ACL file into an empty map. Returns an error message, or null on
+   * success.
+   */
   public @Nullable String read(Map<String, AclRules> loaded) {
     String name = settings.get(ACLFILE);
     String content;

@@ -20,7 +20,7 @@ public record Actor(
     @Nullable String user,
     @Nullable RequestIds ids) {
 
-  /** The same client as another user. */
+  /** Returns a copy of this client identity with a different user name. */
   public Actor as(@Nullable String name) {
     return new Actor(id, address, ip, name, ids);
   }

@@ -64,7 +64,10 @@ final class AuditFile implements AuditLog.Sink {
             || (ageMax > 0 && clock.millis() - createdMillis >= ageMax));
   }
 
-  /** Moves files up to the first free number, so that a repeated attempt loses no more. */
+  /**
+   * Rotates the audit files, renaming only up to the first unused number, so that retrying a failed
+   * rotation deletes no further files.
+   */
   private void rotate() throws IOException {
     int free = 1;
     while (free < settings.get(LOGFILE_MAX_FILES) && Files.exists(numbered(free))) {

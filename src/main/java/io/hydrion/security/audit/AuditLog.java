@@ -22,9 +22,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class AuditLog implements AutoCloseable {
   /*
-   * Records wait in a queue until they are on disk; after a failure they are tried again every
-   * second. What does not fit is counted, and the count takes its place in the file. What any
-   * client can cause has a quota and may fill only half of the queue.
+   * Audit records stay queued until they are on disk; a failed write is retried every second.
+   * Records that do not fit in the queue are counted, and the count is logged in their place.
+   * Records that any client can trigger have a quota, and may fill only half of the queue.
    */
   private static final Logger LOG = LogManager.getLogger(AuditLog.class);
 
@@ -40,7 +40,7 @@ public final class AuditLog implements AutoCloseable {
   public enum Outcome {
     SUCCESS,
     FAILURE,
-    /** It goes on in the background. */
+    /** The outcome is unknown, because the action continues in the background. */
     UNKNOWN;
 
     @Override
@@ -49,7 +49,7 @@ public final class AuditLog implements AutoCloseable {
     }
   }
 
-  /** Where lines go. */
+  /** The destination of audit log lines. */
   interface Sink {
     /** Writes all of the lines, or none. */
     void write(byte[] lines) throws IOException;
@@ -64,12 +64,15 @@ public final class AuditLog implements AutoCloseable {
   private volatile @Nullable Thread writer;
   private volatile boolean isClosed;
 
-  // Guarded by this.
+  // The following fields are guarded by this object's monitor.
   private final Deque<String> queue = new ArrayDeque<>();
   private final AuditQuota activity = new AuditQuota("login-or-command", ACTIVITY_PER_PERIOD);
   private final AuditQuota denials = new AuditQuota("denied", DENIALS_PER_PERIOD);
 
-  /** Apart from the others, so that strangers cannot hide what a user is refused. */
+  /**
+   * A separate quota for denials of authenticated users, so that a flood from unauthenticated
+   * clients cannot suppress those records.
+   */
   private final AuditQuota userDenials = new AuditQuota("denied", DENIALS_PER_PERIOD);
 
   private int queuedBytes;
@@ -88,13 +91,13 @@ public final class AuditLog implements AutoCloseable {
     periodStartMillis = clock.monotonicMillis();
   }
 
-  /** Whether there is a file. This never changes. */
+  /** Returns whether an audit log file is configured. This does not change at run time. */
   public boolean isOn() {
     return isOn;
   }
 
   /**
-   * Starts to write.
+   * Opens the audit log file and starts its writer thread.
    *
    * @throws io.hydrion.config.ConfigException when the file cannot be opened
    */
@@ -116,7 +119,7 @@ public final class AuditLog implements AutoCloseable {
 
   // ---- records
 
-  /** Records a login as the actor's user, which is null if no user has the name it has given. */
+  /** Records a login attempt. The actor's user is null if the client gave an unknown user name. */
   public void login(Actor actor, String method, boolean isAccepted) {
     if (isOn
         && (isAccepted
@@ -135,7 +138,10 @@ public final class AuditLog implements AutoCloseable {
     }
   }
 
-  /** Records a command that needs no administrator, and so must not be able to flood the log. */
+  /**
+   * Records a non-administrative command, subject to a quota so that ordinary users cannot flood
+   * the audit log.
+   */
   public void command(Actor actor, String command, Outcome outcome) {
     if (isOn && admits(activity, command, actor, actor.user())) {
       add(
@@ -147,7 +153,7 @@ public final class AuditLog implements AutoCloseable {
   /**
    * Records an administrative command.
    *
-   * @param target what it is about, with one character per byte
+   * @param target the object that the command acts on, with one character per byte
    */
   public void adminCommand(Actor actor, String command, @Nullable String target, Outcome outcome) {
     if (isOn) {
@@ -165,7 +171,7 @@ public final class AuditLog implements AutoCloseable {
     }
   }
 
-  /** Records what a user may do from now on; null: it has been removed. */
+  /** Records a user's new ACL rules, or the user's removal if {@code rules} is null. */
   public void userChanged(String name, @Nullable AclRules rules) {
     if (isOn) {
       AuditRecord record =
@@ -282,7 +288,7 @@ public final class AuditLog implements AutoCloseable {
     }
   }
 
-  /** Returns whether that is a change. */
+  /** Records whether the audit log is writable, and returns whether that state changed. */
   private synchronized boolean setWritable(boolean value) {
     boolean before = isWritable;
     isWritable = value;
@@ -293,7 +299,7 @@ public final class AuditLog implements AutoCloseable {
     return new Status(written, suppressed, lost, isWritable);
   }
 
-  /** Writes what is queued, and waits for that for a limited time. */
+  /** Flushes the queued audit records, waiting at most {@code CLOSE_MILLIS_MAX}. */
   @Override
   public void close() {
     Thread thread = writer;

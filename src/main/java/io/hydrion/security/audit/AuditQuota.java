@@ -9,8 +9,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How many records of a kind clients may cause in a period. The others are only counted, so that a
- * flood neither fills the disk nor rotates older records away. Guarded by its {@link AuditLog}.
+ * Limits how many audit records of one kind clients may cause per period. Further records are only
+ * counted, so that a flood neither fills the disk nor rotates older records away. Guarded by its
+ * {@link AuditLog}.
  */
 final class AuditQuota {
   static final int PER_SOURCE = 100;
@@ -20,7 +21,10 @@ final class AuditQuota {
   private final String kind;
   private final int total;
 
-  /** Has at most {@link #total} entries. */
+  /**
+   * The number of audit records per source in the current period. Has at most {@link #total}
+   * entries.
+   */
   private final Map<Source, long[]> counts = new LinkedHashMap<>();
 
   private int admitted;
@@ -31,7 +35,7 @@ final class AuditQuota {
     this.total = total;
   }
 
-  /** Counts a record; returns whether to write it. */
+  /** Counts an audit record against the quota, and returns whether it may be written. */
   boolean admits(String what, @Nullable InetAddress ip, @Nullable String user) {
     Source source = new Source(what, ip == null ? null : Addresses.network(ip), user);
     long[] count = counts.get(source);
@@ -48,7 +52,10 @@ final class AuditQuota {
     return true;
   }
 
-  /** Begins a new period, and passes on records of what the last one has left out. */
+  /**
+   * Starts a new quota period, and emits summaries of the audit records suppressed in the previous
+   * one.
+   */
   void renew(long nowMillis, Consumer<AuditRecord> out) {
     counts.forEach(
         (source, count) -> {

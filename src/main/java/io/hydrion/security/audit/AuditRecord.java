@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A line of the audit log while it is built: a JSON object in ASCII. */
 final class AuditRecord {
-  /** Longer texts are cut, and end in three dots. */
+  /** The maximum length of an audit field. Longer values are truncated and end in "...". */
   static final int TEXT_MAX = 1024;
 
   private final StringBuilder json = new StringBuilder(320);
@@ -18,7 +18,7 @@ final class AuditRecord {
     put("event.action", action);
   }
 
-  /** The text of a name that has one character per byte. */
+  /** Decodes as UTF-8 a name that is stored with one character per byte. */
   static String name(String bytes) {
     String start = bytes.length() > 4 * TEXT_MAX ? bytes.substring(0, 4 * TEXT_MAX + 1) : bytes;
     return new String(Bytes.of(start), StandardCharsets.UTF_8);

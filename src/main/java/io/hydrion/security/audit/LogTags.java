@@ -4,11 +4,11 @@ import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells the server's log for which client a thread works. Unlike with Log4j's ThreadContext, the
- * client is described only when a line is written.
+ * Tracks which client the current thread is serving, so that server log lines can name it. Unlike
+ * with Log4j's ThreadContext, the client's description is built only when a line is written.
  */
 public final class LogTags {
-  /** A client. */
+  /** Supplies a client's identity for log lines. */
   public interface Source {
     Actor actor();
   }
@@ -29,7 +29,7 @@ public final class LogTags {
     return CURRENT.get();
   }
 
-  /** Runs a task for a client. */
+  /** Runs a task with its log lines attributed to the given client. */
   public static void run(Source client, Runnable task) {
     Source former = swap(client);
     try {
@@ -39,7 +39,7 @@ public final class LogTags {
     }
   }
 
-  /** Passes on the fields of this thread's client, if it has one. */
+  /** Passes the log fields of the client that this thread is serving, if any, to {@code out}. */
   public static void describe(BiConsumer<String, String> out) {
     Source client = CURRENT.get();
     if (client != null) {

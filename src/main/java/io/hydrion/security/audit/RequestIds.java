@@ -14,7 +14,7 @@ public record RequestIds(@Nullable String requestId, @Nullable String traceparen
       Pattern.compile("(?!ff)[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}");
   private static final int TRACEPARENT_LENGTH = 55;
 
-  /** Drops what is invalid. */
+  /** Replaces an invalid request ID or traceparent with null. */
   public RequestIds {
     if (requestId != null && !REQUEST_ID.matcher(requestId).matches()) {
       requestId = null;
@@ -33,7 +33,7 @@ public record RequestIds(@Nullable String requestId, @Nullable String traceparen
     return traceparent == null ? null : traceparent.substring(3, 35);
   }
 
-  /** The caller's span. */
+  /** Returns the caller's span ID from the traceparent header, or null if there is none. */
   @Nullable String spanId() {
     return traceparent == null ? null : traceparent.substring(36, 52);
   }

@@ -22,23 +22,31 @@ import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records logins, and slows down those from an address where many have failed. An attempt waits
- * before its password is looked at: hanging up early tells nothing, and the right password is never
- * refused.
+ * Records logins, and delays attempts from addresses with many failures. The delay comes before the
+ * password check, so disconnecting early reveals nothing, and a correct password is never refused.
  */
 public final class Logins {
-  /** Beyond this many addresses, those that fail least often are forgotten. */
+  /**
+   * The maximum number of addresses whose failed logins are tracked. Beyond it, those that fail
+   * least often are evicted.
+   */
   static final int ADDRESSES_MAX = 20_000;
 
-  /** An address is forgiven this long after its last failure. */
+  /** An address's count of failed logins is reset this long after its last failure. */
   static final long FORGIVE_MILLIS = 60_000;
 
   private static final long FIRST_DELAY_MILLIS = 10;
 
-  /** How many wrong passwords of an address are recognized when they come again. */
+  /**
+   * The number of wrong passwords remembered per address, so that repeating one does not count as a
+   * new guess.
+   */
   private static final int REMEMBERED = 4;
 
-  /** Nodes of a cluster count apart, so that clients on their machines cannot delay them. */
+  /**
+   * The origin of login attempts. Cluster nodes are counted separately, so that failing clients on
+   * the same machine cannot delay node logins.
+   */
   private record Source(@Nullable InetAddress network, boolean isNode) {}
 
   /** The failed logins from a source. */
@@ -51,7 +59,10 @@ public final class Logins {
       return nowMillis - lastMillis < FORGIVE_MILLIS ? count : 0;
     }
 
-    /** A client that repeats an outdated password is not guessing. */
+    /**
+     * Counts a failed login unless it repeats recent credentials. A client that keeps sending an
+     * outdated password is not guessing.
+     */
     synchronized void add(long fingerprint, long nowMillis) {
       if (Arrays.stream(fingerprints).noneMatch(known -> known == fingerprint)) {
         count = count(nowMillis) + 1;
@@ -68,7 +79,7 @@ public final class Logins {
   private final long seed = SeededHash.newSeed();
   private final LongAdder delayed = new LongAdder();
 
-  /** Null until a login fails. */
+  /** The failed logins per source; null until the first login fails. */
   private volatile @Nullable Cache<Source, Failures> failures;
 
   public Logins(Settings settings, Clock clock, Users users, AuditLog audit) {
@@ -105,7 +116,7 @@ public final class Logins {
     return new Source(ip == null ? null : Addresses.network(ip), isNode);
   }
 
-  /** A number that tells credentials apart, by a secret seed. */
+  /** Returns a hash of the credentials with a secret seed, for recognizing repeated attempts. */
   public long fingerprint(String user, byte[] password) {
     byte[] name = Bytes.utf8(user);
     return SeededHash.of(password, 0, password.length, SeededHash.of(name, 0, name.length, seed));
@@ -119,7 +130,7 @@ public final class Logins {
   /** Records that a client has given a wrong name or password. */
   public void failed(Actor actor, String method, String user, long fingerprint) {
     boolean isNode = user.equals(Users.NODE);
-    // An unknown name may be a password in the wrong place.
+    // Do not log an unknown user name, because it may be a password entered in the wrong field.
     audit.login(actor.as(isNode || users.find(user) != null ? user : null), method, false);
     if (!isExempt(actor.ip())) {
       failures()
@@ -144,7 +155,7 @@ public final class Logins {
     return all;
   }
 
-  /** How many addresses are remembered. */
+  /** Returns the number of addresses whose failed logins are being tracked. */
   long addresses() {
     return failures().estimatedSize();
   }

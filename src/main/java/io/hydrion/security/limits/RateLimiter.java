@@ -22,11 +22,15 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Limits the commands a second of each user and each address, by token buckets that hold one
- * second's worth. What is admitted may cost more than is left; later commands wait for that debt.
+ * Limits commands per second for each user and each address, using token buckets that hold one
+ * second's worth. An admitted request may overdraw a bucket; later commands are refused until it
+ * has refilled.
  */
 public final class RateLimiter {
-  /** Beyond this many addresses or users, those seen least often start afresh. */
+  /**
+   * The maximum number of token buckets for addresses, and likewise for users. Beyond it, the least
+   * used buckets are evicted, which resets their limit.
+   */
   static final int BUCKETS_MAX = 20_000;
 
   private static final long SECOND_NANOS = 1_000_000_000;
@@ -68,13 +72,17 @@ public final class RateLimiter {
   private final AuditLog audit;
   private final LongAdder refused = new LongAdder();
 
-  /** Null while there is no such limit. */
+  /**
+   * The token buckets per address and per user. Each cache is null while its rate limit is
+   * disabled.
+   */
   private volatile @Nullable Cache<InetAddress, Bucket> byAddress;
 
   private volatile @Nullable Cache<String, Bucket> byUser;
 
   /**
-   * @param onSwitch is told whether there is any limit, now and after each change
+   * @param onSwitch told whether any rate limit is enabled, initially and after each configuration
+   *     change
    */
   public RateLimiter(Settings settings, Clock clock, AuditLog audit, Consumer<Boolean> onSwitch) {
     this.settings = settings;
@@ -98,12 +106,15 @@ public final class RateLimiter {
     return Caffeine.newBuilder().maximumSize(BUCKETS_MAX).executor(Runnable::run).build();
   }
 
-  /** Whether there is any limit. */
+  /** Returns whether any rate limit is enabled. */
   public boolean isOn() {
     return byAddress != null || byUser != null;
   }
 
-  /** Charges commands to an address and a user, unless one of them has nothing left. */
+  /**
+   * Charges commands to the token buckets of an address and a user. Returns null on success, or the
+   * refusal if either bucket is empty.
+   */
   public @Nullable Refusal tryAcquire(@Nullable InetAddress ip, User user, int commands) {
     long now = clock.nanos();
     Bucket ofAddress = bucket(ip, now);
@@ -120,7 +131,10 @@ public final class RateLimiter {
     return null;
   }
 
-  /** Charges a command that is part of something admitted. */
+  /**
+   * Charges one command to the rate limits without checking them, because it is part of an already
+   * admitted request.
+   */
   public void charge(@Nullable InetAddress ip, User user) {
     long now = clock.nanos();
     bucket(ip, now).take(1, now);
@@ -143,7 +157,7 @@ public final class RateLimiter {
         : buckets.get(user.name(), name -> new Bucket(rateOf(name), now));
   }
 
-  /** Whether a user has a limit. */
+  /** Returns whether a rate limit applies to the user. */
   public boolean limits(User user) {
     return rateOf(user.name()) > 0;
   }
@@ -154,18 +168,18 @@ public final class RateLimiter {
         .getOrDefault(ConfigText.fromByteString(user), settings.get(MAXCOMMANDS_PER_USER));
   }
 
-  /** Counts and records that a client has been sent a refusal. */
+  /** Counts a rate limit refusal, and records it in the audit log. */
   public void report(Actor actor, @Nullable String command) {
     refused.increment();
     audit.denied(actor, "rate-limit", command);
   }
 
-  /** How many refusals have been reported. */
+  /** Returns the number of rate limit refusals sent to clients. */
   public long refused() {
     return refused.sum();
   }
 
-  /** How many addresses have a bucket. */
+  /** Returns the number of addresses that have a token bucket. */
   long addresses() {
     Cache<InetAddress, Bucket> buckets = byAddress;
     return buckets == null ? 0 : buckets.estimatedSize();

@@ -25,7 +25,7 @@ public record Authority(
   private static final int REJECTED = 0xa0;
   private static final String ANY_USE = "551d2500";
 
-  /** Those of a PEM file; at least one. */
+  /** Reads the CA certificates from a PEM file, which must contain at least one. */
   public static List<Authority> read(Path file) throws IOException {
     List<Authority> all = new ArrayList<>();
     try {
@@ -68,12 +68,15 @@ public record Authority(
     }
   }
 
-  /** Whether a chain may end here. Without trust settings, only that of a root may. */
+  /**
+   * Returns whether this certificate is a trust anchor for the given use. Without explicit trust
+   * settings, only a self-signed root is.
+   */
   boolean isAnchorFor(String use) {
     return !rejects(use) && (isSelfSigned || !trustedUses.isEmpty());
   }
 
-  /** Whether no chain may lead through it. */
+  /** Returns whether the trust settings exclude this certificate from chains for the given use. */
   boolean rejects(String use) {
     Set<String> matching = Set.of(use, ANY_USE);
     return !Collections.disjoint(rejectedUses, matching)

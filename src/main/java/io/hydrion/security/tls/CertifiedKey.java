@@ -24,7 +24,10 @@ import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
-/** A private key with its certificate, which is followed by those of authorities, in any order. */
+/**
+ * A private key and its certificate chain: the key's own certificate first, then CA certificates in
+ * any order.
+ */
 public record CertifiedKey(PrivateKey key, List<X509Certificate> chain) {
   private static final byte SEQUENCE = 0x30;
   private static final byte OCTET_STRING = 0x04;
@@ -72,10 +75,11 @@ public record CertifiedKey(PrivateKey key, List<X509Certificate> chain) {
     }
   }
 
-  /** Presents this key, with its chain as it is. */
+  /** Returns key managers that present this key with its certificate chain unchanged. */
   public KeyManagerFactory keyManagers() throws SSLException {
     try {
-      KeyStore store = KeyStore.getInstance("JKS"); // PKCS #12 takes only a chain that is in order
+      // Use JKS, because a PKCS #12 key store accepts only ordered certificate chains.
+      KeyStore store = KeyStore.getInstance("JKS");
       store.load(null, null);
       store.setKeyEntry("own", key, new char[0], chain.toArray(X509Certificate[]::new));
       KeyManagerFactory keys =
@@ -143,7 +147,10 @@ public record CertifiedKey(PrivateKey key, List<X509Certificate> chain) {
     }
   }
 
-  /** The first element of a SubjectPublicKeyInfo; PKCS #8 puts the same before a bare key. */
+  /**
+   * Returns the AlgorithmIdentifier from a public key's SubjectPublicKeyInfo, which is needed to
+   * wrap a bare private key in PKCS #8.
+   */
   private static byte[] algorithmIdentifier(PublicKey key) {
     byte[] info = key.getEncoded();
     int from = 2 + (info[1] < 0 ? info[1] & 0x7f : 0);

@@ -17,7 +17,7 @@ final class CipherSuites {
   static final List<String> TLS_1_3 =
       List.of("TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256");
 
-  /** A suite of TLS 1.2, and the words that select it. */
+  /** A TLS 1.2 cipher suite, and the OpenSSL keywords that select it. */
   private record Suite(String name, List<String> words) {}
 
   private static final String COMMON = "ALL DEFAULT HIGH TLSv1.2 ECDH ECDHE EECDH kECDHE kEECDH";
@@ -38,7 +38,8 @@ final class CipherSuites {
    */
   private static Suite suite(String signature, String cipher, String words) {
     String name = "TLS_ECDHE_" + signature + "_WITH_" + cipher;
-    String signedBy = signature.equals("RSA") ? "aRSA" : "aECDSA ECDSA"; // RSA is a key exchange
+    // "RSA" is not an alias here, because in OpenSSL it selects RSA key exchange.
+    String signedBy = signature.equals("RSA") ? "aRSA" : "aECDSA ECDSA";
     String all = String.join(" ", name, "ECDHE-" + signature + "-" + words, signedBy, COMMON);
     return new Suite(name, List.of(all.split(" ")));
   }

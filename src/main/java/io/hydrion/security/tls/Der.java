@@ -5,7 +5,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/** An element in ASN.1's encoding DER, for the few that the JDK does not decode. */
+/** An ASN.1 DER element, for the few structures that the JDK does not decode. */
 final class Der {
   private static final int LENGTH_BYTES_MAX = 3;
 
@@ -17,7 +17,7 @@ final class Der {
     this.content = content;
   }
 
-  /** The elements that follow each other in these bytes. */
+  /** Parses consecutive DER elements. */
   static List<Der> all(byte[] bytes) throws CertificateException {
     List<Der> elements = new ArrayList<>();
     for (int at = 0; at < bytes.length; ) {
@@ -38,7 +38,7 @@ final class Der {
     return elements;
   }
 
-  /** The content of the only element in these bytes. */
+  /** Parses exactly one DER element, and returns its content. */
   static byte[] unwrap(byte[] bytes) throws CertificateException {
     List<Der> elements = all(bytes);
     require(elements.size() == 1);

@@ -27,8 +27,8 @@ import javax.net.ssl.X509TrustManager;
 
 /**
  * Verifies a peer's certificates as OpenSSL does for Redis, at security level 2. The JDK builds and
- * validates the path; this adds what it leaves out. It would trust each certificate of a CA file,
- * look at none of them, and accept weaker keys. Immutable.
+ * validates the path; this class adds the missing checks. The JDK alone would trust every
+ * certificate in a CA file without examining it, and accept weaker keys. Immutable.
  */
 public final class PeerVerifier implements X509TrustManager {
   private static final int PATH_LENGTH_MAX = 10;
@@ -39,14 +39,16 @@ public final class PeerVerifier implements X509TrustManager {
   private static final String AUTHORITY_KEY_ID = "2.5.29.35";
   private static final String NETSCAPE_TYPE = "2.16.840.1.113730.1.1";
 
-  /** What a certificate is presented for. */
+  /** Whether a certificate authenticates a TLS server or a TLS client. */
   private enum Purpose {
     SERVER("1.3.6.1.5.5.7.3.1", "2b06010505070301", 0x40),
     CLIENT("1.3.6.1.5.5.7.3.2", "2b06010505070302", 0x80);
 
     final String extendedKeyUsage;
 
-    /** The same, as {@link Authority} has it. */
+    /**
+     * The extended key usage OID as hexadecimal DER content, the form that {@link Authority} uses.
+     */
     final String use;
 
     final int netscapeBit;
@@ -67,8 +69,9 @@ public final class PeerVerifier implements X509TrustManager {
   }
 
   /**
-   * Trusts these authorities; if there are none, nobody. Netty's factories would keep the JDK from
-   * adding its own checks, such as that of a host name.
+   * Returns a trust manager factory for these CA certificates; an empty list trusts nobody. Netty's
+   * factories are avoided because they would disable the JDK's additional checks, such as host name
+   * verification.
    */
   public static TrustManagerFactory trusting(List<Authority> authorities) {
     PeerVerifier verifier = new PeerVerifier(authorities);
@@ -88,7 +91,7 @@ public final class PeerVerifier implements X509TrustManager {
     return new TrustManagerFactory(fixed, null, "PKIX") {};
   }
 
-  /** Whether any chain can end at one of them. */
+  /** Returns whether any of the CA certificates can be a trust anchor. */
   static boolean hasAnchor(List<Authority> authorities) {
     return authorities.stream()
         .anyMatch(
@@ -105,7 +108,7 @@ public final class PeerVerifier implements X509TrustManager {
     verify(List.of(chain), Purpose.SERVER);
   }
 
-  /** None are named to clients, as in Redis. */
+  /** Returns no issuers, because, as in Redis, the accepted CAs are not advertised to clients. */
   @Override
   public X509Certificate[] getAcceptedIssuers() {
     return new X509Certificate[0];
@@ -140,7 +143,7 @@ public final class PeerVerifier implements X509TrustManager {
     }
   }
 
-  /** The certificates from the peer's up to an anchor. */
+  /** Builds the certification path from the peer's certificate to a trust anchor. */
   private List<X509Certificate> path(List<X509Certificate> presented, Purpose purpose)
       throws CertificateException {
     X509Certificate leaf = presented.getFirst();

@@ -85,7 +85,7 @@ record Pem(String label, String text) {
     }
   }
 
-  /** Without the text, which may be a private key. */
+  /** Returns only the PEM label, because the content may be a private key. */
   @Override
   public String toString() {
     return label;

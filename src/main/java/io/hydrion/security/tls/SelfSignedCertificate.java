@@ -19,7 +19,7 @@ import javax.security.auth.x500.X500Principal;
 
 /**
  * A new key and its certificate for the loopback interface, for tests. The JDK has no public way to
- * make one, and a library for it would be half as large as ours. Immutable.
+ * make one, and a library for it would be half as large as Hydrion. Immutable.
  */
 public final class SelfSignedCertificate {
   // Tags of DER
@@ -73,7 +73,7 @@ public final class SelfSignedCertificate {
     return keyFile;
   }
 
-  /** For clients that trust only this certificate. */
+  /** Returns an SSL context for clients that trusts only this certificate. */
   public SSLContext trustingContext() {
     return trustingContext;
   }
@@ -92,7 +92,7 @@ public final class SelfSignedCertificate {
             der(INTEGER, hex("01")), // the serial number
             algorithm,
             name,
-            der( // it never expires, wherever the test moves the clock
+            der( // the certificate never expires, however a test sets the clock
                 SEQUENCE,
                 der(UTC_TIME, Bytes.of("700101000000Z")),
                 der(GENERALIZED_TIME, Bytes.of("99991231235959Z"))),
@@ -105,7 +105,7 @@ public final class SelfSignedCertificate {
     return der(SEQUENCE, content, algorithm, der(BIT_STRING, hex("00"), signature.sign()));
   }
 
-  /** A value of less than 64 KB. */
+  /** Encodes a DER element of less than 64 KiB. */
   private static byte[] der(int tag, byte[]... parts) {
     int length = 0;
     for (byte[] part : parts) {

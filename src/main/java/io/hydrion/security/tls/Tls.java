@@ -35,15 +35,21 @@ public final class Tls {
   private static final Logger LOG = LogManager.getLogger(Tls.class);
   private static final long WARNING_MILLIS = 60_000;
 
-  /** How many refused clients may be in a handshake, only to be told why they are refused. */
+  /**
+   * The maximum number of concurrent TLS handshakes that are done only to send a refused client its
+   * error message.
+   */
   private static final int EXPLANATIONS_MAX = 16;
 
-  /** This server's end of a connection. */
+  /** This server's role in a TLS connection. */
   public enum Role {
     RESP_SERVER,
     HTTP_SERVER,
 
-    /** Demands a certificate, whatever {@code tls-auth-clients} says. */
+    /**
+     * Accepts connections from other cluster nodes. Always requires a client certificate,
+     * regardless of {@code tls-auth-clients}.
+     */
     NODE_SERVER,
     NODE_CLIENT
   }
@@ -70,7 +76,10 @@ public final class Tls {
   private volatile boolean hasHadPort;
   private volatile BiConsumer<String, String> refusals = (address, reason) -> {};
 
-  /** Reads no file yet; {@link #start} must follow. */
+  /**
+   * Creates the TLS service without reading any certificate. The caller must then call {@link
+   * #start}.
+   */
   public Tls(Settings settings, Clock clock) {
     this.settings = settings;
     this.clock = clock;
@@ -113,7 +122,9 @@ public final class Tls {
     try {
       load();
       if (settings.get(TLS_PORT) == 0 && encryptsHttp()) {
-        settings.update(HTTP_TLS, "yes"); // for CONFIG REWRITE: a start would take auto for no
+        // Make http-tls explicit for CONFIG REWRITE: without a tls-port, "auto" would mean "no"
+        // after a restart.
+        settings.update(HTTP_TLS, "yes");
       }
       return null;
     } catch (ConfigException e) {
@@ -122,7 +133,10 @@ public final class Tls {
     }
   }
 
-  /** They are missing while a CONFIG SET that turns TLS on is still reading the files. */
+  /**
+   * Returns the current TLS contexts. Throws if there are none, as when a CONFIG SET that enables
+   * TLS is still reading the files.
+   */
   private TlsContexts contexts() throws SSLException {
     TlsContexts current = contexts;
     if (current == null) {
@@ -144,7 +158,7 @@ public final class Tls {
         || (settings.get(CLUSTER_ENABLED) && settings.get(TLS_CLUSTER));
   }
 
-  /** Whether other servers are to come to {@code tls-port} rather than to {@code port}. */
+  /** Returns whether other servers should connect to {@code tls-port} rather than {@code port}. */
   public static boolean peersUseTlsPort(Settings settings) {
     return encryptsPeers(settings) && settings.get(TLS_PORT) != 0;
   }
@@ -181,10 +195,10 @@ public final class Tls {
   }
 
   /**
-   * As {@link #secure}, for a client that has connected.
+   * Installs TLS on an accepted client connection.
    *
-   * @param refusal the error that it is to get; null if it has been admitted
-   * @return false when it gets no handshake; the channel must be closed then
+   * @param refusal the error to send to the client, or null if it was admitted
+   * @return false if no handshake will take place; the caller must then close the channel
    */
   public boolean accept(Channel channel, Role role, @Nullable String refusal) {
     if (refusal != null && !mayExplain(channel, refusal)) {
@@ -200,8 +214,9 @@ public final class Tls {
   }
 
   /**
-   * Whether a refused client gets a handshake, and then its error. It is not counted as a client,
-   * so only few do, and only for protected mode, whose error is the operator's only hint.
+   * Returns whether a refused client gets a TLS handshake so that it can receive its error. Such
+   * connections are not counted as clients, so only a few are allowed, and only for protected mode,
+   * where the error is the operator's only hint.
    */
   private boolean mayExplain(Channel channel, String refusal) {
     if (!refusal.startsWith("DENIED") || !explanations.tryAcquire()) {
@@ -217,7 +232,10 @@ public final class Tls {
     return current != null && current.hasName(host);
   }
 
-  /** Sets who is told the address of each peer whose handshake fails here, and the reason. */
+  /**
+   * Sets the listener that receives the peer's address and the reason when this server rejects a
+   * TLS handshake.
+   */
   public void onRefusal(BiConsumer<String, String> listener) {
     refusals = listener;
   }

@@ -77,7 +77,8 @@ final class TlsContexts {
   private final long handshakeMillisMax;
   private final SslProvider provider;
 
-  // Each has its own sessions, so that none is resumed under another rule for certificates.
+  // Each TLS context has its own session cache, so that a session cannot be resumed under a
+  // different client certificate policy.
   private final SslContext clients;
   private final SslContext https;
   private final SslContext nodes;
@@ -113,7 +114,8 @@ final class TlsContexts {
     suites.addAll(newer);
     suites.addAll(CipherSuites.ofCiphers(settings.get(TLS_CIPHERS)));
 
-    // BoringSSL lets nobody choose among the suites of TLS 1.3, or order them.
+    // BoringSSL cannot restrict or order TLS 1.3 cipher suites, so such settings need the JDK's
+    // provider.
     boolean choosesSuites =
         protocols.contains(TLS_1_3)
             && !settings.get(TLS_CIPHERSUITES).isEmpty()
@@ -124,7 +126,8 @@ final class TlsContexts {
           case "optional" -> ClientAuth.OPTIONAL;
           default -> ClientAuth.REQUIRE;
         };
-    // Nor does it take a peer's key of Ed25519 or P-521, and Netty has no way to change that.
+    // Verifying clients needs the JDK's provider: BoringSSL rejects Ed25519 and P-521 peer keys,
+    // and Netty cannot change that.
     boolean verifies = clientAuth != ClientAuth.NONE;
     provider =
         !choosesSuites && !verifies && isNative(own) && OpenSsl.isAvailable()
@@ -235,7 +238,10 @@ final class TlsContexts {
     return common(SslContextBuilder.forServer(keys)).sslProvider(library).clientAuth(clientAuth);
   }
 
-  /** As in Redis, a certificate of the authority is enough; its names are not checked. */
+  /**
+   * Configures TLS for outgoing connections. As in Redis, any certificate from a trusted CA is
+   * accepted, without host name verification.
+   */
   private SslContextBuilder client(CertifiedKey key) throws SSLException {
     return common(SslContextBuilder.forClient())
         .sslProvider(SslProvider.JDK)

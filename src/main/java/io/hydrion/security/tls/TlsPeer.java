@@ -38,7 +38,7 @@ public record TlsPeer(List<String> userNames) {
     }
   }
 
-  /** The first, if there are several. */
+  /** Returns the first common name (CN) of the certificate's subject, or an empty list. */
   private static List<String> commonName(X509Certificate certificate) throws NamingException {
     for (Rdn part : new LdapName(certificate.getSubjectX500Principal().getName()).getRdns()) {
       Attribute name = part.toAttributes().get("CN");

@@ -27,9 +27,9 @@ final class TlsTransport extends ChannelDuplexHandler {
   private final Tls tls;
 
   /**
-   * Writes that are not flushed; the channel counts them as pending. Netty's handler sends all that
-   * it has when it closes or changes keys, but a reply must not leave before the log has its
-   * change.
+   * The unflushed writes, which the channel counts as pending. They are held here because Netty's
+   * SslHandler sends everything on close or key update, but a reply must not be sent before the
+   * append log has its change.
    */
   private @Nullable PendingWriteQueue held;
 
@@ -67,7 +67,10 @@ final class TlsTransport extends ChannelDuplexHandler {
     (isStuck && below != null ? below : ctx).close(promise);
   }
 
-  /** Netty's queue is bound to one event loop, and a replica's connection moves to another. */
+  /**
+   * Drops the empty write queue, because it is bound to one event loop, and a replica's connection
+   * moves to another.
+   */
   @Override
   public void channelUnregistered(ChannelHandlerContext ctx) {
     if (held != null && held.isEmpty()) {

@@ -7,9 +7,10 @@ import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpVersion;
 
 /**
- * Holds a large body or gRPC message back while it waits for {@link WorkMemory}, as for RESP.
- * HTTP/1 is not read from then. An HTTP/2 stream gets no more flow-control window, so the other
- * streams of its connection go on. Belongs to the event loop of its connection.
+ * Applies backpressure to a large HTTP body or gRPC message while it waits for {@link WorkMemory},
+ * as is done for RESP. An HTTP/1 connection stops reading. An HTTP/2 stream gets no more
+ * flow-control window, so the connection's other streams continue. Confined to the connection's
+ * event loop.
  */
 final class BodyAdmission {
   private final WorkMemory.Admission admission;
@@ -36,9 +37,10 @@ final class BodyAdmission {
   }
 
   /**
-   * Whether its buffer may grow. If not, only what is under way arrives until it may.
+   * Returns whether the request body's buffer may grow now. If not, reading pauses, and only data
+   * already in flight arrives.
    *
-   * @throws HttpException when it never will
+   * @throws HttpException if the memory is refused
    */
   boolean admits(long expectedBytes) {
     if (decision == Decision.ADMITTED && expectedBytes > admittedBytes) {
@@ -52,7 +54,10 @@ final class BodyAdmission {
     return !isWaiting();
   }
 
-  /** So much more of what has been admitted is in use now, and counts as the client's memory. */
+  /**
+   * Moves bytes out of the body's memory reservation once they are allocated, because they then
+   * count as client memory.
+   */
   void allocated(long bytes) {
     admission.granted().add(-Math.clamp(bytes, 0, admission.granted().bytes()));
   }
@@ -84,22 +89,27 @@ final class BodyAdmission {
     if (!value) {
       return;
     }
-    connection.bodyReceived(); // the wait is not the client's fault
+    // Waiting for server memory must not count towards the client's timeout.
+    connection.bodyReceived();
     connection.memory().setWindow(request, 0);
     if (request.version() != HttpVersion.HTTP_2) {
-      connection.setReading(false); // Vert.x would first fill its queues
+      // Stop reading the socket directly; with only pause(), Vert.x would first fill its queues.
+      connection.setReading(false);
       connection.memory().countUndelivered(true);
       request.pause();
     }
   }
 
-  /** All of it has arrived. It keeps its place until it has been stored. */
+  /**
+   * Called when the whole body has arrived. The request keeps its admission permit until the body
+   * has been stored.
+   */
   void arrived() {
     hasArrived = true;
     connection.memory().setArriving(this, false);
   }
 
-  /** Gives up its place, or its wait. */
+  /** Releases the request's memory admission, or cancels its wait for one. */
   void end() {
     hasEnded = true;
     arrived();

@@ -12,10 +12,12 @@ import org.jspecify.annotations.Nullable;
 
 /** Appends the body of a request to a buffer. */
 final class BodyReader implements BodySink {
-  /** Space after a body, for the rest of its command. */
+  /** The extra buffer space after a request body, for the rest of the command built around it. */
   private static final int TRAILING_BYTES = 2048;
 
-  /** A shorter body gets no such space. */
+  /**
+   * The minimum body length for which {@link #TRAILING_BYTES} of extra buffer space is reserved.
+   */
   private static final int TRAILED_MIN = 64 * 1024;
 
   private static final Pattern LENGTH = Pattern.compile("\\d{1,18}");
@@ -33,7 +35,7 @@ final class BodyReader implements BodySink {
   private long length;
   private boolean isClosed;
 
-  /** What was under way when the client had to wait. */
+  /** Body data that was already in flight when reading was paused for lack of memory. */
   private @Nullable ByteBuf parked;
 
   BodyReader(
@@ -52,7 +54,7 @@ final class BodyReader implements BodySink {
     declared = header != null && LENGTH.matcher(header).matches() ? Long.parseLong(header) : 0;
   }
 
-  /** Reads the body, and then runs a step, unless the request has been refused. */
+  /** Reads the request body, and then runs {@code then} unless the request was refused. */
   void read(Runnable then) {
     HttpServerRequest request = context.request();
     memory.addReader(request, this);
@@ -60,7 +62,7 @@ final class BodyReader implements BodySink {
     request.endHandler(end -> finish(then));
   }
 
-  /** Whether it appends to this buffer. */
+  /** Returns whether this reader appends to the given buffer. */
   boolean fills(OutputBuffer other) {
     return buffer == other;
   }
@@ -95,7 +97,8 @@ final class BodyReader implements BodySink {
         park(chunk);
       }
       exchange.progress(count);
-    } catch (RuntimeException | OutOfMemoryError e) { // a body with a gap must not be stored
+    } catch (RuntimeException | OutOfMemoryError e) {
+      // Fail the request, because a body with a missing chunk must not be stored.
       refuse(e);
     }
   }
@@ -121,7 +124,7 @@ final class BodyReader implements BodySink {
   private void grow(long capacity) {
     exchange.holdInput(capacity - buffer.array().length);
     exchange.allocated(capacity - buffer.array().length);
-    if (isClosed) { // counting it has closed this client
+    if (isClosed) { // accounting for the new buffer exceeded a memory limit and closed this client
       throw OutputBuffer.outOfMemory();
     }
     buffer.resize(capacity);
@@ -169,7 +172,8 @@ final class BodyReader implements BodySink {
   }
 
   /**
-   * The rest of the body is read and discarded; otherwise the client might not see the response.
+   * Fails the request. The rest of the body is read and discarded; otherwise the client might not
+   * see the response.
    */
   private void refuse(Throwable why) {
     stopReading();
@@ -177,7 +181,7 @@ final class BodyReader implements BodySink {
     context.fail(why instanceof OutOfMemoryError ? OutputBuffer.outOfMemory() : why);
   }
 
-  /** An incomplete body is dropped. */
+  /** Stops reading, and discards the request body if it is incomplete. */
   @Override
   public void close() {
     if (!isClosed) {

@@ -15,6 +15,6 @@ public interface BodySink {
    */
   boolean offer(long offset, ByteBuf chunk);
 
-  /** Frees what is incomplete, and ignores whatever else arrives. */
+  /** Frees any partly received body, and ignores further chunks. */
   void close();
 }

@@ -86,11 +86,14 @@ final class BrowserPolicy {
         || (!allowed.isEmpty() && Arrays.asList(allowed.split(" ")).contains(origin));
   }
 
-  /** Refuses unknown host names: a page may point its own name to this machine. */
+  /**
+   * Refuses unknown host names to prevent DNS rebinding, in which a web page points its own name at
+   * this machine.
+   */
   void checkHost(HttpServerRequest request) {
     HostAndPort host = request.authority();
     if (host != null && tls.encryptsHttp() && tls.isOwnName(host.host())) {
-      return; // an authority has given this name to the server, not to a page's author
+      return; // a name in the server's own TLS certificate does not belong to an attacker's page
     }
     // HTTP/1.0 needs no Host, but every browser sends one.
     if (host == null ? request.headers().contains("host") : !isKnownHost(host.host())) {

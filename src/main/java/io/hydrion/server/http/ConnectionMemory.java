@@ -34,29 +34,39 @@ import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Counts what Netty, Vert.x and the routes hold for one HTTP connection: among {@link
- * PendingLogins} until a request has logged in, and then as {@link ClientMemory}. Either may close
- * the connection. Belongs to its event loop.
+ * Tracks the memory that Netty, Vert.x and the routes hold for one HTTP connection. It is charged
+ * to {@link PendingLogins} until a request has logged in, and then to {@link ClientMemory}; either
+ * may close the connection. Confined to the connection's event loop.
  */
 final class ConnectionMemory extends ChannelInboundHandlerAdapter {
-  // Estimates of the libraries' objects, in bytes.
+  // Estimated sizes of Netty's and Vert.x's objects, in bytes.
   private static final int CONNECTION_BYTES = 4096;
-  private static final int HTTP2_BYTES = 32 * 1024; // with an incomplete frame, and HPACK's tables
-  private static final int TLS_BYTES = 48 * 1024; // with an incomplete record
+  // Includes a partial HTTP/2 frame and the HPACK tables.
+  private static final int HTTP2_BYTES = 32 * 1024;
+  private static final int TLS_BYTES = 48 * 1024; // includes a partial TLS record
   private static final int REQUEST_BYTES = 3072;
   private static final int HEADER_BYTES = 128;
   private static final int WRITE_BYTES = 256;
 
-  /** Each change of a table's size is kept until the next response, which may never come. */
+  /**
+   * The memory charged for an HTTP/2 SETTINGS frame. Each change of the HPACK table size is kept
+   * until the next response, which may never come.
+   */
   private static final int SETTINGS_BYTES = 16;
 
-  /** The most output that no exchange counts: Vert.x stops writing at half of it. */
+  /**
+   * The maximum number of unsent bytes that no {@link Exchange} accounts for. Vert.x stops writing
+   * at half this size.
+   */
   private static final int UNSENT_MAX = 128 * 1024;
 
-  /** What is reported may be this much too high, so that ordinary requests report nothing. */
+  /**
+   * The reported memory usage may be this many bytes too high, so that ordinary requests need not
+   * update it.
+   */
   private static final int SLACK_BYTES = 8192;
 
-  /** After so many bytes, Vert.x knows the version of HTTP. */
+  /** The number of bytes that Vert.x needs to detect the HTTP version. */
   private static final int PREFACE_BYTES = 24;
 
   /** What Vert.x gives as the id of an HTTP/1 request's stream. */
@@ -66,20 +76,23 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
   private final ClientMemory clients;
   private final Session account;
 
-  /** What the request of each open HTTP/2 stream takes, by the stream's id. */
+  /** The bytes held by the request of each open HTTP/2 stream, by stream id. */
   private final Map<Integer, Long> streams = new HashMap<>();
 
-  /** The large bodies that the client is free to send. */
+  /** The large request bodies that have been admitted and are still arriving. */
   private final Set<BodyAdmission> arriving = new HashSet<>();
 
-  /** Who reads the body of each request, by its stream's id. */
+  /** The reader of each request's body, by HTTP/2 stream id. */
   private final Int2ObjectMap<BodySink> readers = new Int2ObjectOpenHashMap<>(1);
 
   private @Nullable RequestDecoder decoder;
   private @Nullable Http2ConnectionHandler http2;
   private @Nullable Http2Backlog backlog;
 
-  /** Whether it needs no password and has sent nothing, so that it is an idle client as in RESP. */
+  /**
+   * Whether the client needs no password and has sent nothing yet. It is then treated like an idle
+   * RESP client.
+   */
   private boolean isSilent;
 
   private boolean isInstalled;
@@ -89,11 +102,11 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
   private long outputBytes;
   private volatile long reportedOutput;
 
-  /** The part of the input that is the head of the current HTTP/1 request. */
+  /** The input bytes charged for the request line and headers of the current HTTP/1 request. */
   private long headBytes;
 
   /**
-   * @param socket closes the connection without sending what is left
+   * @param socket used to close the connection without flushing pending output
    * @param isAdmitted whether the connection counts towards maxclients
    */
   ConnectionMemory(
@@ -131,7 +144,10 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
 
   // ---- the connection
 
-  /** Enters the pipeline, where the input is plain text; to be called before each read. */
+  /**
+   * Adds this handler to the Netty pipeline, after TLS decryption, unless it is already there. Must
+   * be called before each read.
+   */
   void install() {
     if (!isInstalled) {
       isInstalled = true;
@@ -150,7 +166,10 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     }
   }
 
-  /** Counts the TLS layer from now on: the handshake may never end. */
+  /**
+   * Starts counting the TLS layer's memory. This does not wait for the handshake, which may never
+   * finish.
+   */
   void countTls() {
     endSilence();
     inputBytes += TLS_BYTES;
@@ -168,7 +187,8 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
       in.release();
       return;
     }
-    // Vert.x adds its decoder as soon as it knows the version. Ours must get the rest.
+    // Vert.x adds its decoder as soon as it detects the HTTP version. Feed it single bytes until
+    // then, so that our own decoder gets the remaining input.
     while (!findDecoder(ctx.pipeline()) && prefaceBytes < PREFACE_BYTES && in.isReadable()) {
       prefaceBytes++;
       ctx.fireChannelRead(in.readRetainedSlice(1));
@@ -197,7 +217,10 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     return theirs != null;
   }
 
-  /** Vert.x has made its connection: HTTP/2 can be observed from now on. */
+  /**
+   * Called when Vert.x has created its connection object. Starts tracking HTTP/2 streams and
+   * frames.
+   */
   void connected(HttpConnection connection) {
     Http2ConnectionHandler handler = socket.pipeline().get(Http2ConnectionHandler.class);
     if (handler == null || http2 != null) {
@@ -205,7 +228,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     }
     http2 = handler;
     if (decoder != null) {
-      decoder.served(); // the request that upgrades the connection
+      decoder.served(); // release the HTTP/1 request that upgraded to HTTP/2
     }
     Http2Faults.connected(handler);
     backlog = new Http2Backlog(handler.decoder(), readers::get);
@@ -229,7 +252,10 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
         });
   }
 
-  /** A client may ask us to remember 4 GB of the headers that we send. We need not. */
+  /**
+   * Caps the HPACK table for response headers at the default size. A client may ask for up to 4 GB,
+   * but the server need not comply.
+   */
   private void limitHeaderTable(Http2ConnectionHandler handler) {
     Http2HeadersEncoder.Configuration table =
         handler.encoder().configuration().headersConfiguration();
@@ -248,7 +274,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     report();
   }
 
-  /** Whether the server has closed the connection for its memory. Any thread may call it. */
+  /** Whether the server has closed the connection because it used too much memory. Thread-safe. */
   boolean isCutOff() {
     return account.isCutOff();
   }
@@ -257,7 +283,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     return account.pendingLogin() == null;
   }
 
-  /** A request has logged in, or needs no password. */
+  /** Records that a request on this connection has logged in or needs no password. */
   void loggedIn() {
     if (account.pendingLogin() != null) {
       account.endPendingLogin();
@@ -265,7 +291,10 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     }
   }
 
-  /** A request for a public path has come, as from a probe that keeps its connection. */
+  /**
+   * Extends the login deadline after a request for a public path, so that a health probe can keep
+   * its connection open.
+   */
   void renewDeadline() {
     PendingLogins.Login login = account.pendingLogin();
     if (login != null) {
@@ -273,15 +302,18 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     }
   }
 
-  /** The connection has ended. */
+  /** Closes the body readers and stops memory accounting once the connection has closed. */
   void release() {
     List.copyOf(readers.values()).forEach(BodySink::close);
     clients.forget(account);
   }
 
-  // ---- its requests
+  // ---- requests
 
-  /** Counts a request's head: until its stream has closed, or with HTTP/1 until {@link #idle}. */
+  /**
+   * Charges the memory of a request's URI and headers until its HTTP/2 stream closes or, with
+   * HTTP/1, until {@link #idle}.
+   */
   void serving(HttpServerRequest request) {
     // The router keeps the path and the query, also decoded and in parts.
     long bytes = REQUEST_BYTES + 4L * (request.uri() == null ? 0 : request.uri().length());
@@ -306,7 +338,10 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     return http2 != null && http2.connection().stream(request.streamId()) != null;
   }
 
-  /** Counts more for a request, for as long as its head. */
+  /**
+   * Charges additional bytes to a request. They are released together with the memory of its
+   * headers.
+   */
   void addToRequest(HttpServerRequest request, long bytes) {
     if (request.version() != HttpVersion.HTTP_2) {
       headBytes += bytes;
@@ -325,16 +360,19 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     readers.remove(request.streamId(), reader);
   }
 
-  /** All requests have been answered. */
+  /** Updates the memory usage once all of the connection's requests have been answered. */
   void idle(HttpServerRequest last) {
-    if (last.isEnded()) { // else Vert.x keeps it until its body has come
+    if (last.isEnded()) { // Vert.x keeps a request until its whole body has arrived
       inputBytes -= headBytes;
       headBytes = 0;
     }
     report();
   }
 
-  /** Records whether more of a large body is expected. A connection stalls when all of them do. */
+  /**
+   * Records whether more of a large request body is expected. A connection counts as stalled only
+   * when none of its expected bodies makes progress.
+   */
   void setArriving(BodyAdmission body, boolean isExpected) {
     if (isExpected) {
       arriving.add(body);
@@ -345,12 +383,15 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     account.buffers().awaitsInput = !arriving.isEmpty();
   }
 
-  /** Records that so much more of a large body has arrived. */
+  /** Records that the given number of bytes of a large request body have arrived. */
   void received(int bytes) {
     account.buffers().receivedBytes += bytes;
   }
 
-  /** Sets how many bytes of an HTTP/2 request may be under way. What has been granted still is. */
+  /**
+   * Sets the flow-control window of an HTTP/2 request, in bytes. The client may still use credit
+   * that was granted earlier.
+   */
   void setWindow(HttpServerRequest request, int bytes) {
     Http2Stream stream = http2 == null ? null : http2.connection().stream(request.streamId());
     if (http2 == null || stream == null || !stream.state().remoteSideOpen()) {
@@ -368,7 +409,10 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     }
   }
 
-  /** Counts what Vert.x queues of a paused body: Netty reads on when the client hangs up. */
+  /**
+   * Sets whether to count the chunks that Vert.x queues for a paused request body. Netty keeps
+   * reading despite the pause when the client hangs up.
+   */
   void countUndelivered(boolean value) {
     countsUndelivered = value;
   }
@@ -379,13 +423,13 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     }
   }
 
-  /** Counts more, or less, of what has been received. */
+  /** Adjusts the memory charged for received data. The amount may be negative. */
   void addInput(long bytes) {
     inputBytes += bytes;
     report();
   }
 
-  /** Counts more, or less, of what is to be sent. */
+  /** Adjusts the memory charged for unsent data. The amount may be negative. */
   void addOutput(long bytes) {
     outputBytes += bytes;
     report();
@@ -394,7 +438,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
   void report() {
     ChannelOutboundBuffer unsent = socket.channel().unsafe().outboundBuffer();
     if (unsent == null) {
-      return; // it has been closed, but has freed nothing yet
+      return; // the channel is closed, but its memory is not freed yet
     }
     long input =
         inputBytes

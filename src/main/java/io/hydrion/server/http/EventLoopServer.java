@@ -14,7 +14,10 @@ import java.util.List;
 
 /** The HTTP server of one event loop. All loops share the port, and accept round-robin. */
 final class EventLoopServer extends VerticleBase {
-  /** A command may be a path. */
+  /**
+   * The maximum length of the HTTP request line. It is large because the path may contain a whole
+   * command.
+   */
   private static final int FIRST_LINE_MAX = 64 * 1024;
 
   private static final int HEADERS_MAX = 16 * 1024;
@@ -22,7 +25,10 @@ final class EventLoopServer extends VerticleBase {
   /** How many requests an HTTP/2 connection may have under way. */
   private static final int STREAMS_MAX = 100;
 
-  /** How much an HTTP/2 client may send before it is read. A stream begins with 64 KB. */
+  /**
+   * The HTTP/2 flow-control window: how many unread bytes a client may send. Each HTTP/2 stream
+   * starts with 64 KB.
+   */
   static final int WINDOW = 1 << 20;
 
   /** The limits of {@link RequestDecoder}. */
@@ -34,7 +40,7 @@ final class EventLoopServer extends VerticleBase {
   private int port;
 
   /**
-   * @param port -1 for any free one, the same for all loops
+   * @param port the port shared by all event loops, or -1 to pick a free one
    */
   EventLoopServer(HttpGateway gateway, List<ListenAddress> addresses, int port) {
     this.gateway = gateway;

@@ -35,8 +35,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A request whose commands run in a session of their own, and the response to it. Belongs to the
- * event loop of its connection. Failures become error responses.
+ * An HTTP request and its response. The request's commands run in a session of their own, and
+ * failures become error responses. Confined to the connection's event loop.
  */
 public final class Exchange {
 
@@ -55,18 +55,21 @@ public final class Exchange {
   private boolean isRunning;
   private boolean hasEnded;
 
-  /** What {@link #holdInput} has counted. */
+  /** The request bytes charged to the client by {@link #holdInput}. */
   private long inputBytes;
 
-  /** Null unless the body is read; its buffer is counted as input. */
+  /**
+   * The reader of the request body, or null if the body is not read. Its buffer counts as input
+   * memory.
+   */
   private @Nullable BodyReader reader;
 
   private long arrivedBytes;
 
-  /** Null unless the body is large. */
+  /** The admission control state of a large request body, or null if the body is small. */
   private @Nullable BodyAdmission admission;
 
-  /** What {@link #hold} has counted. */
+  /** The bytes charged to the client by {@link #hold}. */
   @GuardedBy("this")
   private long heldBytes;
 
@@ -93,7 +96,7 @@ public final class Exchange {
         });
   }
 
-  /** Starts the exchange of a request. */
+  /** Creates the exchange that handles an HTTP request. */
   public static Exchange begin(RoutingContext context, HttpGateway gateway) {
     return new Exchange(context, gateway);
   }
@@ -104,7 +107,7 @@ public final class Exchange {
       return;
     }
     isReleased = true;
-    connection.release(session, !isRunning); // a client that has gone may leave a blocked command
+    connection.release(session, !isRunning); // a disconnected client's command may still be blocked
   }
 
   /**
@@ -119,7 +122,8 @@ public final class Exchange {
       heldBytes += bytes;
       session.setHeldBytes(heldBytes);
     }
-    clientMemory.update(session.session()); // without the lock, as it may close other clients
+    // Called outside the lock, because it may close other clients.
+    clientMemory.update(session.session());
   }
 
   /** Stops counting bytes that have been sent or dropped. */
@@ -130,7 +134,10 @@ public final class Exchange {
     }
   }
 
-  /** Counts more, or less, of the request as the client's memory, until the response ends. */
+  /**
+   * Adjusts the request bytes that are charged to the client until the response ends. The amount
+   * may be negative.
+   */
   public void holdInput(long bytes) {
     if (!hasEnded) {
       inputBytes += bytes;
@@ -138,15 +145,18 @@ public final class Exchange {
     }
   }
 
-  /** As {@link #holdInput}, for as long as Vert.x keeps the request: a client may prolong that. */
+  /**
+   * Like {@link #holdInput}, but charges the bytes for as long as Vert.x keeps the request object,
+   * which a client can prolong.
+   */
   public void holdWithRequest(long bytes) {
     connection.memory().addToRequest(context.request(), bytes);
   }
 
   /**
-   * Reserves work-memory for a step on the event loop, which closes it.
+   * Reserves work-memory for a task on the event loop. The caller must close the reservation.
    *
-   * @throws HttpException when that much is not free
+   * @throws HttpException if not enough memory is free
    */
   public Reservation reserve(long bytes) {
     Reservation reservation = work().reservation(Part.HTTP);
@@ -192,12 +202,15 @@ public final class Exchange {
     return user;
   }
 
-  /** See {@link io.hydrion.execution.session.Session#flow}. */
+  /**
+   * Returns the client's user and address, which identify it for fair queuing. See {@link
+   * io.hydrion.execution.session.Session#flow}.
+   */
   public List<String> flow() {
     return session.session().flow();
   }
 
-  /** The client as logs name it. */
+  /** Returns the client's identity for the server log and the audit log. */
   public Actor actor() {
     return session.session().actor();
   }
@@ -209,8 +222,8 @@ public final class Exchange {
   // ---- the request
 
   /**
-   * Reads the body, and passes it on; refuses one that is too large. There is space for one more
-   * copy of it.
+   * Reads the request body and passes it to the consumer, with memory reserved for one more copy.
+   * Rejects a body that is too large.
    */
   public void body(Consumer<byte[]> then) {
     appendBody(
@@ -233,13 +246,16 @@ public final class Exchange {
         });
   }
 
-  /** As {@link #borrowBody}, for a JSON object. */
+  /** Like {@link #borrowBody}, but parses the request body as a JSON object. */
   public void json(JsonBody kind, Consumer<JsonNode> then) {
     borrowBody(
         body -> withReserved(kind.memory(body.length()), () -> then.accept(kind.object(body))));
   }
 
-  /** As {@link #body}, without a copy: the body is appended to the beginning of a command. */
+  /**
+   * Like {@link #body}, but avoids a copy by appending the request body to a buffer that already
+   * holds the start of a command.
+   */
   public void appendBody(OutputBuffer buffer, Consumer<OutputBuffer> then) {
     BodyReader body = new BodyReader(this, context, connection.memory(), buffer, bodyMax);
     reader = body;
@@ -253,7 +269,9 @@ public final class Exchange {
         });
   }
 
-  /** Offers the chunks of the body to a sink, and closes that when the response ends. */
+  /**
+   * Offers the chunks of the request body to a sink, and closes the sink when the response ends.
+   */
   public void divertBody(BodySink sink) {
     connection.memory().addReader(request(), sink);
     onEnd(
@@ -268,13 +286,14 @@ public final class Exchange {
   }
 
   /**
-   * Whether there is memory for a body or message of this length, in bytes. If not, the client is
-   * held back until there is, and only what is under way still arrives.
+   * Whether there is memory for a request body or message of this length, in bytes. If not, applies
+   * backpressure until there is, so that only data already in flight arrives.
    */
   public boolean isAdmitted(long expectedBytes) {
     if (hasEnded || expectedBytes < WorkMemory.LARGE_BYTES) {
       return true;
-    } else if (!connection.memory().hasLoggedIn()) { // it must not hold up those that have
+    } else if (!connection.memory().hasLoggedIn()) {
+      // An unauthenticated client must not delay authenticated ones.
       throw OutputBuffer.outOfMemory();
     } else if (admission == null) {
       admission = new BodyAdmission(work(), connection, request(), this::awaitProgress);
@@ -301,10 +320,14 @@ public final class Exchange {
     }
   }
 
-  /** It grows as in TCP's slow start, so that a stream that has to wait has little under way. */
+  /**
+   * Computes the HTTP/2 flow-control window. It grows as in TCP slow start, so that a request that
+   * must wait for memory has little data in flight.
+   */
   private int window() {
     if (admission != null && !isReceivingBody() && work().waiting() > 0) {
-      return admission.hasArrived() ? 0 : DEFAULT_WINDOW_SIZE; // the next message needs a new turn
+      // The next message must be admitted separately.
+      return admission.hasArrived() ? 0 : DEFAULT_WINDOW_SIZE;
     }
     return Math.clamp(
         Long.highestOneBit(arrivedBytes), DEFAULT_WINDOW_SIZE, EventLoopServer.WINDOW);
@@ -317,7 +340,10 @@ public final class Exchange {
     }
   }
 
-  /** Ends its turn or its wait: the body or a message has been stored, or given up. */
+  /**
+   * Releases the request's admission permit, or stops waiting for it, once the body or message has
+   * been stored or abandoned.
+   */
   public void endAdmission() {
     if (admission != null) {
       admission.end();
@@ -338,13 +364,19 @@ public final class Exchange {
   // ---- commands
 
   /**
-   * Runs commands, whose buffer it takes over. The replies are valid until the consumer returns.
+   * Runs commands, taking ownership of their buffer. The replies are valid until the consumer
+   * returns.
    */
   public void run(OutputBuffer commands, Consumer<OutputBuffer> then) {
     run(commands, true, then);
   }
 
-  /** As above; {@code isConverted} if there has to be space for a copy of the replies. */
+  /**
+   * Runs commands, taking ownership of their buffer. The replies are valid until the consumer
+   * returns.
+   *
+   * @param isConverted whether to reserve memory for a converted copy of the replies
+   */
   public void run(OutputBuffer commands, boolean isConverted, Consumer<OutputBuffer> then) {
     holdInput(reader != null && reader.fills(commands) ? 0 : commands.array().length);
     isRunning = true;
@@ -372,11 +404,13 @@ public final class Exchange {
           }
           commands.release();
           OutputBuffer replies = new OutputBuffer(result.array(), result.length());
-          // Counted while they are converted, unless sending has ended that already.
+          // Large replies are charged to the client during conversion. Sending the response
+          // releases the charge early.
           int counted = replies.length() > PROGRESS_BYTES ? replies.length() : 0;
           holdInput(counted);
           try (Reservation converted = work().reservation(Part.HTTP)) {
-            // They may hold what has been popped, and are not refused for a copy.
+            // The replies may hold popped elements that would be lost, so reserving memory for
+            // their copy must not fail.
             converted.add(isConverted ? counted : 0);
             then.accept(replies);
           } finally {
@@ -412,7 +446,7 @@ public final class Exchange {
     send(body, head(status, contentType)::end);
   }
 
-  /** Responds with a range of a buffer, which it takes over. */
+  /** Responds with a range of a buffer, taking ownership of the buffer. */
   public void respond(int status, String contentType, OutputBuffer body, int offset, int length) {
     byte[] array = body.detach();
     Buffer bytes = BufferInternal.buffer(Unpooled.wrappedBuffer(array, offset, length));
@@ -433,7 +467,9 @@ public final class Exchange {
     send(bytes, isKept ? array.length : length, all -> response.end(all).onSuccess(recycle));
   }
 
-  /** Sends a body piece by piece, so that Netty never has a copy of all of it beside the heap. */
+  /**
+   * Sends a response body in chunks, so that Netty never holds an off-heap copy of the whole body.
+   */
   private Future<Void> sendFrom(int from, Buffer body, Promise<Void> sent) {
     HttpServerResponse response = context.response();
     int to = from + PIECE_BYTES;
@@ -457,12 +493,18 @@ public final class Exchange {
     send(bytes, bytes.length(), sender);
   }
 
-  /** As above, for a buffer, which it takes over. */
+  /**
+   * Sends a buffer and takes ownership of it. It counts as the client's memory until it has been
+   * sent.
+   */
   public void send(OutputBuffer bytes, Function<Buffer, Future<Void>> sender) {
     send(bytes.toBuffer(), bytesWhileUnsent(bytes), all -> bytes.sendWith(sender));
   }
 
-  /** HTTP/2 keeps the array, which may be longer than its content. Any thread may call it. */
+  /**
+   * Returns the memory that a buffer occupies until it is sent. HTTP/2 retains the whole backing
+   * array, which may be longer than the content. Thread-safe.
+   */
   public int bytesWhileUnsent(OutputBuffer bytes) {
     return request().version() == HttpVersion.HTTP_2 ? bytes.array().length : bytes.length();
   }
@@ -472,7 +514,7 @@ public final class Exchange {
     endAdmission();
     holdInput(-inputBytes);
     if (length > PROGRESS_BYTES) {
-      memory.addOutput(length); // this may close the client, which saves Netty's copy
+      memory.addOutput(length); // may close the client before Netty copies the bytes
       if (!memory.isCutOff()) {
         sender.apply(bytes).onComplete(any -> memory.addOutput(-length));
       }

@@ -18,14 +18,14 @@ import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Offers DATA frames to their {@link BodySink}, and knows the memory of those that Vert.x keeps for
- * paused requests. The window bounds their bytes, but each may have only one. Belongs to its event
- * loop.
+ * Offers HTTP/2 DATA frames to their {@link BodySink}, and tracks the memory of the frames that
+ * Vert.x queues for paused requests. Flow control bounds the payload but not the per-frame
+ * overhead, since a frame may carry a single byte. Confined to its event loop.
  */
 final class Http2Backlog extends Http2FrameListenerDecorator {
   private static final int FRAME_BYTES = 160;
 
-  /** The lengths of a stream's latest frames, oldest first, and their sum. */
+  /** The lengths of an HTTP/2 stream's latest frames, oldest first, and their sum. */
   private static final class Frames {
     final Deque<Integer> lengths = new ArrayDeque<>();
     long bytes;
@@ -36,11 +36,11 @@ final class Http2Backlog extends Http2FrameListenerDecorator {
 
   private final IntFunction<@Nullable BodySink> readers;
 
-  /** How many bytes of DATA a stream has had. */
+  /** The property that holds the number of DATA bytes received on an HTTP/2 stream. */
   private final Http2Connection.PropertyKey offsets;
 
   /**
-   * @param readers who reads the body of a stream, by its id
+   * @param readers looks up the reader of a request body by HTTP/2 stream id
    */
   Http2Backlog(Http2ConnectionDecoder decoder, IntFunction<@Nullable BodySink> readers) {
     super(decoder.frameListener());
@@ -70,7 +70,10 @@ final class Http2Backlog extends Http2FrameListenerDecorator {
     return consumed;
   }
 
-  /** Passes a frame's bytes straight to their reader; false if Vert.x has to. */
+  /**
+   * Passes a DATA frame's bytes directly to the body's reader. Returns false if Vert.x must deliver
+   * them instead.
+   */
   private boolean divert(int streamId, ByteBuf data) {
     Http2Stream stream = decoder.connection().stream(streamId);
     if (stream == null) {

@@ -22,8 +22,8 @@ final class Http2Faults {
   private Http2Faults() {}
 
   /**
-   * Logs protocol errors only when verbose; the client is told of them. Vert.x shows us the
-   * connection only after a valid first frame.
+   * Makes HTTP/2 protocol errors be logged at debug level only, since the client is notified of
+   * them. Uses reflection because Vert.x exposes the connection only after a valid first frame.
    */
   static void afterPreface(Http2ConnectionHandler handler) {
     try {
@@ -40,14 +40,17 @@ final class Http2Faults {
   }
 
   static void connected(Http2ConnectionHandler handler) {
-    afterPreface(handler); // an upgrade comes before it
+    afterPreface(handler); // an upgrade from HTTP/1 gets here before the HTTP/2 preface
     Http2Connection.Listener vertx = (Http2Connection.Listener) handler;
     handler.connection().removeListener(vertx);
     handler.connection().addListener(new Closings(vertx));
     handler.decoder().frameListener(new Heads(handler));
   }
 
-  /** Vert.x throws when a stream closes with its trailers unsent. */
+  /**
+   * Suppresses the exception that Vert.x throws when an HTTP/2 stream closes with its trailers
+   * unsent.
+   */
   private static final class Closings extends Http2ConnectionAdapter {
     private final Http2Connection.Listener vertx;
 
@@ -60,11 +63,12 @@ final class Http2Faults {
       try {
         vertx.onStreamClosed(stream);
       } catch (NullPointerException e) {
-        // The trailers have no promise that could fail. Dropping them is its last step.
+        // Vert.x tries to fail the promise of the unsent trailers, which is null. That is its last
+        // cleanup step, so nothing is skipped.
       }
     }
 
-    // It ignores all other events of streams.
+    // Vert.x ignores all other HTTP/2 stream events, so they need no forwarding.
 
     @Override
     public void onGoAwaySent(int lastStream, long error, ByteBuf details) {
@@ -77,7 +81,10 @@ final class Http2Faults {
     }
   }
 
-  /** Vert.x throws if a connection fails while the stream of a malformed request is still open. */
+  /**
+   * Closes the HTTP/2 stream of a malformed request, because Vert.x throws if the connection fails
+   * while that stream is still open.
+   */
   private static final class Heads extends Http2FrameListenerDecorator {
     private final Http2Connection connection;
 
@@ -86,7 +93,7 @@ final class Http2Faults {
       connection = handler.connection();
     }
 
-    /** Netty's decoder calls only this one of the two variants. */
+    /** Netty's decoder calls only this overload of {@code onHeadersRead}. */
     @Override
     public void onHeadersRead(
         ChannelHandlerContext ctx,
@@ -101,7 +108,8 @@ final class Http2Faults {
       Http2Stream stream = connection.stream(id);
       try {
         super.onHeadersRead(ctx, id, headers, dependency, weight, isExclusive, padding, isLast);
-      } catch (IllegalArgumentException | IndexOutOfBoundsException e) { // its method or host
+      } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
+        // The request has an invalid method or host.
         stream.close();
         throw Http2Exception.streamError(id, Http2Error.PROTOCOL_ERROR, e, "malformed request");
       }

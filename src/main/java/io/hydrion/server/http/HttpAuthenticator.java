@@ -24,7 +24,10 @@ public final class HttpAuthenticator {
   /** Paths that need no password, for monitoring. */
   private static final Set<String> PUBLIC = Set.of("/", "/health", "/ready", "/openapi.json");
 
-  /** No dots or escapes with which the router would arrive at another path. */
+  /**
+   * Matches the paths of the web console's files. Excludes dot segments and escapes, which the
+   * router could resolve to another path.
+   */
   private static final Pattern CONSOLE_FILE = Pattern.compile("/console/[a-z-]+\\.(js|css|svg)");
 
   private static final String WRONG_PASSWORD = "WRONGPASS invalid or missing auth token";
@@ -71,7 +74,10 @@ public final class HttpAuthenticator {
     context.next();
   }
 
-  /** The console asks for the password itself. */
+  /**
+   * Whether a request needs no password. The web console's files are public, because the console
+   * prompts for the password itself.
+   */
   static boolean isPublic(HttpServerRequest request) {
     String path = request.path();
     HttpMethod method = request.method();
@@ -79,7 +85,7 @@ public final class HttpAuthenticator {
         && (PUBLIC.contains(path) || isConsoleFile(path));
   }
 
-  /** Whether a path, as it was sent, has the form of those of the console's files. */
+  /** Whether a raw request path looks like the path of a web console file. */
   public static boolean isConsoleFile(String path) {
     return path.startsWith("/console/") && CONSOLE_FILE.matcher(path).matches();
   }
@@ -91,7 +97,7 @@ public final class HttpAuthenticator {
     return context.get(USER);
   }
 
-  /** As {@link #userOf}; null before the login, and for paths that need none. */
+  /** Like {@link #userOf}, but returns null before authentication and for public paths. */
   static @Nullable User findUser(RoutingContext context) {
     return context.get(USER);
   }
@@ -104,7 +110,10 @@ public final class HttpAuthenticator {
     return !userOf(context).rules().needsNoPassword() && credentialsOf(context) != null;
   }
 
-  /** What a request has logged in with; null if it has needed nothing, or a certificate. */
+  /**
+   * Returns the credentials that a request logged in with, or null if it needed none or used a
+   * client certificate.
+   */
   static @Nullable Credentials credentialsOf(RoutingContext context) {
     return context.get(CREDENTIALS);
   }
@@ -131,7 +140,10 @@ public final class HttpAuthenticator {
     return user;
   }
 
-  /** A header has a character for each byte: curl sends UTF-8 in it, and browsers Latin-1. */
+  /**
+   * Tries the password in both encodings. An HTTP header is decoded as one character per byte, and
+   * curl sends UTF-8 while browsers send Latin-1.
+   */
   private @Nullable User login(Credentials given) {
     User user = users.login(given.user, Bytes.utf8(given.password));
     return user != null ? user : users.login(given.user, Bytes.of(given.password));

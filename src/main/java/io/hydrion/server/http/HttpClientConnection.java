@@ -65,7 +65,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   private final Backend backend;
   private final LoopWorkers workers;
 
-  /** The open connections of the port. A closed one leaves it by itself. */
+  /** The open connections of the HTTP port. Closed connections are removed automatically. */
   private final Set<Channel> sockets;
 
   private final Deque<LocalConnection> idle = new ArrayDeque<>();
@@ -83,12 +83,12 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   private int requests;
   private volatile boolean hasRequests;
 
-  /** How many requests there have been. */
+  /** The number of requests started on this connection. */
   private long begun;
 
   private @Nullable Future<?> timeoutCheck;
 
-  /** Serves the request that waits until the client reads earlier responses. */
+  /** Resumes the request that is deferred until the client has read the earlier responses. */
   private @Nullable Runnable deferred;
 
   /** The session of the latest request that runs commands. */
@@ -100,7 +100,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   /** When the server began waiting for input from the client; 0 if it is not waiting. */
   private long waitingSinceNanos;
 
-  /** Stands for the credentials that it has last logged in with. */
+  /** A fingerprint of the credentials that this connection last logged in with. */
   long loginFingerprint;
 
   /** Whether a request waits for the back-off after failed logins. */
@@ -140,7 +140,8 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     long id = idle.isEmpty() ? 0 : idle.getFirst().session().id();
     memory = new ConnectionMemory(backend, ctx, addresses, id, refusal == null);
     memory.report();
-    if (refusal != null) { // no limit counts it, so it must not stay
+    // A refused connection counts towards no limit, so it must be closed soon.
+    if (refusal != null) {
       ctx.executor().schedule(() -> ctx.close(), LINGER_MILLIS, TimeUnit.MILLISECONDS);
     }
     if (backend.tls().encryptsHttp()
@@ -182,7 +183,10 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     isRefused = true;
   }
 
-  /** A connection closed with input unread is reset, and the client may never see the error. */
+  /**
+   * Delays closing a refused connection. Closing with unread input causes a TCP reset, and the
+   * client might never see the error.
+   */
   @Override
   public void close(ChannelHandlerContext ctx, ChannelPromise promise) {
     if (isRefused && ctx.channel() instanceof SocketChannel socket && !socket.isOutputShutdown()) {
@@ -209,7 +213,8 @@ public final class HttpClientConnection extends ChannelDuplexHandler
 
   /**
    * Closes the connection once all received requests are answered. There is no way to tell whether
-   * a half-closed client is still reading, so neither commands nor incomplete requests wait for it.
+   * a half-closed client is still reading, so the connection is not kept open for blocked commands
+   * or incomplete requests.
    *
    * @param begunBefore {@link #begun} at the last check if the connection was idle then, else -1;
    *     it also looks idle for a moment between two pipelined requests
@@ -299,10 +304,10 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     return TimeUnit.SECONDS.toNanos(seconds == 0 ? Integer.MAX_VALUE : seconds);
   }
 
-  // ---- its requests
+  // ---- requests
 
   /**
-   * Serves a request once the client reads the earlier responses, so that those of a pipeline
+   * Serves a request once the client has read the earlier responses, so that pipelined responses
    * cannot pile up. HTTP/2 limits the number of requests itself.
    */
   void serve(HttpServerRequest request, Handler<HttpServerRequest> router) {
@@ -326,13 +331,13 @@ public final class HttpClientConnection extends ChannelDuplexHandler
         };
   }
 
-  /** A request has begun; {@link #end} follows. */
+  /** Records the start of a request. Must be paired with {@link #end}. */
   void begin(HttpVersion version) {
     requests++;
     begun++;
     hasRequests = true;
     waitingSinceNanos = 0;
-    isEndless |= version == HttpVersion.HTTP_2; // where a stream ends, not the connection
+    isEndless |= version == HttpVersion.HTTP_2; // HTTP/2 half-closes streams, not the connection
   }
 
   /** Records that the response keeps streaming until the client disconnects. */
@@ -340,7 +345,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     isEndless = true;
   }
 
-  /** The server waits for more of a request's body. */
+  /** Restarts the timeout for receiving more of the request body. */
   void awaitBody() {
     waitingSinceNanos = System.nanoTime();
   }
@@ -351,12 +356,12 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     }
   }
 
-  /** The body of a request is complete. */
+  /** Stops the input timeout once the request body is complete. */
   void bodyReceived() {
     waitingSinceNanos = 0;
   }
 
-  /** A request has been answered, or given up. */
+  /** Records that a request has been answered or abandoned. */
   void end(HttpServerRequest request) {
     if (--requests == 0) {
       memory().idle(request);
@@ -365,7 +370,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     }
   }
 
-  /** Runs a step on the connection's event loop: at once when called by it. */
+  /** Runs a task on the connection's event loop, immediately if the caller is on that loop. */
   public void execute(Runnable step) {
     EventLoop loop = requireNonNull(channel).eventLoop();
     if (loop.inEventLoop()) {
@@ -375,7 +380,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     }
   }
 
-  /** As {@link #execute}, but never at once. */
+  /** Like {@link #execute}, but always queues the task instead of running it inline. */
   void executeLater(Runnable step) {
     try {
       requireNonNull(channel).eventLoop().execute(step);
@@ -384,7 +389,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     }
   }
 
-  // ---- its sessions
+  // ---- sessions
 
   /** The client's address, as CLIENT LIST shows it. */
   public String address() {
@@ -408,7 +413,10 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     return ip;
   }
 
-  /** The client as logs name it, with the id of the session for its next request. */
+  /**
+   * Returns the client's identity for logging, with the id of the session that will run its next
+   * request.
+   */
   Actor actor(@Nullable String user, @Nullable RequestIds ids) {
     LocalConnection session = idle.peek();
     long id = session == null ? 0 : session.session().id();
@@ -416,9 +424,9 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   }
 
   /**
-   * A session for one request.
+   * Acquires a session for one request.
    *
-   * @throws HttpException when no further client is admitted
+   * @throws HttpException if a new session is needed and the server admits no more clients
    */
   LocalConnection acquire() {
     if (idle.isEmpty()) {
@@ -436,13 +444,13 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     }
   }
 
-  /** Takes back what {@link #acquire} has returned. */
+  /** Releases a session obtained from {@link #acquire}. */
   void release(LocalConnection session, boolean isReusable) {
     if (current == session) {
       current = null;
     }
     if (!busy.remove(session)) {
-      return; // closed with the connection
+      return; // the session was already closed with the connection
     }
     if (isReusable && session.session().isPristine() && requireNonNull(channel).isActive()) {
       applyName(session);
@@ -464,7 +472,11 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     return backend.admission().admit(from.remote(), from.isLoopback(), begin);
   }
 
-  /** A session for a stream of messages, which its user closes; fails as above. */
+  /**
+   * Opens a session for streaming messages to the client. The caller must close it.
+   *
+   * @throws HttpException if the server admits no more clients
+   */
   public LocalConnection open(LocalConnection.User user) {
     LocalConnection[] session = new LocalConnection[1];
     requireAdmitted(admit(() -> session[0] = newSession(user)));
@@ -493,7 +505,10 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     return hasRequests;
   }
 
-  /** Messages have no place in a response; a command that subscribes is refused afterwards. */
+  /**
+   * Discards pushed messages, which a plain HTTP response cannot carry. A command that subscribes
+   * is rejected after it has run.
+   */
   @Override
   public void send(byte[] messages) {}
 

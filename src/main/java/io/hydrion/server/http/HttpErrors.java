@@ -60,7 +60,7 @@ public final class HttpErrors {
         .toBytes();
   }
 
-  /** Makes a router answer failed requests in this way. */
+  /** Installs the handlers that make a router answer failed requests with JSON error responses. */
   static void handle(Router router) {
     IntStream.range(400, 600)
         .forEach(status -> router.errorHandler(status, context -> send(context, status)));
@@ -95,7 +95,10 @@ public final class HttpErrors {
     return type != null && type.startsWith("application/grpc");
   }
 
-  /** A call's status is in the headers when nothing else comes. */
+  /**
+   * Sends an error to a gRPC client. A gRPC response without messages carries its status in the
+   * headers.
+   */
   private static void sendToGrpc(HttpServerResponse response, int status, String error) {
     GrpcStatus known =
         switch (status) {
@@ -132,7 +135,7 @@ public final class HttpErrors {
     request.connection().close();
   }
 
-  /** The status of a response for an error reply. */
+  /** Maps a Redis error reply to an HTTP status code. */
   public static int status(String error) {
     int blank = error.indexOf(' ');
     return switch (blank < 0 ? error : error.substring(0, blank)) {

@@ -100,8 +100,8 @@ public final class HttpGateway implements AutoCloseable {
   }
 
   /**
-   * Moves the port to other addresses without waiting: a request may have asked for it. One move
-   * follows the other, so that no listener is forgotten.
+   * Rebinds the HTTP port to the configured addresses. Does not wait, because the change may come
+   * from an HTTP request. Rebinds run one after another, so that no listener leaks.
    */
   private synchronized @Nullable String relisten() {
     List<String> wanted = backend.settings().httpAddresses();

@@ -18,19 +18,28 @@ import org.jspecify.annotations.Nullable;
 
 /** Parses request bodies into trees of bounded size. Any invalid body results in a 400. */
 public final class JsonBody {
-  /** A token of one byte can take dozens in the tree, so the body's length does not bound it. */
+  /**
+   * The maximum number of JSON tokens in a body. The body's length is a poor bound on memory,
+   * because a one-byte token can take dozens of bytes in the tree.
+   */
   private static final int TOKENS_MAX = 200_000;
 
-  /** The longest string besides the payload. */
+  /** The maximum length of a JSON string other than the payload field. */
   private static final int STRING_MAX = 1 << 20;
 
-  /** An object of short strings. */
+  /** Parses a JSON object that contains only short strings. */
   public static final JsonBody TEXTS = new JsonBody(null, false);
 
-  /** An object of short strings and a field {@code data} in Base64, which becomes a binary node. */
+  /**
+   * Parses a JSON object of short strings and a field {@code data} in Base64, which becomes a
+   * binary node.
+   */
   public static final JsonBody DATA = new JsonBody("data", true);
 
-  /** An object of short strings and a field {@code value}, which becomes a {@link RawString}. */
+  /**
+   * Parses a JSON object of short strings and a field {@code value}, which becomes a {@link
+   * RawString}.
+   */
   public static final JsonBody VALUES = new JsonBody("value", false);
 
   private static final Base64Variant BASE64 = Base64Variants.MIME_NO_LINEFEEDS.withPaddingAllowed();
@@ -46,9 +55,10 @@ public final class JsonBody {
               .build());
 
   /**
-   * The content of a POJO node for a string that has been left in a body in UTF-8.
+   * Refers to a JSON string that is left undecoded in a UTF-8 request body. It is stored in a
+   * Jackson POJO node.
    *
-   * @param offset of its opening quote
+   * @param offset the position of the string's opening quote
    */
   public record RawString(OutputBuffer body, int offset) {}
 
@@ -83,9 +93,9 @@ public final class JsonBody {
   }
 
   /**
-   * The rest of an object.
+   * Parses the fields of a JSON object after its opening brace.
    *
-   * @param hasParts whether objects in its arrays may have the payload too
+   * @param hasParts whether objects nested in its arrays may also have the payload field
    */
   private JsonNode fields(JsonParser parser, OutputBuffer body, boolean hasParts)
       throws IOException {
@@ -96,7 +106,7 @@ public final class JsonBody {
       int offset = isPayload ? (int) parser.currentTokenLocation().getByteOffset() : -1;
       if (isPayload && isBase64) {
         object.put(name, binary(parser, name, lengthAt(body, offset)));
-      } else if (offset >= 0) { // unknown in UTF-16
+      } else if (offset >= 0) { // Jackson reports no byte offset for UTF-16 input.
         object.putPOJO(name, new RawString(body, offset));
       } else if (value == JsonToken.START_ARRAY && hasParts) {
         ArrayNode parts = object.putArray(name);
@@ -114,14 +124,14 @@ public final class JsonBody {
     return object;
   }
 
-  /** How far it is from a quote to the next one; 0 if that is not known. */
+  /** Returns the distance from the quote at this offset to the next quote, or 0 if unknown. */
   private static int lengthAt(OutputBuffer body, int quote) {
     return quote < 0
         ? 0
         : Math.max(0, Bytes.indexOf(body.array(), quote + 1, body.length(), '"') - quote);
   }
 
-  /** Decodes a string of about this length straight from the body. */
+  /** Decodes a Base64 string of approximately the given length directly from the request body. */
   private static byte[] binary(JsonParser parser, String name, int length) throws IOException {
     OutputBuffer decoded = new OutputBuffer(Math.ceilDiv(length, 4) * 3);
     try {
@@ -136,7 +146,7 @@ public final class JsonBody {
     }
   }
 
-  /** The text of a value, if UTF-8 can encode it. */
+  /** Returns the text of a JSON value. Fails with status 400 if it cannot be encoded as UTF-8. */
   public static String text(JsonNode value) {
     try {
       return Bytes.requireUnicode(value.asText());

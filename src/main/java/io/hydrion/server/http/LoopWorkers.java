@@ -8,7 +8,7 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /** The worker of each event loop, created when the loop gets its first client. Thread-safe. */
 final class LoopWorkers {
-  /** How long one client's commands run before the others of the loop get their turn. */
+  /** How long one client's commands may run before the event loop serves its other clients. */
   private static final long TURN_NANOS_MAX = 2_000_000;
 
   private final Backend backend;

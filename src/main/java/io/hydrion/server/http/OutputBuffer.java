@@ -25,10 +25,16 @@ public final class OutputBuffer {
   /** U+FFFD, which replaces what is not UTF-8. */
   private static final byte[] REPLACEMENT = {(byte) 0xef, (byte) 0xbf, (byte) 0xbd};
 
-  /** A multiple of three, which needs no padding. */
+  /**
+   * The number of bytes that are Base64-encoded at a time. A multiple of three, so that chunks need
+   * no padding.
+   */
   private static final int BASE64_PIECE = 3 * 1024;
 
-  /** A longer array grows by half: mostly it lacks only the space for some escapes. */
+  /**
+   * The largest array that grows by doubling. Larger arrays grow by half, since they usually need
+   * space for only a few escapes.
+   */
   private static final int DOUBLED_MAX = 1 << 20;
 
   private byte[] bytes;
@@ -39,18 +45,18 @@ public final class OutputBuffer {
     reserve(capacity);
   }
 
-  /** Takes over an array whose first bytes have been written. */
+  /** Takes ownership of an array whose first {@code length} bytes are the buffer's content. */
   OutputBuffer(byte[] array, int length) {
     bytes = array;
     this.length = length;
   }
 
-  /** Reads the replies that it holds. */
+  /** Returns a reader for the RESP replies in this buffer. */
   public RespReader reader() {
     return new RespReader(bytes, length);
   }
 
-  /** Ends the use, and hands the array over. */
+  /** Transfers the backing array to the caller. The buffer must not be used afterwards. */
   byte[] detach() {
     byte[] array = bytes;
     bytes = Bytes.EMPTY;
@@ -61,12 +67,15 @@ public final class OutputBuffer {
     return length;
   }
 
-  /** The array whose first {@link #length} bytes have been written; valid until more are. */
+  /**
+   * Returns the backing array, whose first {@link #length} bytes are the content. It is valid until
+   * the next write.
+   */
   public byte[] array() {
     return bytes;
   }
 
-  /** Ends the use, so that a large array can be reused. */
+  /** Returns a large backing array to the pool. The buffer must not be used afterwards. */
   public void release() {
     bytes = BufferPool.release(bytes);
   }
@@ -75,7 +84,7 @@ public final class OutputBuffer {
     return BufferInternal.buffer(Unpooled.wrappedBuffer(bytes, 0, length));
   }
 
-  /** Appends what is written to it. */
+  /** Returns an output stream that appends to this buffer. */
   public OutputStream asStream() {
     return new OutputStream() {
       @Override
@@ -91,7 +100,8 @@ public final class OutputBuffer {
   }
 
   /**
-   * Ends the use: passes the bytes to a sender, and releases the array once they have been sent.
+   * Passes the content to a sender, and releases the array once it has been sent. The buffer must
+   * not be used afterwards.
    */
   public Future<Void> sendWith(Function<Buffer, Future<Void>> sender) {
     Buffer all = toBuffer();
@@ -100,7 +110,8 @@ public final class OutputBuffer {
   }
 
   /**
-   * Netty mostly copies an array at once. A slow reader must not keep it alive beside that copy.
+   * Returns a handler that puts the array back in the pool. It holds the array weakly: Netty
+   * usually copies it right away, and a slow client must not keep both copies alive.
    */
   static Handler<Void> recycler(byte[] array) {
     WeakReference<byte[]> lent = new WeakReference<>(array);
@@ -124,7 +135,10 @@ public final class OutputBuffer {
     }
   }
 
-  /** A capacity that aims for a declared length, but is at most four times what has arrived. */
+  /**
+   * Returns a buffer capacity that grows towards the length declared by the client, but is at most
+   * four times the bytes received so far.
+   */
   public static long capacityTowards(long declared, long arrived) {
     long capacity = declared;
     while (capacity > 4 * arrived) {
@@ -188,12 +202,12 @@ public final class OutputBuffer {
 
   // ---- JSON
 
-  /** A string in quotes; bytes that are not UTF-8 are replaced. */
+  /** Appends a quoted JSON string, replacing bytes that are not valid UTF-8. */
   public OutputBuffer string(byte[] a, int off, int len) {
     reserve(len + 2L);
     bytes[length++] = '"';
     int end = off + len;
-    int from = off; // what has not been copied yet
+    int from = off; // start of the bytes not yet copied
     for (int i = off; i < end; ) {
       byte b = a[i];
       if (b >= ' ' && b != '"' && b != '\\') {
@@ -220,7 +234,7 @@ public final class OutputBuffer {
     return string(utf8, 0, utf8.length);
   }
 
-  /** A string in quotes, in Base64. */
+  /** Appends bytes as a quoted Base64 string. */
   public OutputBuffer base64(byte[] a, int off, int len) {
     reserve((len + 2L) / 3 * 4 + 2);
     add('"');
@@ -245,7 +259,7 @@ public final class OutputBuffer {
     }
   }
 
-  /** How many bytes a character beyond ASCII has; 0 when it is not valid UTF-8. */
+  /** Returns the length in bytes of a non-ASCII character, or 0 if it is not valid UTF-8. */
   private static int characterLength(byte[] a, int at, int end) {
     int first = a[at] & 0xff;
     int n = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
@@ -261,7 +275,7 @@ public final class OutputBuffer {
     boolean isValid =
         switch (first) {
           case 0xe0 -> second >= 0xa0;
-          case 0xed -> second < 0xa0; // no surrogates
+          case 0xed -> second < 0xa0; // excludes surrogate code points
           case 0xf0 -> second >= 0x90;
           case 0xf4 -> second < 0x90;
           default -> true;
@@ -271,7 +285,7 @@ public final class OutputBuffer {
 
   // ---- RESP
 
-  /** A bulk string. */
+  /** Appends a RESP bulk string. */
   public OutputBuffer bulk(byte[] a, int off, int len) {
     reserve(len + 16L);
     bytes[length++] = '$';
@@ -292,7 +306,7 @@ public final class OutputBuffer {
     bytes[length++] = '\n';
   }
 
-  /** A command with these arguments. */
+  /** Appends a RESP command with the given arguments. */
   public OutputBuffer command(String... arguments) {
     int start = beginArray();
     for (String argument : arguments) {
@@ -302,7 +316,10 @@ public final class OutputBuffer {
     return this;
   }
 
-  /** Whether the arguments of the command at an offset begin with any of these, ignoring case. */
+  /**
+   * Whether the arguments of the command at the given offset start with any of the RESP-encoded
+   * prefixes, ignoring case.
+   */
   public boolean beginsWithAny(int command, String[] lowerCaseResp) {
     int at = Bytes.indexOf(bytes, command, length, '\n') + 1;
     for (String resp : lowerCaseResp) {
@@ -331,7 +348,9 @@ public final class OutputBuffer {
     add("\r\n");
   }
 
-  /** Ends what {@link #beginArray} has begun: its size goes in front of the elements. */
+  /**
+   * Ends an array started by {@link #beginArray}, inserting the element count before the elements.
+   */
   public void endArray(int start, int count) {
     int more = Bytes.decimalLength(count) - 1;
     if (more > 0) {

@@ -5,8 +5,8 @@ import io.vertx.ext.web.handler.HttpException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A command as a path: {@code /set/key/value?EX=100}. The body, if any, follows the path's
- * arguments, and the query's names and values follow the body.
+ * Parses a command given as a URL path, such as {@code /set/key/value?EX=100}. The arguments are
+ * the path segments, then the body if any, then the query's names and values.
  */
 public final class PathCommand {
   private final OutputBuffer command = new OutputBuffer(256);
@@ -21,7 +21,8 @@ public final class PathCommand {
    */
   public static OutputBuffer parse(String path, @Nullable String query, OutputBuffer body) {
     PathCommand parsed = new PathCommand();
-    if (body.length() > 0) { // so that a large buffer need not grow for the last few bytes
+    // Presize the buffer, so that a large one need not grow for the last few bytes.
+    if (body.length() > 0) {
       parsed.command.resize(
           body.length() + 8L * (path.length() + (query == null ? 0 : query.length()) + 8));
     }

@@ -19,11 +19,14 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The HTTP/1 decoder of Vert.x, with a limit on the number of headers. It knows the memory of the
- * requests that are incomplete, or wait in a pipeline. Belongs to its event loop.
+ * Vert.x's HTTP/1 decoder, with a limit on the number of headers. Tracks the memory of requests
+ * that are incomplete or queued in a pipeline. Confined to its event loop.
  */
 final class RequestDecoder extends VertxHttpRequestDecoder {
-  /** A header of four bytes takes thirty times that on the heap. */
+  /**
+   * The maximum number of headers per request. A four-byte header takes thirty times its size on
+   * the heap.
+   */
   static final int HEADERS_MAX = 128;
 
   private static final int HEADER_BYTES = 128;
@@ -39,24 +42,24 @@ final class RequestDecoder extends VertxHttpRequestDecoder {
   private final Deque<Waiting> waiting = new ArrayDeque<>();
   private long waitingBytes;
 
-  /** What has been decoded of the request being served, and has not reached its route. */
+  /** The bytes of the current request that have been decoded but not yet delivered to its route. */
   private long undeliveredBytes;
 
-  // The head, or the trailers, being decoded.
+  // The size of the request headers or trailers that are being decoded.
   private long headBytes;
   private int headers;
 
   /** Netty keeps a buffer for the longest line that it has seen. */
   private long headBytesMax;
 
-  /** What has been decoded of the latest request's body. */
+  /** The number of body bytes decoded for the latest request. */
   private long bodyBytes;
 
   private int undecodedBytes;
   private boolean isRemoved;
 
   /**
-   * @param reader who reads the body of the request being served
+   * @param reader supplies the reader of the current request's body
    */
   RequestDecoder(HttpServerOptions options, Supplier<@Nullable BodySink> reader) {
     super(options);
@@ -68,7 +71,7 @@ final class RequestDecoder extends VertxHttpRequestDecoder {
     return isRemoved ? 0 : buffers + headBytes + (long) HEADER_BYTES * headers + waitingBytes;
   }
 
-  /** The oldest waiting request is being served. */
+  /** Records that the oldest queued request is now being served. */
   void served() {
     Waiting oldest = waiting.poll();
     undeliveredBytes = oldest == null ? 0 : oldest.bytes;
@@ -121,7 +124,10 @@ final class RequestDecoder extends VertxHttpRequestDecoder {
     }
   }
 
-  /** Passes a chunk's bytes straight to their reader; false if Vert.x has to. */
+  /**
+   * Passes a chunk's bytes directly to the body's reader. Returns false if Vert.x must deliver them
+   * instead.
+   */
   private boolean divert(HttpContent chunk) {
     long offset = bodyBytes;
     bodyBytes += chunk.content().readableBytes();
@@ -129,7 +135,10 @@ final class RequestDecoder extends VertxHttpRequestDecoder {
     return body != null && chunk.decoderResult().isSuccess() && body.offer(offset, chunk.content());
   }
 
-  /** Vert.x would switch to HTTP/2 before the body has come, and curl then never sends it. */
+  /**
+   * Removes the Upgrade header from a request with a body. Vert.x would switch to HTTP/2 before the
+   * body arrives, and curl would then never send it.
+   */
   private static void keepVersionOfUpload(HttpRequest request) {
     HttpHeaders all = request.headers();
     if (all.contains(HttpHeaderNames.UPGRADE)
@@ -139,12 +148,15 @@ final class RequestDecoder extends VertxHttpRequestDecoder {
     }
   }
 
-  /** Vert.x throws at an escape in a host's name, and when it upgrades without a valid host. */
+  /**
+   * Guards against invalid Host headers. Vert.x throws on a percent escape in a host name, and on
+   * an upgrade without a valid host.
+   */
   private static void checkHost(HttpRequest request) {
     HttpHeaders all = request.headers();
     String host = all.get(HttpHeaderNames.HOST);
     if (host != null && host.contains("%") && !host.startsWith("[")) {
-      all.set(HttpHeaderNames.HOST, "%"); // which the router refuses
+      all.set(HttpHeaderNames.HOST, "%"); // an invalid host, which the router rejects
       all.remove(HttpHeaderNames.UPGRADE);
     } else if (all.contains(HttpHeaderNames.UPGRADE)
         && (host == null || HostAndPort.parseAuthority(host, -1) == null)) {

@@ -28,8 +28,8 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What surrounds the authentication of a request: its ids, the back-off after failed logins, the
- * audit log and the rate limits. Belongs to an event loop.
+ * Wraps the authentication of an HTTP request with request ids, the back-off after failed logins,
+ * audit logging and rate limits. Confined to an event loop.
  */
 public final class RequestGuard {
   private static final Logger LOG = LogManager.getLogger(RequestGuard.class);
@@ -45,7 +45,10 @@ public final class RequestGuard {
   private final Logins logins;
   private final Handler<RoutingContext> authenticator;
 
-  /** Whether requests without an id get one: only if a log would show it. */
+  /**
+   * Whether to generate an id for requests that have none. This is done only if the audit log or
+   * the server log would show it.
+   */
   private final boolean makesIds;
 
   RequestGuard(ServerContext server, Handler<RoutingContext> authenticator) {
@@ -55,7 +58,10 @@ public final class RequestGuard {
     makesIds = server.audit().isOn() || server.settings().get(LOGFILE_FORMAT) == LogFormat.ECS;
   }
 
-  /** Makes a session that of an admitted request, which has paid for its first command. */
+  /**
+   * Binds a session to an admitted HTTP request. The rate limiter has already charged the request
+   * for its first command.
+   */
   public static void adopt(RoutingContext context, Session session) {
     User user = HttpAuthenticator.userOf(context);
     session.login(user);
@@ -65,10 +71,10 @@ public final class RequestGuard {
     context.put(SESSION, session);
   }
 
-  /** Runs a task whose lines in the log name the client and the request. */
+  /** Runs a task, tagging its server log lines with the client and the request. */
   static void tagged(RoutingContext context, Runnable task) {
     if (context.get(CONNECTION) == null) {
-      task.run(); // it has failed before its first handler
+      task.run(); // the request failed before reaching its first handler
     } else {
       LogTags.run(() -> actorOf(context), task);
     }
@@ -88,7 +94,7 @@ public final class RequestGuard {
   /** The first handler of all requests. */
   void begin(RoutingContext context) {
     HttpClientConnection connection = HttpClientConnection.of(context.request());
-    context.put(CONNECTION, connection); // a closed channel no longer knows it
+    context.put(CONNECTION, connection); // cannot be looked up once the channel has closed
     identify(context);
     String name = context.request().getHeader(CLIENT_NAME);
     connection.setName(name != null && VALID_NAME.matcher(name).matches() ? name : "");
@@ -101,7 +107,8 @@ public final class RequestGuard {
       return;
     }
     logins.countDelayed();
-    if (connection.isLoginWaiting) { // HTTP/2 would allow a hundred guesses at once
+    // Only one login may wait, or HTTP/2 would allow a hundred concurrent password guesses.
+    if (connection.isLoginWaiting) {
       retryAfter(context.response(), delay);
       throw new HttpException(
           429, "RATELIMIT too many failed logins from this address, retry in " + delay + " ms");
@@ -131,7 +138,7 @@ public final class RequestGuard {
     }
   }
 
-  /** Leaves out the path, which may have keys, values and the password. */
+  /** Logs a request without its path, which may contain keys, values and the password. */
   private static void log(RoutingContext context) {
     tagged(
         context,
@@ -142,7 +149,10 @@ public final class RequestGuard {
 
   // ---- logins
 
-  /** A connection that repeats what it has logged in with does not wait. */
+  /**
+   * Returns the back-off delay after failed logins. A connection that reuses the credentials it has
+   * already logged in with is not delayed.
+   */
   private long delayMillis(HttpServerRequest request, HttpClientConnection connection) {
     Credentials given = logins.hasFailures() ? credentials(request) : null;
     return given == null || fingerprint(given) == connection.loginFingerprint
@@ -202,7 +212,7 @@ public final class RequestGuard {
 
   // ---- after the login
 
-  /** The handler that follows the authenticator. */
+  /** Records the login and applies the rate limits. This handler runs after the authenticator. */
   void admit(RoutingContext context) {
     User user = HttpAuthenticator.findUser(context);
     if (user != null) {
@@ -221,7 +231,10 @@ public final class RequestGuard {
     context.next();
   }
 
-  /** Every request has the credentials; a connection logs in when they are new to it. */
+  /**
+   * Records a successful login. Every HTTP request carries credentials, so it counts as a login
+   * only when they are new to the connection.
+   */
   private void noteLogin(RoutingContext context, HttpClientConnection connection) {
     Credentials given = HttpAuthenticator.credentialsOf(context);
     if (given != null) {
@@ -240,7 +253,10 @@ public final class RequestGuard {
     }
   }
 
-  /** What is never refused, like PING and INFO. */
+  /**
+   * Whether this is a metrics or health request, which is exempt from rate limits like PING and
+   * INFO.
+   */
   private static boolean isMonitoring(HttpServerRequest request) {
     return request.path().equals("/metrics")
         || (HttpErrors.isGrpc(request)

@@ -3,15 +3,18 @@ package io.hydrion.server.http;
 import io.vertx.ext.web.Router;
 import java.util.List;
 
-/** A group of paths that belong together. */
+/** A group of related HTTP routes. */
 public interface Routes {
   /**
-   * Adds the paths to an event loop's router; {@link HttpAuthenticator} has checked what reaches
-   * them.
+   * Adds the routes to an event loop's router. Requests reach them only after passing {@link
+   * HttpAuthenticator}.
    */
   void mount(Router router);
 
-  /** Its paths that get 405 for other methods. Any other path is taken for a command. */
+  /**
+   * Returns the paths that respond with 405 to unsupported HTTP methods. Any other unmatched path
+   * is interpreted as a command.
+   */
   default List<String> reserved() {
     return List.of();
   }

@@ -30,7 +30,8 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
 /**
- * One client's socket: passes received bytes to the dispatcher. {@link ConnectionOutput} replies.
+ * One client's socket. Passes received bytes to the dispatcher, while {@link ConnectionOutput}
+ * sends the replies.
  */
 final class Connection extends ChannelInboundHandlerAdapter {
   /*
@@ -40,12 +41,15 @@ final class Connection extends ChannelInboundHandlerAdapter {
    * straight into a span, and a large string is sent straight from the store.
    *
    * If a client's commands have run for long, or have produced large replies, the rest of its input
-   * waits for the loop's next round, and nothing is read from it until then: so one client's
+   * waits for the next event loop cycle, and nothing is read from it until then: so one client's
    * pipeline cannot keep the others waiting.
    */
   private static final Logger LOG = LogManager.getLogger(Connection.class);
 
-  /** A halted client is not read from once it has this much input waiting. */
+  /**
+   * The server stops reading from a blocked or paused client once this many bytes of its input are
+   * waiting.
+   */
   private static final int HALTED_MAX = 64 * 1024;
 
   private final Backend backend;
@@ -55,18 +59,21 @@ final class Connection extends ChannelInboundHandlerAdapter {
   private final QueryBuffer input;
   private final ConnectionOutput output;
 
-  /** Commands have been received that run in the loop's next round. */
+  /** Whether received commands are left to run in the next event loop cycle. */
   private boolean unfinished;
 
   /** The client has closed its sending side. */
   private boolean ended;
 
-  /** No commands run and nothing is read until replies have been sent. */
+  /** Whether reading and command execution are suspended until pending replies have been sent. */
   private boolean stalled;
 
   private volatile boolean isEncrypted;
 
-  /** It needs no password, but counts as not logged in until its handshake has succeeded. */
+  /**
+   * Whether this client needs no password, but counts as unauthenticated until its TLS handshake
+   * succeeds.
+   */
   private boolean isPendingForTls;
 
   private Connection(
@@ -101,7 +108,8 @@ final class Connection extends ChannelInboundHandlerAdapter {
   }
 
   /**
-   * See {@link ClientOutput#handOverTo}. The relaying node sends nothing until it has the reply.
+   * Replaces another node's session on this connection with that of the client it relays. The
+   * relaying node sends nothing until it has the reply. See {@link ClientOutput#handOverTo}.
    */
   void handOverTo(SessionAddresses client, List<String> userNames) {
     if (!channel.isActive()) {
@@ -110,7 +118,8 @@ final class Connection extends ChannelInboundHandlerAdapter {
     end();
     ChannelPipeline pipeline = channel.pipeline();
     ReplicationGroup group = backend.group().get();
-    // The other node has applied protected-mode to the client, and this one to that node.
+    // Skip protected-mode: the relaying node has checked the client, and this node has checked the
+    // relaying node.
     String refusal =
         group == null || !group.serves()
             ? ConnectionRelay.NOT_PRIMARY
@@ -140,10 +149,11 @@ final class Connection extends ChannelInboundHandlerAdapter {
 
   @Override
   public void channelInactive(ChannelHandlerContext ctx) {
-    // Another node closes its connection to stop large replies for a client that is gone.
+    // Run the remaining commands, unless they come from another node and produce large replies: a
+    // node closes its connection to stop such replies once its client is gone.
     boolean isNode = session.peer() == Session.Peer.NODE;
     while (unfinished && session.halt() == Session.Halt.NONE && !(isNode && output.isTurnFull())) {
-      runTurn(); // the input before the end has been processed
+      runTurn(); // process the input received before the disconnect
     }
     end();
   }
@@ -177,7 +187,9 @@ final class Connection extends ChannelInboundHandlerAdapter {
     }
   }
 
-  /** Counts what the TLS layer holds; false if the connection is being closed. */
+  /**
+   * Charges the TLS layer's buffers to the client. Returns false if the connection is being closed.
+   */
   boolean holdForTls(long bytes) {
     if (!isEncrypted && session.pendingLogin() == null && !session.isCutOff()) {
       isPendingForTls = true;
@@ -207,7 +219,10 @@ final class Connection extends ChannelInboundHandlerAdapter {
     }
   }
 
-  /** Whether the rest of the input waits for forwarded commands that will end by themselves. */
+  /**
+   * Whether the remaining input is waiting for non-blocking commands that were forwarded to another
+   * node.
+   */
   private boolean awaitsOtherNode() {
     ClusterState.Forwarding forwarding = session.cluster().forwarding();
     return (session.halt() == Session.Halt.BLOCKED || session.halt() == Session.Halt.POSTPONED)
@@ -240,10 +255,13 @@ final class Connection extends ChannelInboundHandlerAdapter {
     checkQueryBuffer();
   }
 
-  /** Runs the commands of a read, and keeps the rest; false when the client has been closed. */
+  /**
+   * Runs the commands in the bytes just read, and buffers the remainder. Returns false if the
+   * client has been closed.
+   */
   private boolean receive(ByteBuf in, int n) {
     if (input.length() == 0 && session.halt() == Session.Halt.NONE) {
-      // Nothing is pending, so nothing is unfinished either.
+      // The query buffer is empty, so no commands are left over from an earlier cycle.
       byte[] scratch = loop.scratch(n);
       in.getBytes(in.readerIndex(), scratch, 0, n);
       int rest = n - run(scratch, 0, n);
@@ -257,7 +275,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
       return true;
     }
     if (input.append(in, n)) {
-      checkQueryBuffer(); // a command that has become too long does not run either
+      checkQueryBuffer(); // an oversized command must not run, even if it is complete
     }
     if (session.isCutOff()) {
       return false;
@@ -266,7 +284,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
     return true;
   }
 
-  /** Runs pending commands, unless they have to wait for the loop's next round. */
+  /** Runs pending commands, unless they must wait for the next event loop cycle. */
   private void runPending() {
     if (!unfinished) {
       runTurn();
@@ -283,7 +301,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
     loop.continueLater(this, channel.eventLoop());
   }
 
-  /** Continues with what the loop's last round left. */
+  /** Runs the commands left over from the previous event loop cycle. */
   void continueTurn() {
     if (!unfinished || session.isClosing() || stall()) {
       return;
@@ -306,7 +324,10 @@ final class Connection extends ChannelInboundHandlerAdapter {
     }
   }
 
-  /** Suspends commands while too many replies wait for the log, or for another node. */
+  /**
+   * Suspends the client's commands while too many of its replies wait for the append log or for
+   * another node.
+   */
   boolean stall() {
     if (!stalled && output.isCongested()) {
       stalled = true;
@@ -337,7 +358,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
           output.write(out.bytes(), out.length());
         }
       } finally {
-        out.clear(); // the next client's replies go there
+        out.clear(); // the reply buffer is reused for the next client
       }
     }
     if (session.isClosing()) {
@@ -419,7 +440,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
             });
   }
 
-  /** Closes at once; called by the connection's own loop. */
+  /** Closes the connection immediately. Must be called on the connection's event loop. */
   void closeNow() {
     session.closeAfterReply();
     channel.close();
@@ -429,7 +450,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
     return session;
   }
 
-  /** Runs the commands that have waited, once the client may go on. */
+  /** Runs the buffered commands of a client that is no longer blocked or paused. */
   void resume() {
     runPending();
     output.flush();

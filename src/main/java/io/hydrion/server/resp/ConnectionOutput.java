@@ -38,7 +38,10 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
-/** The sending side of a {@link Connection}. It belongs to its loop, except as a ClientOutput. */
+/**
+ * The sending side of a {@link Connection}. Confined to its event loop, except for the {@link
+ * ClientOutput} methods.
+ */
 final class ConnectionOutput implements ClientOutput, ReplySink {
   /*
    * Messages from other threads (publish, monitor, a served blocking command) are queued and
@@ -56,19 +59,27 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   /** A large value is sent in pieces of this size, which stay in the processor's cache. */
   private static final int PIECE_BYTES = 256 * 1024;
 
-  /** What a piece takes that refers to a stored value. */
+  /**
+   * The memory overhead, in bytes, of a reply chunk that references a stored value instead of
+   * copying it.
+   */
   private static final int PIECE_OVERHEAD = 256;
 
   /** Short messages are sent in buffers of up to this size. */
   private static final int BATCH_BYTES = 16 * 1024;
 
-  /** Up to this size, replies waiting for the end of the current read are not counted. */
+  /**
+   * Replies that wait for the end of the current socket read are not counted as client memory up to
+   * this size.
+   */
   private static final int UNCOUNTED_MAX = 64 * 1024;
 
-  /** A client's commands do not run while this many bytes of its replies wait for the log. */
+  /**
+   * A client's commands do not run while this many bytes of its replies wait for the append log.
+   */
   private static final int HELD_MAX = 1024 * 1024;
 
-  /** A client's turn ends once it has produced this many bytes of replies. */
+  /** A client's batch of commands ends once it has produced this many bytes of replies. */
   private static final int TURN_REPLIES_MAX = 1024 * 1024;
 
   private final Backend backend;
@@ -81,10 +92,13 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   private final AtomicBoolean scheduled = new AtomicBoolean();
 
-  /** The part of the unsent replies that lies in the store, and costs nothing while it does. */
+  /**
+   * The unsent reply bytes that reference stored values. They use no extra memory while those
+   * values remain stored.
+   */
   private final AtomicLong sharedBytes = new AtomicLong();
 
-  /** The log position that unsent replies wait for; 0: none. */
+  /** The append log position that unsent replies wait for, or 0 if none. */
   private long awaited;
 
   /** How many tasks of {@link #flushAfter} have not ended, and whether a flush waits for them. */
@@ -92,21 +106,24 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   private boolean isFlushDeferred;
 
-  /** The client gets this server's changes, among which there is no place for replies. */
+  /**
+   * Whether the client is a replica. It receives the replication stream, which must not contain
+   * replies.
+   */
   private boolean isReplica;
 
   private final OutputBufferLimiter outputGuard;
 
   /**
-   * Replies among which some are still to come from other nodes, or wait for replicas; null: there
-   * never were any.
+   * Keeps replies in order while some are still expected from other nodes or wait for replicas.
+   * Null until first needed.
    */
   private volatile @Nullable ReplyQueue order;
 
-  /** See {@link #whenDrained}. */
+  /** The task to run once most pending output has been sent. See {@link #whenDrained}. */
   private @Nullable Runnable onDrained;
 
-  /** Also creates the client's session. */
+  /** Creates a connection's output, together with the client's session. */
   ConnectionOutput(
       Backend backend,
       LoopContext loop,
@@ -132,18 +149,21 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     return connection.isEncrypted();
   }
 
-  /** Precedes each run of the client's commands. */
+  /** Must be called before each batch of the client's commands. */
   void beginTurn() {
     turnReplies = 0;
     isReplica = session.peer() == Session.Peer.REPLICA;
   }
 
-  /** Whether the last turn has ended for the size of its replies. */
+  /** Whether the last batch of commands ended because its replies reached the size limit. */
   boolean isTurnFull() {
     return turnReplies >= TURN_REPLIES_MAX;
   }
 
-  /** Whether too many replies wait for the log, for replicas, or for another node to read them. */
+  /**
+   * Whether too many replies wait for the append log, for replicas, or for another node to read
+   * them.
+   */
   boolean isCongested() {
     ReplyQueue waiting = order;
     boolean waits = isHeld() || (waiting != null && waiting.isHeld());
@@ -151,7 +171,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
         || isBackedUp();
   }
 
-  /** Goes on with what has waited for the socket. */
+  /** Resumes the work that was waiting for the socket to become writable. */
   void onWritable() {
     if (messages.peek() != null) {
       scheduleMessages();
@@ -163,7 +183,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     }
   }
 
-  /** Drops all that is unsent, once the channel has closed. */
+  /** Discards all unsent output after the channel has closed. */
   void clear() {
     writeMessages();
     if (order != null) {
@@ -171,14 +191,17 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     }
   }
 
-  /** Takes replies while more are being written. */
+  /** Accepts the reply bytes produced so far, while commands may still be writing more. */
   @Override
   public void take(byte[] bytes, int length) {
     write(bytes, length);
     countReplies(length);
   }
 
-  /** Declines when the reply may still have to be replaced by an error. */
+  /**
+   * Sends a large value without passing it through the reply buffer. Returns false if the reply may
+   * still have to be replaced by an error.
+   */
   @Override
   public boolean takeWith(byte[] bytes, int length, ByteBuffer value, @Nullable Span span) {
     if (!loop.worker.mayReplyDirectly() || isReplica || isExpecting()) {
@@ -195,7 +218,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
               : channel.alloc().directBuffer(range.remaining()).writeBytes(range);
       if ((!isShared && done + PIECE_BYTES < valueLength) || isExpecting()) {
         write(piece, channel.voidPromise());
-      } else { // checked and sent together with the line end that follows
+      } else { // The output limit check and the flush happen with the CRLF that follows the value.
         enqueue(piece, channel.voidPromise());
       }
     }
@@ -239,7 +262,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     }
   }
 
-  /** Closes the connection of a replica that has sent a command with a reply. */
+  /** Disconnects a replica that sent a command which produced a reply. */
   private void refuseReply(byte[] reply) {
     CommandSpec command = loop.worker.running();
     String name = command == null ? "?" : command.fullName();
@@ -270,7 +293,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     return current;
   }
 
-  /** Asks replicas to confirm what the latest replies tell of. */
+  /** Requests the replicas' confirmation of the writes that the latest replies depend on. */
   private void awaitReplicas() {
     PendingReplies newest = order == null ? null : order.takeHeld();
     if (newest != null) {
@@ -291,7 +314,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     }
   }
 
-  /** What is told when a message has been sent. */
+  /** Returns a promise that runs the callback, if any, once a message has been sent. */
   private ChannelPromise promise(@Nullable Runnable sent) {
     return sent == null
         ? channel.voidPromise()
@@ -327,7 +350,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     if (waiting > UNCOUNTED_MAX) {
       if (outputGuard.limit().hardBytes() == 0) {
         flush();
-      } else { // nothing is sent before it is known whether all of it may be
+      } else { // Send nothing until the whole reply is known to fit within the hard output limit.
         backend.context().clientMemory().update(session);
       }
       loop.closeOrdered();
@@ -379,11 +402,12 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   }
 
   /**
-   * Sends the written replies, or holds them until the log has the changes that they acknowledge.
+   * Sends the written replies, or holds them until the append log has the changes that they
+   * acknowledge.
    */
   void flush() {
     if (session.isCutOff()) {
-      return; // it is about to be closed, and gets nothing more
+      return; // the client is about to be closed and gets no more output
     }
     if (order != null && order.isHeld()) {
       awaitReplicas();
@@ -407,7 +431,8 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   @Override
   public void flushAfter(CompletionStage<?> task) {
-    // Another node sends only so much before it needs its replies.
+    // Extending a deferred flush could delay it forever. That cannot happen with another node,
+    // which sends only a limited number of commands before it waits for replies.
     boolean mayWait = !isFlushDeferred || session.peer() == Session.Peer.NODE;
     if (mayWait && !task.toCompletableFuture().isDone()) {
       awaitedTasks.incrementAndGet();
@@ -420,12 +445,14 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     }
   }
 
-  /** Whether {@link #flush} has held the latest replies. */
+  /** Whether {@link #flush} is holding back the latest replies instead of sending them. */
   boolean isHeld() {
     return awaited != 0 || isFlushDeferred;
   }
 
-  /** Sends held replies, and resumes what had to wait for that. */
+  /**
+   * Sends the replies that were held back, and resumes the client's commands if they were stalled.
+   */
   void flushHeld() {
     flush();
     if (!isHeld()) {
@@ -442,13 +469,15 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   @Override
   public void whenDrained(Runnable task) {
     if (channel.isWritable()) {
-      execute(task); // after the messages that are still to be written
+      execute(task); // the task runs after the queued messages are written
     } else {
       onDrained = task;
     }
   }
 
-  /** Closes a client that does not read its replies, by the limits of its class. */
+  /**
+   * Closes the client if its unsent replies exceed the client-output-buffer-limit for its class.
+   */
   void checkOutput() {
     checkOutput(pendingBytes());
   }
@@ -543,15 +572,17 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   }
 
   /**
-   * Writes the messages that have come so far. Those that come meanwhile have their own turn, or a
-   * fast publisher would keep the loop here. Short ones share a buffer.
+   * Writes the messages queued so far, combining short ones in one buffer. Messages that arrive
+   * meanwhile are left for a later call, so that a fast publisher cannot monopolize the event loop.
    *
-   * @param mayWait whether a shared one may wait for the socket
+   * @param mayWait whether a message shared with other subscribers may stay queued until the socket
+   *     is writable
    */
   private void writeMessages(boolean mayWait) {
     ByteBuf batch = null;
     long left = messages.bytes();
-    // A write may run listeners that come here too, so each one is followed by a new peek.
+    // A write may run listeners that re-enter this method, so peek at the queue again after each
+    // write.
     for (Message message; left >= 0 && (message = messages.peek()) != null; ) {
       int length = message.bytes().length();
       int written = messages.offset();
@@ -572,7 +603,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
       if (mayWait && batch == null && !isExpecting() && message.bytes().owners() > 1) {
         if (!channel.isWritable() && !messages.isLong()) {
           checkOutput();
-          flush(); // one piece for each round of the loop would let publishers outrun it
+          flush(); // sending only one chunk per loop cycle could not keep up with publishers
           if (channel.isWritable()) {
             continue;
           }
@@ -601,7 +632,10 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     }
   }
 
-  /** The buffer has no spare space: TLS could append to it, and the array may be shared. */
+  /**
+   * Wraps bytes in a Netty buffer with no spare capacity, because TLS could otherwise append to an
+   * array that may be shared.
+   */
   private static ByteBuf wrap(OwnedBytes bytes) {
     return new UnpooledHeapByteBuf(
         UnpooledByteBufAllocator.DEFAULT, bytes.array(), bytes.array().length) {
@@ -632,7 +666,8 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   public void moveToReplicationLoop() {
     LoopContext next = loop.replication;
     if (next != null) {
-      // A scheduled task runs in the loop's next round, when this one's replies have been sent.
+      // A scheduled task runs in the next event loop cycle, after the current cycle's replies have
+      // been sent.
       channel.eventLoop().schedule(() -> connection.moveTo(next), 0, TimeUnit.NANOSECONDS);
     }
   }
@@ -652,7 +687,8 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
         () -> {
           if (session.resume()) {
             connection.resume();
-          } else if (session.isClosing()) { // decided by a command on another thread
+          } else if (session.isClosing()) {
+            // A command on another thread has decided to close this client.
             writeMessages();
             finish();
           }
@@ -703,8 +739,8 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   }
 
   /**
-   * Whether another node has yet to read its replies. It always does, so its commands wait instead
-   * of filling this node's memory.
+   * Whether the peer is another node that is behind on reading its replies. A node always reads
+   * them eventually, so its commands are paused instead of filling this node's memory.
    */
   private boolean isBackedUp() {
     return session.peer() == Session.Peer.NODE && !channel.isWritable();

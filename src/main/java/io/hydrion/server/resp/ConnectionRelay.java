@@ -28,20 +28,23 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Connects a client of a replication group's proxy port with the primary. It waits until there is
- * one. If that is this node, the relay steps aside for the {@link Connection} behind it. Otherwise
- * it copies the bytes in both directions without parsing them, until either side closes. Belongs to
- * the connection's event loop.
+ * Relays a client of a replication group's proxy port to the primary, waiting until there is a
+ * primary. If this node is the primary, the relay leaves the client to its {@link Connection}.
+ * Otherwise it copies bytes in both directions without parsing them, until either side closes.
+ * Confined to the connection's event loop.
  */
 final class ConnectionRelay extends ChannelInboundHandlerAdapter {
   /*
    * This node logs in at the primary, and hands the connection over to the client. The primary then
-   * applies its logins, limits and timeouts as if the client had come directly. The client's session
-   * on this node only counts its place and its buffers. Those are bounded by backpressure: one side
-   * is not read while the other cannot be written.
+   * applies its logins, limits and timeouts as if the client had come directly. The client's
+   * session on this node only accounts for the connection and its buffers. The buffers are bounded
+   * by backpressure: one side is not read while the other cannot be written.
    */
 
-  /** The primary's answer when it has lost that role, or has yet to learn of it. */
+  /**
+   * The error from a node that is no longer the primary, or does not yet know that it has become
+   * the primary.
+   */
   static final String NOT_PRIMARY = "TRYAGAIN This node does not serve as the primary";
 
   private static final long POLL_MILLIS = 20;
@@ -51,14 +54,17 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
   private final Channel client;
   private final Session session;
 
-  /** What the client has sent before it was connected. Reading stops at the first of these. */
+  /**
+   * Input that the client sent before it was connected to the primary. Reading pauses after the
+   * first buffer.
+   */
   private final List<ByteBuf> early = new ArrayList<>();
 
   private List<String> userNames = List.of();
   private @Nullable BooleanSupplier wait;
   private boolean hasEndedInput;
 
-  /** The login that is under way, and the id of its node. */
+  /** The link that is currently logging in to the primary, and that node's id. */
   private @Nullable NodeLink login;
 
   private String loginNode = "";
@@ -72,7 +78,8 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
   }
 
   /**
-   * Puts a relay before a channel's {@link Connection}. With TLS, it begins after the handshake.
+   * Inserts a relay before the {@link Connection} in a channel's pipeline. With TLS, relaying
+   * starts after the handshake.
    */
   static void install(Backend backend, NodeLinks links, Channel client, boolean isTls) {
     ChannelHandlerContext connection = client.pipeline().context(Connection.class);
@@ -85,7 +92,9 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
     }
   }
 
-  /** Takes the next step towards the primary, and repeats itself until that is reached. */
+  /**
+   * Performs the next step of connecting to the primary, and reschedules itself until connected.
+   */
   private void poll() {
     if (primary != null
         || !client.isActive()
@@ -102,7 +111,7 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
         login.close();
       }
     } else if (wait != null && hasEndedInput) {
-      client.close(); // it has given up, and does not expect its commands to run later
+      client.close(); // the client has given up and does not expect its commands to run later
     } else if (group.serves()) {
       serveHere();
     } else if (target == null) {
@@ -184,8 +193,8 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
     primary = channel;
     session.endPendingLogin();
     session.cluster().setRelayTarget(loginNode);
-    Node current =
-        group.remotePrimary(); // from here on, the group closes the connection if that changes
+    // From here on, the replication group closes the connection if the primary changes.
+    Node current = group.remotePrimary();
     if (current == null || !current.id().equals(loginNode) || !client.isActive()) {
       channel.close();
       return;
@@ -217,7 +226,10 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
         .addListener(sent -> ((DuplexChannel) channel).shutdownOutput());
   }
 
-  /** A short read would keep its whole buffer while it waits, which backpressure does not count. */
+  /**
+   * Copies a short read into a smaller buffer. Otherwise it would retain its whole buffer while
+   * queued, and backpressure does not count unused capacity.
+   */
   private static ByteBuf compact(Object read) {
     ByteBuf bytes = (ByteBuf) read;
     if (bytes.readableBytes() >= bytes.capacity() / 2) {

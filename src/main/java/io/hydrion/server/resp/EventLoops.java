@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * The event loops of the RESP port, which take new connections in turn. Thread-safe.
+ * The event loops of the RESP port, which take new connections round-robin. Thread-safe.
  *
  * <p>Clients on this machine need cores too, so they can be kept to the first few loops. With more
  * busy threads than cores, a reply would wait for a time slice of the scheduler (decision 218).

@@ -7,8 +7,8 @@ import io.hydrion.execution.session.SessionAddresses;
 import java.util.function.LongSupplier;
 
 /**
- * Counts what is on its way to or from another node as a client of its own, which may be evicted
- * like any other. Thread-safe.
+ * Accounts for the data in transit to or from another node as a separate client, which may be
+ * evicted like any other client. Thread-safe.
  */
 final class LinkMemory extends NoOutput {
   private final ClientMemory clients;
@@ -17,8 +17,8 @@ final class LinkMemory extends NoOutput {
   private final Session account;
 
   /**
-   * @param node its address, for the log
-   * @param evict frees the memory; it must not block
+   * @param node the other node's address, for the server log
+   * @param evict frees the link's memory; must not block
    */
   LinkMemory(ClientMemory clients, String node, LongSupplier unsent, Runnable evict) {
     this.clients = clients;
@@ -28,17 +28,20 @@ final class LinkMemory extends NoOutput {
     account.labels().setName("link-to-node");
   }
 
-  /** Counts it until {@link #end}. */
+  /** Starts counting the link's buffers as client memory, until {@link #end}. */
   void begin() {
     clients.track(account);
   }
 
-  /** Reports that more bytes are unsent. */
+  /** Updates the client memory accounting after the link's unsent data has grown. */
   void update() {
     clients.update(account);
   }
 
-  /** Counts the buffer for replies; false if it has been evicted instead. */
+  /**
+   * Charges the buffer for incoming replies to the link. Returns false if the link has been
+   * evicted.
+   */
   boolean holdInput(long bytes) {
     account.buffers().queryCapacity = bytes;
     update();

@@ -21,18 +21,26 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** The connections that the clients of an event loop use for one node. Belongs to that loop. */
+/**
+ * The pool of connections through which one event loop's clients forward commands to one other
+ * node. Confined to that loop.
+ */
 final class LinkPool {
   /*
-   * A connection answers in order, and nobody knows beforehand how long a command takes or how large
-   * its reply is. So a connection is lent to one batch at a time: the commands that clients of one
-   * user have sent in one round of the loop. A client joins a batch only behind a few brief commands,
-   * and only the last client of a batch may add to it. Everybody else takes another connection.
+   * A connection replies in order, and neither a command's duration nor its reply size is known in
+   * advance. So a connection is lent to one batch at a time: the commands that one user's clients
+   * have sent in one event loop cycle. A client joins a batch only behind a few constant-time
+   * commands, and only the last client of a batch may add to it. Other clients take another
+   * connection.
    *
-   * A client's commands stay in order, because it changes the connection only when it has all replies.
+   * A client's commands stay in order, because it switches connections only after receiving all its
+   * replies.
    */
 
-  /** How many commands of others a client may find ahead of its own. */
+  /**
+   * The maximum number of other clients' commands that may be ahead of a client's own on a shared
+   * connection.
+   */
   private static final int AHEAD_MAX = 32;
 
   private static final int OPENING_MAX = 8;
@@ -48,22 +56,25 @@ final class LinkPool {
       boolean isBrief,
       Consumer<@Nullable OwnedBytes> then) {}
 
-  /** Clients that may share a batch. */
+  /**
+   * Identifies the clients that may share a batch of forwarded commands: those with the same user
+   * and acknowledgement mode.
+   */
   private record Group(String user, ClusterState.Acks acks) {}
 
   private record Idle(NodeLink link, long sinceNanos) {}
 
-  /** A client that has commands without replies. */
+  /** A client whose forwarded commands have not all been answered yet. */
   private static final class Borrower {
     final ClientOutput output;
     final Deque<Commands> unsent = new ArrayDeque<>(2);
     int unanswered;
     boolean isGone;
 
-    /** Null while nothing is unanswered. */
+    /** The batch that carries this client's unanswered commands, or null if there are none. */
     @Nullable Batch batch;
 
-    /** Counts the unsent commands once the client is gone. */
+    /** Accounts for the memory of unsent commands after their client has disconnected. */
     @Nullable LinkMemory leftovers;
 
     Borrower(ClientOutput output) {
@@ -81,7 +92,7 @@ final class LinkPool {
   private static final class Batch {
     final NodeLink link;
 
-    /** Those with unanswered commands, in their order. */
+    /** The clients with unanswered commands in this batch, in sending order. */
     final Deque<Borrower> borrowers = new ArrayDeque<>();
 
     int credit = AHEAD_MAX;
@@ -97,16 +108,19 @@ final class LinkPool {
   private final String node;
   private final Map<ClientOutput, Borrower> borrowers = new HashMap<>();
 
-  /** Those that need a connection; the groups are served round-robin. */
+  /** The clients that are waiting for a connection, by group. Groups are served round-robin. */
   private final SequencedMap<Group, Deque<Borrower>> waiting = new LinkedHashMap<>();
 
-  /** The most recently used is the last. */
+  /** The idle connections, with the most recently used one last. */
   private final Deque<Idle> idle = new ArrayDeque<>();
 
   private int lent;
   private int opening;
 
-  /** Whether a connection could not be opened; clients queue for the others for a while. */
+  /**
+   * Whether opening a connection failed recently. If so, clients queue for the existing connections
+   * for a while.
+   */
   private boolean isRefused;
 
   private boolean isLendingPlanned;
@@ -120,7 +134,7 @@ final class LinkPool {
     this.memory = memory;
   }
 
-  /** Sends commands after the earlier ones of their client. */
+  /** Forwards commands, preserving their order with the same client's earlier commands. */
   void send(Commands commands) {
     Borrower client = borrowers.computeIfAbsent(commands.caller.output(), Borrower::new);
     client.unsent.add(commands);
@@ -179,7 +193,8 @@ final class LinkPool {
     lent++;
     while (batch.credit > 0 && !clients.isEmpty()) {
       Borrower client = clients.remove();
-      if (!client.unsent.isEmpty()) { // unless they have been evicted
+      // The client's unsent commands may have been dropped by client eviction.
+      if (!client.unsent.isEmpty()) {
         client.batch = batch;
         batch.borrowers.add(client);
         transmit(client, batch);
@@ -224,7 +239,10 @@ final class LinkPool {
     failed.forEach(each -> each.then.accept(NOT_SENT));
   }
 
-  /** Takes a connection back, or closes it if nobody is left to read its replies. */
+  /**
+   * Returns a finished batch's connection to the pool, or closes it if no client is left to read
+   * its replies.
+   */
   private void settle(Batch batch) {
     if (batch.borrowers.isEmpty()) {
       lent--;
@@ -283,7 +301,7 @@ final class LinkPool {
     planTrim();
   }
 
-  /** Forgets a client that has nothing unanswered, and returns what it has not sent. */
+  /** Removes a client that has no replies outstanding, and returns its unsent commands. */
   private List<Commands> remove(Borrower client) {
     borrowers.remove(client.output, client);
     client.endLeftovers();
@@ -296,7 +314,10 @@ final class LinkPool {
     remove(client).forEach(each -> each.then.accept(NOT_SENT));
   }
 
-  /** Still sends the commands of a client that is gone, but does not wait for their replies. */
+  /**
+   * Handles a disconnected client: its commands are still forwarded, but their replies are not
+   * awaited.
+   */
   void forget(ClientOutput output) {
     Borrower client = borrowers.remove(output);
     if (client == null) {

@@ -20,15 +20,15 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** What the connections of one event loop share. */
+/** State shared by all connections of one event loop. */
 final class LoopContext {
 
-  /** How long one client's commands run before the others get their turn. */
+  /** How long one client's commands may run before the event loop serves other clients. */
   private static final long TURN_NANOS_MAX = 2_000_000;
 
   /**
-   * How long clients whose turn had ended may continue, all together, before sockets are read
-   * again.
+   * The total time that the event loop spends on clients' leftover commands before it reads its
+   * sockets again.
    */
   private static final long TURNS_NANOS_MAX = 4_000_000;
 
@@ -36,7 +36,8 @@ final class LoopContext {
   final Worker worker;
 
   /**
-   * The loop that serves only the replicas of a cluster; null for that one, and without a cluster.
+   * The event loop dedicated to replicas in cluster mode. Null if this is that loop, or outside
+   * cluster mode.
    */
   final @Nullable LoopContext replication;
 
@@ -53,10 +54,10 @@ final class LoopContext {
   private final Queue<ConnectionOutput> unsent = new ArrayDeque<>();
 
   /*
-   * Connections whose turn has ended are queued, and continue between two rounds of reads: so a
-   * client with a short request waits for one turn of each client before it, but never for
-   * another's whole pipeline. The task is scheduled, not executed, since the loop would run tasks
-   * that are added meanwhile before it polls its sockets.
+   * A connection that has used up its time slice is queued, and continues between two cycles of
+   * socket reads. A short request therefore waits for one time slice of each client ahead of it,
+   * but never for a whole pipeline. The task uses schedule() rather than execute(), because the
+   * loop would run newly added tasks before polling its sockets.
    */
   private final Queue<Connection> unfinished = new ArrayDeque<>();
 
@@ -67,10 +68,13 @@ final class LoopContext {
 
   private boolean awaits;
 
-  /** The log position that the newest replies wait for. */
+  /** The append log position that the newest replies wait for. */
   private long heldPosition;
 
-  /** The number of the oldest ping that the loop has not answered; 0: none. */
+  /**
+   * The sequence number of the oldest liveness ping that this event loop has not answered, or 0 if
+   * none.
+   */
   final AtomicLong ping = new AtomicLong();
 
   private final AppendLogService durability;
@@ -95,7 +99,9 @@ final class LoopContext {
     worker.setTimeSliceNanos(TURN_NANOS_MAX);
   }
 
-  /** The array in which a read of this many bytes is parsed and run. */
+  /**
+   * Returns a scratch array in which to parse and run the commands of a socket read of this size.
+   */
   byte[] scratch(int bytes) {
     if (bytes <= scratch.length) {
       return scratch;
@@ -137,9 +143,9 @@ final class LoopContext {
   }
 
   /**
-   * Whether a connection's replies, which wait for a log position, may be sent. The first call in a
-   * round writes the log, with all changes of the round; a sync covers several rounds. If they may
-   * not be sent yet, the connection is notified later.
+   * Whether replies that wait for an append log position may be sent. If not, the connection is
+   * notified later. The first call in an event loop cycle writes all of that cycle's changes to the
+   * log, and one fsync covers several cycles.
    */
   boolean isAcknowledged(
       ConnectionOutput connection, long position, ScheduledExecutorService loop) {
@@ -160,7 +166,10 @@ final class LoopContext {
     return false;
   }
 
-  /** Asks the log as soon as a round brings nothing new, or the time is up. */
+  /**
+   * Gathers writes for a group commit: requests the append log's acknowledgement once an event loop
+   * cycle reads no new input, or the deadline passes.
+   */
   private void gather(ScheduledExecutorService loop, long until) {
     long reads = worker.stats().reads;
     loop.schedule(
@@ -176,7 +185,10 @@ final class LoopContext {
         TimeUnit.NANOSECONDS);
   }
 
-  /** Notified by the log on behalf of all held connections. */
+  /**
+   * Receives the append log's notifications on behalf of all connections whose replies are held
+   * back.
+   */
   private final class Waiter implements LogWaiter {
     private final Executor loop;
 
@@ -210,7 +222,7 @@ final class LoopContext {
     connections.forEach(action);
   }
 
-  /** Continues a connection in the loop's next round. */
+  /** Queues a connection to run its remaining commands in the next event loop cycle. */
   void continueLater(Connection connection, ScheduledExecutorService loop) {
     unfinished.add(connection);
     if (!isContinuing) {
@@ -246,7 +258,7 @@ final class LoopContext {
     }
   }
 
-  /** Closes the connections for which that has been requested. */
+  /** Closes the connections queued by {@link #orderClose}. */
   void closeOrdered() {
     for (Connection connection; (connection = closing.poll()) != null; ) {
       connection.closeNow();

@@ -10,17 +10,20 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** What other threads have for a connection. Any thread may add and count; only its loop takes. */
+/**
+ * The messages that other threads have queued for a connection. Any thread may add messages or read
+ * the size; only the connection's event loop removes them.
+ */
 final class MessageQueue {
-  /** A shared message is copied in pieces of this size. */
+  /** A message shared by several subscribers is copied to the socket in chunks of this size. */
   private static final int PIECE_BYTES = 64 * 1024;
 
   /** At most this many messages wait here for the socket. */
   private static final int WAITING_MAX = 256;
 
   /**
-   * A message, whether it is still wanted when its turn comes, and the log position and the
-   * replicas it waits for.
+   * A queued message, with a check of whether it is still wanted at sending time, and the append
+   * log position and replica confirmations that it waits for.
    */
   record Message(
       OwnedBytes bytes,
@@ -35,7 +38,8 @@ final class MessageQueue {
   private volatile boolean hasHadShared;
 
   void add(Message message) {
-    bytes.addAndGet(message.bytes.length()); // first: the count covers the whole queue
+    // Count before enqueuing, so that the total is never too low.
+    bytes.addAndGet(message.bytes.length());
     messages.add(message);
     if (message.bytes.owners() > 1) {
       hasHadShared = true;
@@ -54,7 +58,9 @@ final class MessageQueue {
     return first;
   }
 
-  /** How many bytes of the first message have been taken as pieces. */
+  /**
+   * The number of bytes of the first queued message that {@link #takePiece} has already returned.
+   */
   int offset() {
     return offset;
   }
@@ -71,7 +77,10 @@ final class MessageQueue {
     return piece;
   }
 
-  /** Whether there are too many messages to let them wait. */
+  /**
+   * Whether the queue holds too many messages to keep them waiting for the socket to become
+   * writable.
+   */
   boolean isLong() {
     return messages.stream().skip(WAITING_MAX).findAny().isPresent();
   }
@@ -80,7 +89,7 @@ final class MessageQueue {
     return messages.size();
   }
 
-  /** The length of all messages, with the pieces that have been taken. */
+  /** The total length of the queued messages, including chunks already taken from the first one. */
   long bytes() {
     return bytes.get();
   }

@@ -43,20 +43,20 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A connection to another node: commands go out in order, and each reply goes to whoever sent the
- * command. What is sent before it is connected waits. Its buffers count as those of a client, and
- * it is closed when that is evicted. Thread-safe.
+ * command. Commands sent before the connection is established are queued. Its buffers count as
+ * client memory, so client eviction may close it. Thread-safe.
  */
 final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingTransport.Link {
   private static final int KEPT_MAX = 64 * 1024;
 
   private static final int INPUT_MIN = 4096;
 
-  /** What a command that waits for its reply takes besides its bytes. */
+  /** The memory overhead of a command that is waiting for its reply, in bytes. */
   static final int ENTRY_BYTES = 256;
 
   private static final Logger LOG = LogManager.getLogger(NodeLink.class);
 
-  /** Who waits for a reply, after some that nobody needs. */
+  /** A callback that is waiting for a reply, and the number of preceding replies to discard. */
   private record Expected(
       int skipped, int bytes, boolean isPooled, Consumer<@Nullable OwnedBytes> then) {}
 
@@ -67,10 +67,10 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   private final LinkMemory memory;
   private final CompletableFuture<Boolean> accepted = new CompletableFuture<>();
 
-  /** What {@link #unsent} and {@link #expected} take. */
+  /** The memory used by the {@link #unsent} and {@link #expected} queues, in bytes. */
   private final AtomicLong waitingBytes = new AtomicLong();
 
-  /** Guards the order of commands, which is that of those who expect replies. */
+  /** Keeps the outgoing commands and their reply callbacks in the same order. */
   private final Object lock = new Object();
 
   private final Deque<Expected> expected = new ArrayDeque<>();
@@ -79,12 +79,12 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   private boolean isFlushing;
   private boolean isAccepted;
 
-  // How the other node runs the next command.
+  // The session state with which the other node will run the next command.
   private @Nullable AclRules rules;
   private long sentEpoch;
   private long writer;
 
-  /** Negative: not known. */
+  /** The database selected on the other node, or a negative number if unknown. */
   private int database;
 
   private ClusterState.Acks acks = ClusterState.Acks.DEFAULT;
@@ -93,15 +93,15 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   private volatile long clientId;
   private volatile @Nullable Consumer<byte[]> pushes;
 
-  // Belong to the event loop.
+  // The following fields are confined to the event loop.
   private final Replies.Scanner scanner = new Replies.Scanner();
   private byte[] input = Bytes.EMPTY;
   private int end;
   private int skipped;
 
   /**
-   * @param id of the other node
-   * @param node its address
+   * @param id the other node's id
+   * @param node the other node's address
    */
   NodeLink(Backend backend, String id, String node, boolean isResp3) {
     this.id = id;
@@ -118,7 +118,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
     return waitingBytes.get() + (buffer == null ? 0 : buffer.totalPendingWriteBytes());
   }
 
-  /** Sets who gets the push messages that later commands ask for. */
+  /** Sets the consumer of the push messages that result from later commands on this link. */
   void setPushes(Consumer<byte[]> consumer) {
     pushes = consumer;
   }
@@ -174,7 +174,8 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
         add(command("REPLCONF", "cluster-epoch", Long.toString(epoch)), 1, this::checkAccepted);
       }
       if (caller.database() != database) {
-        // Unlike SELECT, this needs no permission, and works before the other node has the store.
+        // Unlike SELECT, REPLCONF cluster-database needs no ACL permission, and works before the
+        // other node knows the store.
         add(
             command("REPLCONF", "cluster-database", Integer.toString(caller.database())),
             1,
@@ -188,7 +189,8 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
       add(commands, count, then);
       planFlush();
     }
-    if (heldBytes() > KEPT_MAX) { // less is left to the periodic check of all clients
+    // Smaller amounts of memory are picked up by the periodic check of all clients.
+    if (heldBytes() > KEPT_MAX) {
       memory.update();
     }
     return true;
@@ -208,7 +210,10 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
     return command("REPLCONF", "cluster-node", user, permissions, acks.name());
   }
 
-  /** Only the event loop writes: its own writes would overtake those of other threads. */
+  /**
+   * Schedules a flush on the event loop. Only the loop writes to the channel, because its own
+   * writes would overtake those of other threads.
+   */
   private void planFlush() {
     Channel open = channel;
     if (open != null && isAccepted && !isFlushing && !unsent.isEmpty()) {
@@ -271,7 +276,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
         });
   }
 
-  /** Sends a command of the login, and passes its status reply on. */
+  /** Sends one command of the login handshake, and passes its status reply to the consumer. */
   private void exchange(byte[] command, Consumer<String> then) {
     Consumer<@Nullable OwnedBytes> onReply =
         reply -> {
@@ -296,7 +301,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
         command("CLIENT", "ID"));
   }
 
-  /** Sends commands ahead of those that wait for the connection. */
+  /** Sends handshake commands ahead of the commands queued while connecting. */
   private void sendFirst(List<Expected> replies, byte[]... commands) {
     synchronized (lock) {
       replies.reversed().forEach(expected::addFirst);
@@ -305,7 +310,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
     open.writeAndFlush(Unpooled.wrappedBuffer(commands), open.voidPromise());
   }
 
-  /** Fails at once, so that nothing else that has been received counts as a reply. */
+  /** Fails the link immediately, so that no data already received is mistaken for a reply. */
   private void abandon(String why) {
     LOG.warn(
         "This node cannot forward commands to {}: {}", node, new UserData(Printable.line(why)));
@@ -327,7 +332,10 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
         : command("HELLO", version, "AUTH", "default", ConfigText.toByteString(password));
   }
 
-  /** Sends commands only to a node that runs them with the permissions of their clients. */
+  /**
+   * Starts sending queued commands only once the other node has agreed to run them with their
+   * clients' ACL permissions.
+   */
   private void checkAccepted(@Nullable OwnedBytes reply) {
     if (reply != null && reply.array()[0] == '+') {
       synchronized (lock) {
@@ -400,11 +408,14 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
     return isPooled ? BufferPool.tryTakeTight(bytes) : Heap.tryBytes(bytes);
   }
 
-  /** Passes a reply on; false if nobody has asked, or there is no memory. */
+  /**
+   * Delivers a reply to its callback. Returns false if the reply is unexpected or there is no
+   * memory for it.
+   */
   private boolean take(int from, int to) {
     Consumer<byte[]> consumer = pushes;
     if (input[from] == '>' && consumer != null) {
-      // The successor of a closed link may get the same.
+      // Drop pushes on a closed link, because its replacement may receive the same messages.
       OwnedBytes push = isClosed || !accepted.isDone() ? null : copy(from, to, false);
       if (push != null) {
         consumer.accept(push.toBytes());
@@ -451,14 +462,15 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
     ctx.close();
   }
 
-  /** Tells all who wait that no reply will come. */
+  /** Notifies all pending callbacks that no reply will come. */
   void fail() {
     List<Expected> waiting;
     int sent;
     synchronized (lock) {
       isClosed = true;
       waiting = new ArrayList<>(expected);
-      sent = expected.size() - unsent.size(); // each unsent entry has one at the end of the queue
+      // Unsent commands have the last callbacks in the queue.
+      sent = expected.size() - unsent.size();
       expected.clear();
       unsent.clear();
     }

@@ -27,7 +27,10 @@ import java.util.function.Consumer;
 final class NodeLinks implements ForwardingTransport {
   private static final int CONNECT_MILLIS_MAX = 2000;
 
-  /** Serves scripts and clients without a socket: a single loop keeps their commands in order. */
+  /**
+   * The event loop that forwards for scripts and for clients without a socket. Using a single loop
+   * keeps their commands in order.
+   */
   private final EventLoop otherClientsLoop;
 
   private final Backend backend;
@@ -35,7 +38,10 @@ final class NodeLinks implements ForwardingTransport {
   private final AddressResolverGroup<?> names = NameResolver.SYSTEM.forNetty(CONNECT_MILLIS_MAX);
   private final Map<Key, LinkPool> pools = new ConcurrentHashMap<>();
 
-  /** One to each node, so that it gets all messages in their order. */
+  /**
+   * The links that carry messages. There is one per node, so that each node receives the messages
+   * in order.
+   */
   private final Map<Key, NodeLink> forMessages = new ConcurrentHashMap<>();
 
   /** The connections of clients that block or watch keys. */

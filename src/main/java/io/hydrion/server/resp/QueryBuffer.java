@@ -17,14 +17,14 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a client has sent and has not been run yet: an array, and a span for each large argument. It
- * stops reading from the socket while a large request waits for {@link WorkMemory}. A transaction
- * is one request. Belongs to the connection's event loop.
+ * Holds the input that a client has sent and that has not run yet: an array, plus a memory span for
+ * each large argument. Stops reading from the socket while a large request waits for {@link
+ * WorkMemory}. A transaction counts as one request. Confined to the connection's event loop.
  */
 final class QueryBuffer {
   private static final Logger LOG = LogManager.getLogger(QueryBuffer.class);
 
-  /** A shorter array is kept when it is empty. */
+  /** An empty query buffer keeps its array only if the array is shorter than this. */
   private static final int KEPT_MAX = 32 * 1024;
 
   private static final int LENGTH_MIN = 1024;
@@ -40,7 +40,7 @@ final class QueryBuffer {
   private int from;
   private int to;
 
-  /** The large argument that is arriving; null also while one is being dropped. */
+  /** The large argument being received. Null if there is none, or if it is being discarded. */
   private @Nullable LargeArgument argument;
 
   private int missingBytes;
@@ -48,17 +48,20 @@ final class QueryBuffer {
   /** The length of the current command's large arguments. */
   private long detachedBytes;
 
-  /** Null until the first large request. */
+  /** This client's admission control state for work-memory. Null until its first large request. */
   private WorkMemory.@Nullable Admission admission;
 
-  /** How long the request may get, besides large arguments, before it has to ask again. */
+  /**
+   * The size that the request may reach, excluding large arguments, before it must ask for more
+   * memory.
+   */
   private long admittedBytes;
 
   private boolean isLarge;
   private boolean isWaiting;
 
   /**
-   * @param readOn runs on the event loop when the request may go on
+   * @param readOn runs on the event loop when a request that waited for memory may continue
    */
   QueryBuffer(ServerContext context, Session session, Channel channel, Runnable readOn) {
     this.context = context;
@@ -81,17 +84,17 @@ final class QueryBuffer {
     return to;
   }
 
-  /** How many bytes are in the array. */
+  /** The number of unprocessed bytes in the query buffer's array. */
   int length() {
     return to - from;
   }
 
-  /** The same with what has arrived of large arguments. */
+  /** The number of unprocessed bytes, including the received parts of large arguments. */
   long receivedBytes() {
     return length() + Math.max(0, detachedBytes - missingBytes);
   }
 
-  /** Whether nothing may be read until there is memory for the request. */
+  /** Whether reading from the socket is paused until there is memory for the request. */
   boolean isWaiting() {
     return isWaiting;
   }
@@ -107,7 +110,10 @@ final class QueryBuffer {
 
   // ---- receiving
 
-  /** The rest of the large argument for the next read to fill; null if that needs a buffer. */
+  /**
+   * Returns the unfilled part of the current large argument, so that the socket can read directly
+   * into it. Returns null if the read needs a separate buffer.
+   */
   @Nullable ByteBuf lendArgument() {
     LargeArgument large = argument;
     if (large == null || !SpanByteBuf.canWrap(large.span()) || session.output().isEncrypted()) {
@@ -118,7 +124,7 @@ final class QueryBuffer {
     return new SpanByteBuf(large.span(), large.span().buffer().slice(at, length), () -> {}).clear();
   }
 
-  /** Takes the start of a read, as far as it belongs to a large argument. */
+  /** Consumes the leading bytes of a socket read that belong to the current large argument. */
   void fillArgument(ByteBuf read) {
     int count = Math.min(missingBytes, read.readableBytes());
     if (argument == null || read instanceof SpanByteBuf) {
@@ -132,7 +138,10 @@ final class QueryBuffer {
     }
   }
 
-  /** Adds the last bytes of a read to the array; false when the client has been closed instead. */
+  /**
+   * Appends the last {@code count} bytes of a socket read to the query buffer. Returns false if the
+   * client was closed for lack of memory.
+   */
   boolean append(ByteBuf read, int count) {
     if (array.length - to < count && !grow(count)) {
       return false;
@@ -142,7 +151,7 @@ final class QueryBuffer {
     return true;
   }
 
-  /** Records a read whose commands have run. */
+  /** Records the size of a socket read after its commands have run. */
   void endRead(int count, boolean wasInArgument) {
     reads.record(count, wasInArgument || isInArgument());
     if (isLarge) {
@@ -199,7 +208,7 @@ final class QueryBuffer {
     }
     isLarge = true;
     session.buffers().hasLargeRequest = true;
-    place.granted().add(-place.granted().bytes()); // what it has been granted is in use by now
+    place.granted().add(-place.granted().bytes()); // the previously granted memory is now in use
     proceed(bytes == 0 ? Decision.REFUSED : place.request(bytes, session.namesBytes()), place);
   }
 
@@ -221,10 +230,12 @@ final class QueryBuffer {
     if (isWaiting) {
       channel.config().setAutoRead(false);
     } else if (awaitsLargeArgument()) {
-      place.granted().add(-place.granted().bytes()); // it is about to count as the client's
+      // This memory is about to count as client memory.
+      place.granted().add(-place.granted().bytes());
       beginArgument(decision == Decision.ADMITTED);
     } else if (decision == Decision.REFUSED) {
-      // Its commands cannot be told apart from what follows.
+      // Close the client, because the refused request cannot be separated from the input that
+      // follows it.
       context.clientMemory().countEvicted();
       LOG.warn(
           "Closing client {}: work-memory has too little left for its request", session.address());
@@ -285,7 +296,7 @@ final class QueryBuffer {
     context.clientMemory().update(session);
   }
 
-  /** Moves the bytes to the start of an array, which may be the same. */
+  /** Moves the buffered bytes to the start of the target array, which may be the current array. */
   private void replace(byte[] target) {
     System.arraycopy(array, from, target, 0, length());
     if (target != array) {
@@ -303,7 +314,7 @@ final class QueryBuffer {
       return true;
     }
     long needed = (long) length() + more;
-    // Most of a large argument will not get here.
+    // Do not size the array for a large argument, most of which is read into its own span.
     long wanted =
         awaitedLength() >= WorkMemory.LARGE_BYTES
             ? needed + needed / 4

@@ -15,10 +15,13 @@ final class ReadAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
   static final int SMALL_BYTES = 32 * 1024;
   static final int LARGE_BYTES = 64 * 1024;
 
-  /** After a large argument another is likely, of which little should pass through a buffer. */
+  /**
+   * The read size after a large argument. It is small because another large argument is likely to
+   * follow, and should be read directly into its own memory.
+   */
   private static final int HEAD_BYTES = 4096;
 
-  /** The most that is read of large arguments before other clients have their turn. */
+  /** The maximum number of bytes of large arguments to read before other clients are served. */
   static final int TURN_BYTES = 1 << 20;
 
   private static final int READS_MAX = 16;
@@ -32,8 +35,8 @@ final class ReadAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
   }
 
   /**
-   * Makes a channel read for a query buffer. Netty keeps a channel's first allocator, so a relayed
-   * client takes that over.
+   * Installs the allocator that serves a query buffer. Netty keeps a channel's first allocator, so
+   * a relayed client reuses the existing one.
    */
   static ReadAllocator install(Channel channel, QueryBuffer input) {
     if (channel.config().getRecvByteBufAllocator() instanceof ReadAllocator first) {

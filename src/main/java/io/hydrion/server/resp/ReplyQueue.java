@@ -16,15 +16,18 @@ import org.jspecify.annotations.Nullable;
  * replicas. Belongs to the connection's event loop.
  */
 final class ReplyQueue {
-  /** A client has to wait when so many of its replies, or groups of them, do. */
+  /**
+   * A client is paused once this many of its replies, or groups of replies, are waiting for other
+   * nodes or replicas.
+   */
   private static final int PLACES_MAX = 1024;
 
-  /** A reply, or its place while it is still to come. */
+  /** A reply, or a placeholder for a reply that has not arrived yet. */
   static final class Item {
     private @Nullable ByteBuf reply;
     private final ChannelPromise promise;
 
-    /** What it waits for from replicas; null: nothing. */
+    /** The replica confirmation that this reply waits for, or null if none. */
     private @Nullable PendingReplies pendingReplies;
 
     private Item(@Nullable ByteBuf reply, ChannelPromise promise) {
@@ -36,13 +39,13 @@ final class ReplyQueue {
   private final Deque<Item> items = new ArrayDeque<>();
   private int places;
 
-  /** How many items wait for replicas. */
+  /** The number of queued items that wait for confirmation from replicas. */
   private int held;
 
-  /** What all items wait for from replicas; null: nothing. */
+  /** The combined replica confirmation that all queued replies wait for, or null if none. */
   private @Nullable PendingReplies awaited;
 
-  /** Whether some of that has been added since {@link #takeHeld}. */
+  /** Whether replies that wait for replicas have been added since the last {@link #takeHeld}. */
   private boolean isNewlyHeld;
 
   private volatile long bytes;
@@ -55,12 +58,12 @@ final class ReplyQueue {
     return places + held >= PLACES_MAX;
   }
 
-  /** Whether anything waits for replicas. */
+  /** Whether any queued reply waits for confirmation from replicas. */
   boolean isHeld() {
     return held > 0;
   }
 
-  /** How many bytes wait here; for any thread. */
+  /** The total size of the queued replies, in bytes. Any thread may call it. */
   long bytes() {
     return bytes;
   }
@@ -84,7 +87,8 @@ final class ReplyQueue {
     items.add(item);
     count(replies.readableBytes());
     held++;
-    PendingReplies next = new PendingReplies(); // others may still look at the one before
+    // The previous instance may still be in use elsewhere.
+    PendingReplies next = new PendingReplies();
     next.include(pending);
     if (awaited != null) {
       next.include(awaited);
@@ -94,8 +98,8 @@ final class ReplyQueue {
   }
 
   /**
-   * Returns what the latest replies and all before them wait for; null when that has been returned
-   * before.
+   * Returns the replica confirmation that all queued replies wait for, or null if nothing was added
+   * since the last call.
    */
   @Nullable PendingReplies takeHeld() {
     PendingReplies taken = isNewlyHeld ? awaited : null;
@@ -104,12 +108,12 @@ final class ReplyQueue {
   }
 
   /**
-   * Ends the wait for replicas of all replies up to an offset of the stream, and passes on those
-   * that wait for nothing any more.
+   * Ends the wait for replicas for all replies up to a replication offset, and passes on the
+   * replies that are now ready.
    *
-   * @param isConfirmed otherwise errors take their place
-   * @return false when one of them cannot become an error: it has been sent in part, or the heap
-   *     has no memory
+   * @param isConfirmed whether the replicas confirmed; if not, the replies are replaced by errors
+   * @return false if a reply could not be replaced by an error, because it was partly sent or the
+   *     heap is full
    */
   boolean confirm(long offset, boolean isConfirmed, BiConsumer<ByteBuf, ChannelPromise> to) {
     boolean worked = true;
@@ -120,8 +124,8 @@ final class ReplyQueue {
         if (!isConfirmed) {
           byte[] errors =
               Heap.tryAllocate(
-                  4L * replies.readableBytes(), // a copy, and an array that grows
-                  () -> why.refuse(ByteBufUtil.getBytes(replies)));
+                  // For a copy of the replies and a growing output array.
+                  4L * replies.readableBytes(), () -> why.refuse(ByteBufUtil.getBytes(replies)));
           if (errors == null) {
             return false;
           }
@@ -141,7 +145,7 @@ final class ReplyQueue {
     return worked;
   }
 
-  /** Puts a reply in its place, and passes on all replies that wait for nothing any more. */
+  /** Fills a placeholder with its reply, and passes on all replies that are now ready. */
   void fill(Item item, ByteBuf reply, BiConsumer<ByteBuf, ChannelPromise> to) {
     item.reply = reply;
     places--;
@@ -161,7 +165,7 @@ final class ReplyQueue {
     }
   }
 
-  // only the event loop writes it
+  // only the event loop writes the byte count
   private void count(long delta) {
     bytes += delta;
   }

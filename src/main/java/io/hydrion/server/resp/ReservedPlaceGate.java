@@ -12,14 +12,17 @@ import io.netty.handler.ssl.SslHandler;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Stands before a connection beyond maxclients until its first byte shows whether it is another
- * node or a replica. Belongs to the connection's event loop.
+ * Holds back a connection that exceeds maxclients until its first byte shows whether it comes from
+ * another node or a replica. Confined to the connection's event loop.
  */
 final class ReservedPlaceGate extends ChannelInboundHandlerAdapter {
   private static final long PLAIN_TIMEOUT_MILLIS = 200;
   private static final long TLS_TIMEOUT_MILLIS = 2000;
 
-  /** Anybody can send a greeting, so its sender has this long to become a node or a replica. */
+  /**
+   * How long a connection beyond maxclients has to complete a node or replica handshake. The
+   * greeting alone proves nothing, since anyone can send it.
+   */
   private static final long HANDSHAKE_MILLIS = 3000;
 
   private final AdmissionControl admission;
@@ -72,7 +75,7 @@ final class ReservedPlaceGate extends ChannelInboundHandlerAdapter {
       }
       return true;
     } else if (ctx.pipeline().get(SslHandler.class) != null) {
-      ctx.close(); // as Redis, which refuses before the handshake
+      ctx.close(); // like Redis, refuse before the TLS handshake
     } else {
       ctx.writeAndFlush(Unpooled.wrappedBuffer(Bytes.of("-" + AdmissionControl.TOO_MANY + "\r\n")))
           .addListener(ChannelFutureListener.CLOSE);

@@ -82,16 +82,17 @@ import org.jspecify.annotations.Nullable;
 public final class RespServer implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(RespServer.class);
 
-  /** How often clients are checked. */
+  /** How often clients are checked for idle timeouts and memory limits. */
   private static final long CHECK_MILLIS = 1000;
 
-  /** How long to wait for a new host name in {@code bind}. */
+  /** The DNS lookup timeout for a new host name in {@code bind}. */
   private static final long LOOKUP_MILLIS = 10_000;
 
   private static final long PING_MILLIS = 250;
 
   /**
-   * Beside a Unix socket with a longer path, a temporary one may exceed the limit of the system.
+   * The longest Unix socket path for which a temporary socket next to it is sure to fit the
+   * operating system's path limit.
    */
   private static final int MOVABLE_SOCKET_PATH_MAX = 96;
 
@@ -112,7 +113,7 @@ public final class RespServer implements AutoCloseable {
   private final Map<EventLoop, LoopContext> contexts = new IdentityHashMap<>();
   private final List<Channel> listeners = new ArrayList<>();
 
-  /** Null without a cluster. */
+  /** The connections to other cluster nodes, or null outside cluster mode. */
   private final @Nullable NodeLinks nodeLinks;
 
   private @Nullable Channel unixListener;
@@ -122,9 +123,9 @@ public final class RespServer implements AutoCloseable {
   private final AtomicLong pings = new AtomicLong();
 
   /**
-   * Creates the event loops, whose threads have this name; {@link #listen} accepts connections.
+   * Creates the event loops. Connections are accepted only after {@link #listen}.
    *
-   * @param localThreads how many of them serve clients on this machine
+   * @param localThreads how many of the loops serve clients on this machine
    */
   public RespServer(Backend backend, String threadName, int localThreads) {
     this.backend = backend;
@@ -176,7 +177,7 @@ public final class RespServer implements AutoCloseable {
             });
   }
 
-  /** A group of one event loop. If it cannot be created, the other groups are closed. */
+  /** Creates a group with a single event loop. If that fails, shuts down the other groups. */
   private EventLoopGroup loopBeside(String name, EventLoopGroup... others) {
     boolean made = false;
     try {
@@ -198,7 +199,8 @@ public final class RespServer implements AutoCloseable {
     if (path != null && !path.isEmpty()) {
       listenUnix(settings.resolveExternal(path));
     }
-    if (port != 0) { // without addresses, the configured port waits for CONFIG SET bind
+    // If no address is bound, keep the configured port for a later CONFIG SET bind.
+    if (port != 0) {
       settings.update(PORT, Integer.toString(port));
     }
     settings.onChange(BIND, s -> relisten("Failed to bind to specified addresses."));
@@ -324,13 +326,14 @@ public final class RespServer implements AutoCloseable {
       bindUnix(path);
       return;
     }
-    // Netty listens as it binds, so the socket must be out of reach until it has its permissions.
-    // It also deletes the bound path at the end, when that may belong to another server.
+    // Netty starts listening as soon as it binds, so create the socket in a private directory and
+    // move it once its permissions are set. Netty also deletes the bound path on close, when the
+    // final path may belong to another server.
     Path hidden =
         Files.createDirectory(
             path.resolveSibling(".%05x".formatted(ThreadLocalRandom.current().nextInt(1 << 20))),
             PosixFilePermissions.asFileAttribute(posix(0700)));
-    Path socket = hidden.resolve("s"); // the whole path may have only about 100 bytes
+    Path socket = hidden.resolve("s"); // Unix socket paths are limited to about 100 bytes
     try {
       bindUnix(socket);
       if (permissions != 0) {
@@ -394,7 +397,8 @@ public final class RespServer implements AutoCloseable {
             ? SessionAddresses.unix(requireNonNull(unixSocket))
             : SessionAddresses.of(channel);
     LoopContext context = requireNonNull(contexts.get(channel.eventLoop()));
-    // Nodes announce an address of the network, also to clients and replicas on their own machine.
+    // Cluster nodes announce a non-loopback address, so clients and replicas on the same machine
+    // use it too.
     boolean isLocal =
         addresses.isLoopback()
             || (settings.get(CLUSTER_ENABLED)
@@ -440,7 +444,10 @@ public final class RespServer implements AutoCloseable {
     }
   }
 
-  /** Ends the pipeline of a refused client, whose failures would otherwise be logged. */
+  /**
+   * The last Netty handler for a refused client. Closes the connection on errors, which would
+   * otherwise be logged.
+   */
   private static final class CloseOnError extends ChannelInboundHandlerAdapter {
     @Override
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
@@ -474,9 +481,9 @@ public final class RespServer implements AutoCloseable {
   }
 
   /**
-   * Pings the event loops now and then, once it listens. For one thread.
+   * Periodically pings the event loops once the server is listening. Only one thread may call it.
    *
-   * @return 0 while any loop answers; otherwise a number that changes when one does
+   * @return 0 while any loop responds; otherwise a number that changes when a loop responds again
    */
   public long pingLoops() {
     long now = backend.context().clock().monotonicMillis();

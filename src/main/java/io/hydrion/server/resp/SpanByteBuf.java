@@ -7,20 +7,21 @@ import io.netty.util.internal.PlatformDependent;
 import java.nio.ByteBuffer;
 
 /**
- * A range of a native span for a socket to read or write. It keeps the span until it is released.
+ * A Netty buffer over a range of a native memory span, for direct socket I/O. It retains the span
+ * until the buffer is released.
  */
 final class SpanByteBuf extends UnpooledUnsafeDirectByteBuf {
   private final Span span;
   private final Runnable onRelease;
 
-  /** All of the range is readable at first. */
+  /** Creates a buffer in which the whole range is initially readable. */
   SpanByteBuf(Span span, ByteBuffer range, Runnable onRelease) {
     super(UnpooledByteBufAllocator.DEFAULT, range, range.remaining());
     this.span = span.retain();
     this.onRelease = onRelease;
   }
 
-  /** Whether a socket can use a span as it is. */
+  /** Whether a socket can read or write a memory span directly, without a copy. */
   static boolean canWrap(Span span) {
     return span.buffer().isDirect() && PlatformDependent.hasUnsafe();
   }

@@ -8,7 +8,7 @@ import java.io.IOException;
 
 /** Turns on TLS for a node that begins a handshake on the plain port. */
 final class TlsDetector extends ChannelInboundHandlerAdapter {
-  /** The type of a handshake record. No command begins with this byte. */
+  /** The first byte of a TLS handshake record. No command begins with this byte. */
   private static final byte HANDSHAKE = 22;
 
   private final Tls tls;

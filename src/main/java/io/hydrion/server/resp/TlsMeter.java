@@ -10,13 +10,21 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
  * unfinished handshake, and an incomplete record. Sits before that layer, on the event loop.
  */
 final class TlsMeter extends ChannelInboundHandlerAdapter {
-  /** A type, a version, and a length of two bytes (RFC 8446, section 5.1). */
+  /**
+   * The size of a TLS record header: type, version and a two-byte length (RFC 8446, section 5.1).
+   */
   private static final int HEADER_BYTES = 5;
 
-  /** The keys and messages of a handshake, besides what the peer has sent. */
+  /**
+   * The estimated memory for a TLS handshake's keys and messages, excluding the data received from
+   * the peer.
+   */
   private static final int HANDSHAKE_BYTES = 12 * 1024;
 
-  /** An incomplete record keeps the buffer that it was read into, and the engine's own. */
+  /**
+   * The memory held by an incomplete TLS record: the buffer it was read into, plus the TLS engine's
+   * own buffer.
+   */
   private static final int RECORD_BYTES = ReadAllocator.SMALL_BYTES + 16 * 1024;
 
   private final Connection connection;
@@ -29,7 +37,10 @@ final class TlsMeter extends ChannelInboundHandlerAdapter {
     this.connection = connection;
   }
 
-  /** For a channel that has a {@link Connection}, and has just got its TLS layer. */
+  /**
+   * Starts metering TLS memory on a channel that has a {@link Connection} and has just been given
+   * its TLS handler.
+   */
   static void install(Channel channel) {
     channel.pipeline().addFirst(new TlsMeter(channel.pipeline().get(Connection.class)));
   }

@@ -21,7 +21,7 @@ import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.channel.socket.nio.NioSocketChannel;
 import org.jspecify.annotations.Nullable;
 
-/** The ways to access sockets. */
+/** The supported Netty socket transports. */
 enum Transports {
   EPOLL,
   NIO;

@@ -18,8 +18,8 @@ import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The memory of one partition, or of one large value of it: blocks with 32-bit addresses. A block's
- * buffer and offset are valid until it is freed or the shard's lock, which guards the arena, is
+ * Allocates blocks with 32-bit addresses for one partition, or for one large value. Guarded by the
+ * shard's lock. A block's buffer and offset are valid until the block is freed or the lock is
  * released.
  */
 public final class Arena {
@@ -32,8 +32,8 @@ public final class Arena {
    * Blocks move out of sparse chunks by `relocate`, which their owner has to call, since only
    * it knows where their addresses are stored.
    *
-   * While an image needs a chunk, its buffer is null in the table: access then goes through the
-   * image, which first saves what it needs.
+   * While a snapshot's copy-on-write image needs a chunk, its buffer is null in the table: access
+   * then goes through the image, which first saves what it needs.
    */
   private static final int CHUNK_SHIFT = 17;
   private static final int UNIT_MASK = (1 << CHUNK_SHIFT) - 1;
@@ -45,7 +45,10 @@ public final class Arena {
   private static final int CHUNK_LARGE = 1 << 20;
   private static final int DEDICATED_MIN = 64 << 10;
 
-  /** Others refer only to blocks of at least this many bytes, and no shorter one is adopted. */
+  /**
+   * The minimum size of a block that replies and snapshots may reference without a copy, or that
+   * the arena may adopt.
+   */
   public static final int SHARED_MIN = 48 << 10;
 
   /** The largest block, in bytes. */
@@ -56,7 +59,8 @@ public final class Arena {
   private final IntArrayList unusedIndexes = new IntArrayList();
   private final Fragmentation fragmentation = new Fragmentation();
 
-  // By index. The buffer and base of each chunk are repeated, to save a cache miss per access.
+  // Indexed by chunk number. Each chunk's buffer and base are duplicated here to save a cache miss
+  // per access.
   private @Nullable ArenaChunk[] chunks = new ArenaChunk[2];
   private ByteBuffer[] buffers = new ByteBuffer[2];
   private int[] bases = new int[2];
@@ -72,7 +76,10 @@ public final class Arena {
   private long reservedBytes;
   private LongConsumer account;
 
-  /** Chunks that the current pass has still to mark as evacuating, and those that it has. */
+  /**
+   * The chunks that the current defragmentation pass has chosen but not yet marked as evacuating.
+   * The next field lists the marked ones.
+   */
   private final List<ArenaChunk> chosen = new ArrayList<>();
 
   private final IntArrayList evacuating = new IntArrayList();
@@ -88,7 +95,7 @@ public final class Arena {
     this.account = account;
   }
 
-  /** A read-only arena with these chunks, by index. */
+  /** Creates a read-only arena over the given spans, indexed by chunk number. */
   static Arena readOnly(SlabAllocator slabs, @Nullable Span[] spans) {
     Arena arena = new Arena(slabs, bytes -> {});
     arena.buffers = new ByteBuffer[spans.length];
@@ -103,7 +110,7 @@ public final class Arena {
     return arena;
   }
 
-  /** Switches to another account, and transfers the arena's bytes from the old one. */
+  /** Transfers the accounting of this arena's memory to another account. */
   public void moveTo(LongConsumer toAccount) {
     endEvacuation();
     account.accept(-usedBytes);
@@ -151,7 +158,10 @@ public final class Arena {
     return index < all.length ? all[index] : null;
   }
 
-  /** As {@link #offset} for such readers: not negative, but possibly beyond the buffer's end. */
+  /**
+   * Like {@link #offset}, for readers without the lock. The result is never negative, but may be
+   * beyond the buffer's end.
+   */
   public int offsetOrAny(int address) {
     int[] all = bases;
     int index = address >>> CHUNK_SHIFT;
@@ -164,7 +174,7 @@ public final class Arena {
 
   // ---- blocks
 
-  /** The size of a block for this many bytes. */
+  /** Rounds a requested size up to the size of the block that would be allocated. */
   public static int blockBytes(int bytes) {
     int units = SizeClasses.roundUp(bytes + SizeClasses.UNIT - 1 >>> SizeClasses.UNIT_SHIFT);
     return Math.min(units, BLOCK_MAX >> SizeClasses.UNIT_SHIFT) << SizeClasses.UNIT_SHIFT;
@@ -194,11 +204,12 @@ public final class Arena {
   }
 
   /**
-   * Makes the end of a span a block, with its content, and takes a reference to it. It may be
-   * shorter than {@link #blockBytes} says. Not for an arena that has images.
+   * Turns the tail of a memory span into a block without copying it, and retains the span. The
+   * block may be shorter than {@link #blockBytes} says. Must not be used on an arena that has
+   * snapshot images.
    *
    * @param offset where the block begins in the span's buffer
-   * @return its address; 0 when the arena cannot take the span
+   * @return the block's address, or 0 if the arena cannot adopt the span
    */
   public int adopt(Span span, int offset, int bytes) {
     if (offset < span.offset() || !isWorthAnIndex(bytes)) {
@@ -209,13 +220,16 @@ public final class Arena {
     return addChunk(span, offset - span.offset(), 0).address;
   }
 
-  /** The span of a block that has one to itself; else null. */
+  /** Returns the memory span dedicated to a large block, or null if the block shares its span. */
   public @Nullable Span spanOf(int address) {
     ArenaChunk chunk = chunkOf(address);
     return chunk.isDedicated() ? chunk.span : null;
   }
 
-  /** Whether this many bytes of a block may change: they exist, and no reply refers to them. */
+  /**
+   * Whether the first {@code bytes} of a block may be overwritten: the block is long enough, and no
+   * reply references it.
+   */
   public boolean isWritable(int address, int bytes) {
     Span span = bytes < SHARED_MIN ? null : spanOf(address);
     return span == null
@@ -257,7 +271,8 @@ public final class Arena {
   private void release(ArenaChunk chunk, int address, int size) {
     use(-size);
     if (!chunk.isDedicated()) {
-      ByteBuffer buffer = chunk(address); // an image saves the block before the lists overwrite it
+      // Lets a snapshot save the block before the free lists overwrite it.
+      ByteBuffer buffer = chunk(address);
       if (slabs.isZeroing()) {
         wipe(address, 0, size);
       } else {
@@ -307,7 +322,10 @@ public final class Arena {
         - SlabAllocator.ARRAY_HEADER;
   }
 
-  /** Large blocks pack better in slabs than in chunks, but each takes one of the indexes. */
+  /**
+   * Whether a block should get a dedicated chunk. Large blocks pack better directly in slabs, but
+   * each uses up one of the limited chunk indexes.
+   */
   private boolean isWorthAnIndex(int blockBytes) {
     int count = indexes - unusedIndexes.size();
     return count < CHUNKS_MAX && blockBytes >= Math.max(DEDICATED_MIN, 32 * count);
@@ -324,7 +342,7 @@ public final class Arena {
       return addChunk(blockBytes, 0);
     }
     if (blockUnits > units / 64) {
-      units -= units % blockUnits; // more of this size are likely to follow
+      units -= units % blockUnits; // more blocks of this size are likely to follow
     }
     ArenaChunk chunk = addChunk(ArenaChunk.bytesFor(units), units);
     free.add(chunk, 0, units);
@@ -392,14 +410,16 @@ public final class Arena {
     if (target != null) {
       reservedBytes += target.length() - chunk.span.length();
       chunk.moveTo(target);
-      publish(chunk); // an image keeps the old span
+      publish(chunk); // a snapshot image keeps the old span
     }
     return target != null;
   }
 
   // ---- defragmentation
 
-  /** Whether a pass would be worth the effort. */
+  /**
+   * Whether the arena is fragmented enough to justify a defragmentation pass at this effort level.
+   */
   public boolean isFragmented(Effort effort) {
     return usedBytes > 0
         && (effort == Effort.EVERYTHING || image == null || image.isClosed())
@@ -407,18 +427,23 @@ public final class Arena {
             effort, freeBytes, usedBytes / 20 + Math.max(CHUNK_SMALL, chunkBytes(largest)));
   }
 
-  /** Notes the size, for {@link #isResizing}. */
+  /** Records the arena's current size, for {@link #isResizing}. */
   public void sampleSize() {
     earlierBytes = sampledBytes;
     sampledBytes = usedBytes;
   }
 
-  /** Whether the arena has grown or shrunk by more than 1/64 since the last sample but one. */
+  /**
+   * Whether the arena has grown or shrunk by more than 1/64 since the second-to-last size sample.
+   */
   public boolean isResizing() {
     return Math.abs(usedBytes - earlierBytes) > usedBytes / 64;
   }
 
-  /** Begins a pass by choosing the sparsest chunks; false when there are none. */
+  /**
+   * Begins a defragmentation pass by choosing the sparsest chunks to evacuate. Returns false if
+   * there are none.
+   */
   public boolean beginEvacuation(Effort effort) {
     chosen.clear();
     for (ArenaChunk chunk : chunks) {
@@ -441,7 +466,10 @@ public final class Arena {
     return count > 0;
   }
 
-  /** Closes the chosen chunks for allocation; false when the step is over before that is done. */
+  /**
+   * Stops allocating from the chunks chosen for evacuation. Returns false if the step's work budget
+   * runs out first.
+   */
   public boolean closeChosen(DefragStep step) {
     while (!chosen.isEmpty() && !step.isOver()) {
       ArenaChunk chunk = chosen.removeLast();
@@ -478,7 +506,8 @@ public final class Arena {
     try {
       fresh = allocate(bytes);
     } catch (NoMemoryException full) {
-      free.setEvacuating(chunkOf(address), false); // its holes take the blocks of other chunks
+      // Reuse this chunk's free space for other chunks' blocks.
+      free.setEvacuating(chunkOf(address), false);
       step.kept();
       return address;
     }
@@ -488,7 +517,10 @@ public final class Arena {
     return fresh;
   }
 
-  /** Ends a pass: the chunks that still have blocks serve allocations again. */
+  /**
+   * Ends a defragmentation pass. Chunks that still contain blocks become available for allocation
+   * again.
+   */
   public void endEvacuation() {
     chosen.clear();
     while (!evacuating.isEmpty()) {
@@ -500,7 +532,10 @@ public final class Arena {
     fragmentation.endPass(freeBytes);
   }
 
-  /** The block at which a pass over a linked list continues; 0 when that has been freed. */
+  /**
+   * The block at which the defragmentation of a linked list resumes, or 0 if that block has been
+   * freed.
+   */
   public int bookmark() {
     return bookmark;
   }
@@ -509,10 +544,10 @@ public final class Arena {
     bookmark = address;
   }
 
-  // ---- images
+  // ---- copy-on-write images for snapshots
 
   /**
-   * Begins an image of all blocks at this moment; the previous one must have been closed. {@link
+   * Begins a point-in-time image of all blocks; the previous one must have been closed. {@link
    * #protect} must follow before any block changes.
    *
    * @param isReadInPlace whether the image reads the chunks themselves instead of copies
@@ -530,7 +565,10 @@ public final class Arena {
     return image;
   }
 
-  /** Routes access to the current chunks through the image. */
+  /**
+   * Routes all access to the current chunks through the snapshot image, so that it can copy data
+   * before a write.
+   */
   public void protect() {
     Arrays.fill(buffers, null);
     if (requireNonNull(image).isReadInPlace()) {
@@ -543,7 +581,10 @@ public final class Arena {
     return image != null && image.isReadInPlace() && !image.isClosed();
   }
 
-  /** Prepares a block that the image may still need for being changed, and returns its chunk. */
+  /**
+   * Preserves a block for the snapshot image before the block can be changed, and returns its
+   * chunk.
+   */
   private ArenaChunk imaged(int address) {
     ArenaImage current = requireNonNull(image);
     ArenaChunk chunk = chunkOf(address);

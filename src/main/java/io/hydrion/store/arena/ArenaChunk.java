@@ -6,14 +6,18 @@ import io.hydrion.util.Buffers;
 import java.nio.ByteBuffer;
 
 /**
- * A span in an arena: either one block (a dedicated chunk), or units that blocks share, followed by
- * a bitmap with a set bit for each free unit. Guarded by the arena's lock.
+ * A memory span within an arena. A dedicated chunk holds a single block. A shared chunk consists of
+ * 8-byte units for many blocks, followed by a bitmap with a set bit for each free unit. Guarded by
+ * the arena's lock.
  */
 final class ArenaChunk {
-  /** The address of the first unit. */
+  /** The arena address of this chunk's first allocation unit. */
   final int address;
 
-  /** How many units blocks can use; 0 in a dedicated chunk. */
+  /**
+   * The number of 8-byte units available for blocks, or 0 if the chunk is dedicated to a single
+   * block.
+   */
   final int units;
 
   Span span;
@@ -21,11 +25,14 @@ final class ArenaChunk {
   int base;
   int usedUnits;
 
-  /** Whether its blocks are moving out; its free units are then in no free list. */
+  /**
+   * Whether defragmentation is moving blocks out of this chunk. If so, its free space is not in any
+   * free list.
+   */
   boolean isEvacuating;
 
   /**
-   * @param start where its first unit is in the span
+   * @param start the offset of the chunk's first allocation unit within the span
    */
   ArenaChunk(int address, Span span, int start, int units) {
     this.address = address;
@@ -38,12 +45,15 @@ final class ArenaChunk {
     }
   }
 
-  /** The size of a chunk with this many units. The bitmap ends with a clear bit. */
+  /**
+   * The size in bytes of a chunk with this many allocation units, including its free bitmap, which
+   * ends with an extra clear bit.
+   */
   static int bytesFor(int units) {
     return units + (units >> 6) + 1 << SizeClasses.UNIT_SHIFT;
   }
 
-  /** How many units a chunk of this size has. */
+  /** The number of allocation units in a chunk of this many bytes. */
   static int unitsIn(int bytes) {
     return ((bytes >> SizeClasses.UNIT_SHIFT) - 1) * 64 / 65;
   }
@@ -61,12 +71,12 @@ final class ArenaChunk {
     base = target.offset();
   }
 
-  /** The position of a unit in the buffer. */
+  /** The offset of an allocation unit in the chunk's buffer. */
   int offset(int unit) {
     return base + (unit << SizeClasses.UNIT_SHIFT);
   }
 
-  /** Whether a unit is free; false for those just outside the chunk. */
+  /** Whether an allocation unit is free. Returns false for the positions just outside the chunk. */
   boolean isFree(int unit) {
     return unit >= 0 && (word(unit) >>> unit & 1) != 0;
   }
@@ -75,7 +85,7 @@ final class ArenaChunk {
     return Blocks.getLong(buffer, offset(units + (unit >> 6)));
   }
 
-  /** Marks used units as free, or free ones as used. */
+  /** Toggles a range of allocation units between used and free in the bitmap. */
   void flip(int from, int count) {
     int last = from + count - 1;
     int at = offset(units + (from >> 6));
@@ -87,7 +97,10 @@ final class ArenaChunk {
     Blocks.putLong(buffer, at, Blocks.getLong(buffer, at) ^ (mask & -1L >>> ~last));
   }
 
-  /** The first unit from one on that is free, or used; {@link #units} when there is none. */
+  /**
+   * Returns the first allocation unit at or after {@code from} that is free (or used, if {@code
+   * free} is false). Returns {@link #units} if there is none.
+   */
   int next(int from, boolean free) {
     for (int unit = from; unit < units; unit = (unit | 63) + 1) {
       long rest = (free ? word(unit) : ~word(unit)) >>> unit;

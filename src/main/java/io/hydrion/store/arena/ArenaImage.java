@@ -16,12 +16,13 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ArenaImage {
   /*
-   * Copy-on-write as with fork, but without a second process: before a block is used, its pages are
-   * saved, unless they have been. When a chunk is copied, saved pages replace the current ones.
+   * This is copy-on-write as with fork, but without a second process: before a block is first
+   * accessed, its pages are saved. When a chunk is copied, the saved pages replace the current
+   * ones.
    *
-   * Chunks that are being read in place must not change: the arena moves to a copy of each chunk
-   * that it uses, which costs much more. That happens only when a change to the value begins at
-   * that moment.
+   * Chunks that a snapshot is reading in place must not change, so the arena switches to a copy of
+   * each chunk that it accesses, which costs much more. That happens only if the value is changed
+   * while the snapshot is reading it.
    */
   private static final int PAGE_SHIFT = 12;
   private static final int PAGE = 1 << PAGE_SHIFT;
@@ -34,7 +35,10 @@ public final class ArenaImage {
 
   private final boolean isReadInPlace;
 
-  /** For each chunk not copied yet, and each of its pages, the number among the saved pages. */
+  /**
+   * For each page of each chunk not yet copied, its number among the saved pages, or 0 if it has
+   * not been saved.
+   */
   private final int[][] numbers;
 
   private final List<Span> saved = new ArrayList<>();
@@ -57,7 +61,10 @@ public final class ArenaImage {
     return isClosed;
   }
 
-  /** The blocks: at once if they are read in place, otherwise after {@link #copyAll}. */
+  /**
+   * Returns the image as a read-only arena. It is available immediately if the image is read in
+   * place, and otherwise after {@link #copyAll}.
+   */
   public Arena blocks() {
     return Arena.readOnly(slabs, spans);
   }
@@ -79,7 +86,7 @@ public final class ArenaImage {
     for (int page = offset >> PAGE_SHIFT; page <= last; page++) {
       if (numbers[index][page] == 0) {
         if (!savePage(chunk, page << PAGE_SHIFT)) {
-          close(); // copyAll reports it
+          close(); // copyAll reports the lack of memory
           return false;
         }
         numbers[index][page] = savedPages;

@@ -8,16 +8,16 @@ import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The arenas of a partition's large values, which have one each, by number from 1 on. Guarded by
+ * The dedicated arenas of a partition's large values, one per value, numbered from 1. Guarded by
  * the lock of the partition's shard.
  */
 public final class DedicatedArenas {
   private @Nullable Arena[] arenas = {};
 
-  /** All places before this one are in use. */
+  /** All array positions below this index are in use. */
   private int firstUnused;
 
-  /** Returns the number that the arena gets. */
+  /** Adds an arena, and returns the number assigned to it. */
   public int add(Arena arena) {
     int at = firstUnused;
     while (at < arenas.length && arenas[at] != null) {
@@ -31,7 +31,10 @@ public final class DedicatedArenas {
     return at + 1;
   }
 
-  /** The arena with a number; null when there is none, which may only happen without the lock. */
+  /**
+   * Returns the arena with this number, or null if there is none. Only a reader without the lock
+   * can see null.
+   */
   public @Nullable Arena get(int number) {
     return arenas[number - 1];
   }

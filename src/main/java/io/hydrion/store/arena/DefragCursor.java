@@ -5,10 +5,13 @@ package io.hydrion.store.arena;
  * between two steps; at worst some blocks are then left for the next pass.
  */
 public final class DefragCursor {
-  /** One of the structures that a value consists of. */
+  /** One of a value's internal structures, which are defragmented one after another. */
   @FunctionalInterface
   public interface Section {
-    /** Relocates the blocks of the section with an index; false when it has to be continued. */
+    /**
+     * Relocates the blocks of the section with the given index. Returns false if it paused and must
+     * be called again.
+     */
     boolean relocate(int index);
   }
 
@@ -17,30 +20,39 @@ public final class DefragCursor {
   public final DefragStep step;
   private final boolean mayPause;
 
-  /** The current section on each level of nesting. */
+  /** The section of the value that is being defragmented, for each nesting level. */
   private final int[] sections = new int[DEPTH_MAX];
 
   private int depth;
 
-  /** The position in the innermost section, such as a hash, a rank or an ID; 0 at its start. */
+  /**
+   * The position at which defragmentation resumes in the value's innermost section, such as a hash,
+   * a rank or an ID. It is 0 at the section's start.
+   */
   public long high;
 
   public long low;
 
   /**
-   * @param mayPause false for a small value, which is done in one step
+   * @param mayPause false for a small value, which is defragmented in one step
    */
   public DefragCursor(DefragStep step, boolean mayPause) {
     this.step = step;
     this.mayPause = mayPause;
   }
 
-  /** Whether to note the position and return. */
+  /**
+   * Whether the defragmentation step has used up its budget, so that the caller should save its
+   * position and return.
+   */
   public boolean pauses() {
     return mayPause && step.isOver();
   }
 
-  /** Goes through sections from where the last step stopped; false when it has to be continued. */
+  /**
+   * Defragments a value's sections, resuming where the last step stopped. Returns false if it
+   * paused and must be called again.
+   */
   public boolean each(int count, Section section) {
     int level = depth++;
     boolean isPaused = false;

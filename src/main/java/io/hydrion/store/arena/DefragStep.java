@@ -2,7 +2,9 @@ package io.hydrion.store.arena;
 
 /** Bounds and counts the work that defragmentation does while it holds a lock. Not thread-safe. */
 public final class DefragStep {
-  /* Work is counted in looks at a block, each of which takes some tens of nanoseconds. */
+  /*
+   * One unit of work is the inspection of one block, which takes some tens of nanoseconds.
+   */
   private static final int MOVE_COST = 8;
   private static final int BYTES_PER_COST = 256;
 

@@ -24,7 +24,8 @@ final class FreeLists {
   private final int[] heads = new int[SizeClasses.COUNT];
   private final long[] nonEmpty = new long[(SizeClasses.COUNT + 63) >> 6];
 
-  // The units that were freed last are in no list yet, since a queue frees their neighbors next.
+  // The most recently freed range is not yet in a free list, because a queue workload usually frees
+  // the adjacent range next.
   private int pendingAddress;
   private int pendingUnits;
 
@@ -32,7 +33,7 @@ final class FreeLists {
     this.arena = arena;
   }
 
-  /** Forgets all extents. */
+  /** Empties all free lists. */
   void clear() {
     pendingUnits = 0;
     Arrays.fill(heads, 0);
@@ -45,7 +46,10 @@ final class FreeLists {
     return smallestClass(units) >= 0;
   }
 
-  /** Cuts a block from the end of the smallest fitting extent; returns its address, or 0. */
+  /**
+   * Allocates a block from the end of the smallest free extent that fits. Returns its address, or 0
+   * if none fits.
+   */
   int take(int units) {
     addPending();
     int sizeClass = smallestClass(units);
@@ -71,8 +75,8 @@ final class FreeLists {
   }
 
   /**
-   * Adds units that have become free. Those of two chunks are never adjacent: a bitmap lies
-   * between.
+   * Adds a freed range to the free lists. Ranges of different chunks are never adjacent, because a
+   * bitmap lies between them.
    */
   void add(ArenaChunk chunk, int from, int units) {
     int address = chunk.address + from;
@@ -113,7 +117,10 @@ final class FreeLists {
     link(chunk, start, end - start);
   }
 
-  /** Takes the extents of a chunk out of the lists, or puts them back. */
+  /**
+   * Removes a chunk's free extents from the free lists while it is being evacuated, or puts them
+   * back.
+   */
   void setEvacuating(ArenaChunk chunk, boolean value) {
     addPending();
     if (chunk.isEvacuating == value) {
@@ -131,7 +138,10 @@ final class FreeLists {
     }
   }
 
-  /** The smallest class with an extent for a block; -1 when there is none. */
+  /**
+   * The smallest size class that has a free extent large enough for the block, or -1 if there is
+   * none.
+   */
   private int smallestClass(int units) {
     if (units >= SizeClasses.UNITS_MAX) {
       return -1;

@@ -11,7 +11,7 @@ public final class SizeClasses {
   private static final int EXACT_SHIFT = 7;
   private static final int STEP_SHIFT = 5;
 
-  /** The size of a chunk that blocks share is less than this many units: 1 MiB. */
+  /** The exclusive upper bound on the size of a shared chunk, in allocation units (1 MiB). */
   static final int UNITS_MAX = 1 << 17;
 
   static final int COUNT = floor(UNITS_MAX) + 1;
@@ -27,7 +27,7 @@ public final class SizeClasses {
     return units + step - 1 & -step;
   }
 
-  /** The class of the largest block that fits into this many units. */
+  /** The size class of the largest block that fits into this many units. */
   static int floor(int units) {
     if (units <= EXACT) {
       return units;

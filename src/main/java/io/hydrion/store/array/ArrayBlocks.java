@@ -40,7 +40,10 @@ final class ArrayBlocks {
   private static final int FAR = 1 << 15;
   private static final int FAR_BYTES = 8;
 
-  /** Longer elements are far. Every change copies the block, so it must stay small. */
+  /**
+   * Longer array elements are stored in a separate block. Every change copies the shared block, so
+   * it must stay small.
+   */
   private static final int NEAR_MAX = 64;
 
   private static final int BLOCK_MAX = HEAD + (2 + NEAR_MAX << SHIFT);
@@ -48,10 +51,10 @@ final class ArrayBlocks {
   private final OverflowBlocks overflow;
   private final IdTree tree;
 
-  /** A block that is being changed. */
+  /** Scratch space for building the new content of a block. */
   private byte[] draft = Bytes.EMPTY;
 
-  // The cursor: a block, the bits of its elements, and the element's bit.
+  // The cursor: the current block, its bitmap of occupied indexes, and the current element's bit.
   private int block;
   private long bits;
   private int bit;
@@ -97,7 +100,7 @@ final class ArrayBlocks {
     return length;
   }
 
-  /** Selects the element with an index. */
+  /** Moves the cursor to the element with the given index. Returns false if there is none. */
   boolean find(long index) {
     if (!tree.find(0, index >>> SHIFT)) {
       return false;
@@ -160,7 +163,7 @@ final class ArrayBlocks {
     return select(MASK - Long.numberOfLeadingZeros(bits));
   }
 
-  /** Enters the block at the tree's cursor. */
+  /** Loads the block at the tree's cursor, making it the current block. */
   private void enter() {
     block = Buffers.getInt(tree.bytes(), tree.value());
     bits = Buffers.getLong(overflow.chunk(block), overflow.offset(block));
@@ -187,12 +190,15 @@ final class ArrayBlocks {
     return true;
   }
 
-  /** How many elements of a block come before a bit. */
+  /** The number of elements that precede the given position in a block's bitmap. */
   private static int rank(long bits, int bit) {
     return Long.bitCount(bits & (1L << bit) - 1);
   }
 
-  /** The start of an element relative to the first one; for the number of elements, the end. */
+  /**
+   * The offset of an element relative to the block's first element. If {@code rank} is the element
+   * count, returns the end of the last element.
+   */
   private static int startOf(ByteBuffer a, int at, int rank) {
     return rank == 0 ? 0 : Buffers.getShort(a, at + HEAD + 2 * (rank - 1)) & ~FAR;
   }
@@ -207,7 +213,7 @@ final class ArrayBlocks {
   /**
    * Sets the element with an index; its bytes must not be in this array's memory.
    *
-   * @return whether there was none
+   * @return whether the index was previously empty
    * @throws NoMemoryException when there is no memory; nothing has changed then
    */
   boolean put(long index, ByteBuffer a, int off, int len) {
@@ -245,7 +251,7 @@ final class ArrayBlocks {
     return isNew;
   }
 
-  /** Adds a block with its content; the number must be new. */
+  /** Adds a block with the given content. The block number must not be in use. */
   private void addBlock(long number, ByteBuffer a, int off, int n) {
     int address = overflow.allocate(n);
     try {
@@ -260,8 +266,8 @@ final class ArrayBlocks {
   }
 
   /**
-   * Replaces the elements of neighboring bits in the block just entered by a single one, or by none
-   * if {@code from} is null; others must remain then.
+   * Replaces a contiguous range of elements in the current block with a single element. If {@code
+   * from} is null, only removes the range, which must not leave the block empty.
    */
   private void splice(long range, @Nullable ByteBuffer from, int off, int len, int far) {
     ByteBuffer a = overflow.chunk(block);
@@ -303,7 +309,10 @@ final class ArrayBlocks {
     return draft;
   }
 
-  /** Replaces the block just entered, from which some elements are missing now. */
+  /**
+   * Replaces the current block's content, and frees the separately stored elements that were
+   * removed from it.
+   */
   private void replaceBlock(byte[] by, int old, int n, int first, int gone) {
     int target = Arena.blockBytes(n) == Arena.blockBytes(old) ? block : overflow.allocate(n);
     freeFar(first, gone);
@@ -317,7 +326,7 @@ final class ArrayBlocks {
     }
   }
 
-  /** Frees the blocks of far elements, by their ranks in the block just entered. */
+  /** Frees the separate blocks of the large elements within a range of the current block. */
   private void freeFar(int first, int n) {
     ByteBuffer a = overflow.chunk(block);
     int at = overflow.offset(block);
@@ -369,7 +378,7 @@ final class ArrayBlocks {
 
   // ---- the whole array
 
-  /** Frees everything. */
+  /** Frees all blocks of the array. */
   void clear() {
     for (boolean more = tree.first(); more; more = tree.next()) {
       enter();
@@ -404,7 +413,7 @@ final class ArrayBlocks {
     return (any & FAR) != 0;
   }
 
-  /** See {@link AggregateValue#relocateParts}. */
+  /** Defragments the array's blocks. See {@link AggregateValue#relocateParts}. */
   boolean relocate(DefragCursor cursor) {
     return tree.relocate(cursor, () -> relocateBlock(cursor));
   }

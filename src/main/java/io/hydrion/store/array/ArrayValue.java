@@ -17,9 +17,12 @@ import java.nio.ByteBuffer;
  * the next change.
  */
 public final class ArrayValue extends AggregateValue {
-  /* Always linked: the root consists of the fields of Parts and of ArrayBlocks. */
+  /*
+   * An array always has the LINKED encoding. Its root consists of the fields of OverflowBlocks and
+   * of ArrayBlocks.
+   */
 
-  /** A block contains the elements with up to this many successive indexes. */
+  /** The number of consecutive array indexes that one block covers. */
   public static final int BLOCK_INDEXES = 1 << ArrayBlocks.SHIFT;
 
   private final ArrayBlocks blocks;
@@ -50,7 +53,10 @@ public final class ArrayValue extends AggregateValue {
     return keyEntry.exists() ? blocks.blocks() : 0;
   }
 
-  /** The index after that of the last insertion; 0 when there was none, -1 when it was the last. */
+  /**
+   * The index at which ARINSERT continues: 0 if nothing has been inserted, and -1 if the last
+   * insertion used the highest possible index.
+   */
   public long nextIndex() {
     return keyEntry.exists() ? overflow.getLong(ArrayBlocks.NEXT) : 0;
   }
@@ -84,7 +90,7 @@ public final class ArrayValue extends AggregateValue {
     return blocks.index();
   }
 
-  /** The array that contains the selected element. */
+  /** The buffer that contains the selected element. */
   public ByteBuffer bytes() {
     return blocks.bytes();
   }
@@ -102,9 +108,10 @@ public final class ArrayValue extends AggregateValue {
   // ---- changes
 
   /**
-   * Sets the element with an index, which is not -1. Its bytes must not be in this array's memory.
+   * Sets the element at an index, which must not be -1. Its bytes must not be in this array's
+   * memory.
    *
-   * @return whether there was none
+   * @return whether the index was previously empty
    * @throws NoMemoryException when there is no memory; nothing has changed then
    */
   public boolean put(long index, ByteBuffer a, int off, int len) {

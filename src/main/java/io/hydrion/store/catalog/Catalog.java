@@ -10,18 +10,21 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 
 /**
- * The definitions that a server keeps beside its keys. They are in every snapshot, and so in the
- * log's base, on replicas and in backups. A flush removes those of its database. Thread-safe.
+ * The definitions that a server keeps in addition to its keys, such as search indexes. They are in
+ * every snapshot, and therefore in the append log's base file, on replicas and in backups. A flush
+ * removes those of its database. Thread-safe.
  *
- * <p>In a cluster, the topology has them instead: after {@link #follow}, nothing else changes them.
+ * <p>In a cluster they come from the topology instead: once {@link #follow} has been called,
+ * nothing else changes them.
  */
 public final class Catalog {
-  /** Translates what a module of Redis has saved beside the keys. */
+  /** Converts a Redis module's auxiliary RDB data into catalog entries. */
   @FunctionalInterface
   public interface AuxReader {
     /**
-     * @return nothing for the data of another module, which must be left unread
-     * @throws IOException when the data is invalid
+     * @return the catalog entries, or an empty list if the data belongs to another module, in which
+     *     case it must be left unread
+     * @throws IOException if the data is invalid
      */
     List<CatalogEntry> read(ModuleInput aux) throws IOException;
   }
@@ -34,37 +37,42 @@ public final class Catalog {
   @GuardedBy("this")
   private boolean isShared;
 
-  /** By database, and then by name. */
+  /** All catalog entries, sorted by database and then by name. */
   public List<CatalogEntry> entries() {
     return entries;
   }
 
-  /** About the heap that the entries take. */
+  /** The estimated heap size of the catalog entries, in bytes. */
   public long bytes() {
     return bytes;
   }
 
   /**
    * Adds a listener that gets all entries after each change, one change at a time. Its thread may
-   * hold the locks of any shards, so it must be quick, take none, and not fail.
+   * hold the locks of any shards, so it must be quick, take no shard lock, and not fail.
    */
   public void addListener(Consumer<List<CatalogEntry>> listener) {
     listeners.add(listener);
   }
 
-  /** Replaces the entries, while no command runs. Of two with the same name, the last counts. */
+  /**
+   * Replaces the catalog entries. No command may be running. If two entries have the same name, the
+   * last one wins.
+   */
   public synchronized void replace(List<CatalogEntry> next) {
     if (!isShared) {
       set(next);
     }
   }
 
-  /** Removes the entries of a database, while no command runs. */
+  /** Removes a database's catalog entries. No command may be running. */
   public synchronized void flush(int database) {
     replace(entries.stream().filter(entry -> entry.database() != database).toList());
   }
 
-  /** Takes the entries of the cluster. */
+  /**
+   * Adopts the catalog entries from the cluster topology, and ignores local changes from then on.
+   */
   public synchronized void follow(List<CatalogEntry> shared) {
     isShared = true;
     set(shared);

@@ -6,13 +6,14 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /**
- * A definition in a database, as the commands that create it. Strings have one character per byte.
+ * A definition, such as a search index, represented by the commands that create it. Strings have
+ * one character per byte.
  *
- * @param name unique in its database
- * @param commands each as its words, starting with its name
+ * @param name unique within its database
+ * @param commands each command as its name followed by its arguments
  */
 public record CatalogEntry(int database, String name, List<List<String>> commands) {
-  /** The order of a catalog. */
+  /** Orders catalog entries by database and then by name. */
   static final Comparator<CatalogEntry> ORDER =
       Comparator.comparingInt(CatalogEntry::database).thenComparing(CatalogEntry::name);
 
@@ -46,7 +47,7 @@ public record CatalogEntry(int database, String name, List<List<String>> command
     return words;
   }
 
-  /** About the heap that it takes, with as much again for what its module makes of it. */
+  /** The estimated heap size of this entry, doubled to cover the module's parsed form. */
   long bytes() {
     return 2 * commands.stream().flatMap(List::stream).mapToLong(word -> 64L + word.length()).sum();
   }

@@ -43,10 +43,10 @@ public final class HashValue extends CellMap {
   private static final int EXPIRING = OWN_FIELDS + 16;
   private static final int ROOT_BYTES = OWN_FIELDS + 20;
 
-  /** After a sweep, a table is left alone for a millisecond per this many fields. */
+  /** After an expiry sweep, a hash is not swept again for one millisecond per this many fields. */
   private static final int FIELDS_A_MILLI = 2500;
 
-  /** The maximum size of a table that is swept completely just to find a random field. */
+  /** The largest hash from which all expired fields are removed just to pick a random field. */
   private static final int SWEPT_AT_ONCE = 4096;
 
   private static final int RANDOM_TRIES = 64;
@@ -61,7 +61,9 @@ public final class HashValue extends CellMap {
   /** Receives the fields of a hash one by one; must not change the hash. */
   @FunctionalInterface
   public interface FieldVisitor {
-    /** Field and value are in the same array, and valid only during the call. */
+    /**
+     * Receives a field and its value. Both are in the same buffer, and valid only during the call.
+     */
     void visit(ByteBuffer a, int field, int fieldLength, int value, int valueLength, long expireAt);
   }
 
@@ -87,7 +89,7 @@ public final class HashValue extends CellMap {
     return hash(a, fieldAt(at, head), (int) (head >>> 1));
   }
 
-  /** The start of a payload's field. */
+  /** The offset of the field name within an encoded hash entry. */
   private static int fieldAt(int at, long head) {
     return at + Varint.size(head) + ((head & 1) != 0 ? 8 : 0);
   }
@@ -126,7 +128,7 @@ public final class HashValue extends CellMap {
     }
   }
 
-  /** When the fields are looked at: those that expire until then count as missing. */
+  /** The current time for expiry checks. Fields that expire at or before it count as missing. */
   public long now() {
     return now;
   }
@@ -145,8 +147,8 @@ public final class HashValue extends CellMap {
       return true;
     }
     if (removesExpired) {
-      partition.beforeChange(keyEntry); // callers that only read have not announced a change
-      findCell(a, off, len); // its blocks may be copies now
+      partition.beforeChange(keyEntry); // read-only commands have not called beforeChange
+      findCell(a, off, len); // look up again, as a snapshot may have caused the blocks to move
       reportExpired(bytes(), fieldOffset(), fieldLength());
       removeFound();
       expired++;
@@ -171,7 +173,7 @@ public final class HashValue extends CellMap {
     return findCell(a, off, len);
   }
 
-  /** The array of the current field and its value, valid until the next change. */
+  /** The buffer that contains the current field and its value. Valid until the next change. */
   public ByteBuffer bytes() {
     return payloadBytes();
   }
@@ -297,7 +299,7 @@ public final class HashValue extends CellMap {
 
   // ---- expiry of fields
 
-  /** Makes sure that the record's sweep time is not later than a field's expiry. */
+  /** Ensures that the hash's next expiry sweep is no later than the given field expiry. */
   private void lowerSweepTime(long at) {
     if (!keyEntry.exists()) {
       toPackedCells(0, 0);
@@ -321,7 +323,10 @@ public final class HashValue extends CellMap {
     }
   }
 
-  /** Updates the statistics after a field's expiry has changed; there is no current field then. */
+  /**
+   * Updates the expiry bookkeeping after a field's expiry has changed. Invalidates the current
+   * field.
+   */
   private void account(boolean wasLinked, long old, long at) {
     if (!isLinked()) {
       if (old != at && old != Partition.NEVER) {
@@ -349,7 +354,8 @@ public final class HashValue extends CellMap {
     if (at != keyEntry.fieldsExpireAt()) {
       try {
         partition.setFieldsExpiry(keyEntry, at);
-      } catch (NoMemoryException full) { // its next sweep will have no effect
+      } catch (NoMemoryException full) {
+        // Keeping the old sweep time is harmless: that sweep will find nothing to expire.
       }
     }
   }
@@ -444,7 +450,8 @@ public final class HashValue extends CellMap {
 
   /** Removes all expired fields, unless they are only to be hidden. */
   public void sweepAll() {
-    // The first pass may only complete a sweep already begun.
+    // Two passes may be needed, because the first may only finish a sweep that was already in
+    // progress.
     for (int i = 0; i < 2 && removesExpired && mayHaveExpired(); i++) {
       sweep(Integer.MAX_VALUE);
     }
@@ -483,7 +490,7 @@ public final class HashValue extends CellMap {
     return live > 0 && findRank(random.nextLong(live));
   }
 
-  /** Finds the field with a rank among the unexpired ones. */
+  /** Selects the n-th unexpired field, counting from 0. */
   private boolean findRank(long rank) {
     long[] rest = {rank};
     List<byte[]> found = new ArrayList<>();
@@ -497,7 +504,7 @@ public final class HashValue extends CellMap {
     return findCell(field, 0, field.capacity());
   }
 
-  /** Identifies the current field, until the next change. */
+  /** Returns an identifier for the current field, valid until the hash changes. */
   public long place() {
     return cellPlace();
   }

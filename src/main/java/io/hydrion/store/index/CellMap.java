@@ -17,13 +17,14 @@ import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
 /**
- * A value made of cells that are found by a key: either packed, in insertion order, or in a {@link
- * HashTable}. Subclasses define the payload of a cell.
+ * A collection of keyed entries, called cells, that are either packed in insertion order or stored
+ * in a {@link HashTable}. Subclasses define the payload of a cell.
  */
 public abstract class CellMap extends AggregateValue {
   /*
-   * A packed value: the number of cells (2), then the cells as HashTable has them, none far. The
-   * root of another one: the fields of Parts, then those of HashTable, then those of the subclass.
+   * A packed value consists of the cell count (2 bytes) and the cells in HashTable's format, all
+   * inline. The root of a LINKED value has the fields of OverflowBlocks, then those of HashTable,
+   * then those of the subclass.
    */
   static final int TABLE_FIELDS = OverflowBlocks.ROOT;
   public static final int OWN_FIELDS = TABLE_FIELDS + HashTable.ROOT_BYTES;
@@ -45,10 +46,10 @@ public abstract class CellMap extends AggregateValue {
     table = new Table(overflow);
   }
 
-  /** Whether a payload has a key. */
+  /** Whether the key in a cell's payload equals the given key. */
   public abstract boolean hasKey(ByteBuffer a, int at, int n, ByteBuffer key, int off, int len);
 
-  /** The hash of a payload's key. */
+  /** Returns the hash of the key in a cell's payload. */
   public abstract long hashOf(ByteBuffer a, int at, int n);
 
   /** The maximum number of cells in a packed value. */
@@ -87,7 +88,10 @@ public abstract class CellMap extends AggregateValue {
     Buffers.putShort(record(), keyEntry.valueOffset, n);
   }
 
-  /** The array of the payload last found or added; valid until the next change. */
+  /**
+   * The buffer that contains the payload of the cell last found or added. Valid until the next
+   * change.
+   */
   public final ByteBuffer payloadBytes() {
     return isLinked() ? table.bytes() : record();
   }
@@ -100,7 +104,10 @@ public abstract class CellMap extends AggregateValue {
     return isLinked() ? table.length() : length;
   }
 
-  /** Identifies the cell last found or drawn, until the next change. */
+  /**
+   * Returns an identifier for the cell last found or randomly selected, valid until the collection
+   * changes.
+   */
   public final long cellPlace() {
     return isLinked() ? table.place() : cell;
   }
@@ -157,7 +164,7 @@ public abstract class CellMap extends AggregateValue {
     try {
       table.insert(hash(key, off, len), n);
     } catch (NoMemoryException full) {
-      if (table.size() == 0) { // empty values do not exist
+      if (table.size() == 0) { // An empty collection must not remain in the keyspace.
         partition.delete(keyEntry);
       }
       throw full;
@@ -165,7 +172,7 @@ public abstract class CellMap extends AggregateValue {
     grew(1);
   }
 
-  /** As {@link #insertCell}, for the key that {@link #findCell} has just missed. */
+  /** Like {@link #insertCell}, for the key that {@link #findCell} has just failed to find. */
   public final void insertMissedCell(ByteBuffer key, int off, int len, int n, boolean isSmall) {
     if (isLinked() && table.tryInsertMissed(n)) {
       grew(1);
@@ -178,7 +185,10 @@ public abstract class CellMap extends AggregateValue {
     return (int) Math.min(packedMax(), PACKED_CELLS_MAX);
   }
 
-  /** Changes the payload length of the cell last found; the caller writes it as for insertCell. */
+  /**
+   * Changes the payload length of the cell last found. The caller must write the new payload
+   * immediately.
+   */
   public final void resizeCell(ByteBuffer key, int off, int len, int n, boolean isSmall) {
     if (n == payloadLength() && (isSmall || isLinked())) {
       return;
@@ -260,7 +270,7 @@ public abstract class CellMap extends AggregateValue {
     return removed;
   }
 
-  /** Moves the cells, if any, to a table. */
+  /** Converts the collection from the packed encoding to a hash table. */
   private void unpack() {
     toTable(
         into -> {
@@ -276,7 +286,7 @@ public abstract class CellMap extends AggregateValue {
         });
   }
 
-  /** Replaces the record's value by the root of a table. */
+  /** Replaces the record's value with a new hash table, which {@code fill} populates. */
   public final void toTable(Consumer<HashTable> fill) {
     OverflowBlocks built = new OverflowBlocks(partition, keyEntry);
     built.build(partition, partition.arena(), rootBytes());
@@ -312,13 +322,16 @@ public abstract class CellMap extends AggregateValue {
     length = 0;
   }
 
-  /** Moves to the next cell, whose payload the caller writes. */
+  /** Starts the next cell of a packed value. The caller writes its payload. */
   public final void appendPacked(int n) {
     int at = keyEntry.valueOffset + payload + length;
     pointAt(at, Varint.put(record(), at, (long) n << 1), n);
   }
 
-  /** Copies a payload, which may move meanwhile if it is in this value's record. */
+  /**
+   * Copies a cell's payload into a hash table. The source may move meanwhile if it is in this
+   * value's record.
+   */
   private void copyCell(ByteBuffer a, int at, int n, HashTable into) {
     into.insert(hashOf(a, at, n), n);
     Buffers.copy(a, at, into.bytes(), into.offset(), n);
@@ -389,7 +402,7 @@ public abstract class CellMap extends AggregateValue {
     }
   }
 
-  /** Points at a cell of a packed value by its rank. */
+  /** Selects the n-th cell of a packed value, counting from 0. */
   private void cellAt(int rank) {
     ByteBuffer a = record();
     int at = keyEntry.valueOffset + HEAD;

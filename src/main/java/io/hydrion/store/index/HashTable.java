@@ -15,9 +15,10 @@ import java.util.Arrays;
 import java.util.random.RandomGenerator;
 
 /**
- * An extendible hash table of cells in the blocks of a value: pages of up to 64 cells, found by the
- * first bits of the hash through a trie of directories. It grows and shrinks one page at a time,
- * and iterates in the order of the hash. Subclasses define the content of cells. Not thread-safe.
+ * An extendible hash table stored in a value's overflow blocks. Its entries, called cells, are in
+ * pages of up to 64, which are found by the first bits of the hash through a trie of directories.
+ * It grows and shrinks one page at a time, and iterates in the order of the hash. Subclasses define
+ * the content of cells. Not thread-safe.
  *
  * <p>This class is long because lookups, splits, merges and cursors all depend on one page layout.
  */
@@ -28,10 +29,11 @@ public abstract class HashTable {
    *   4 bytes   number of pages
    *   8 bytes   number of cells
    *
-   * A directory: kind (1), number of bits b (1), whether it has had a directory below it (1), then from 8 on 1 << b
-   * addresses. A page that needs fewer than b bits for its distinction has several neighboring
-   * entries. A directory doubles until it has DIRECTORY_BITS bits; after that, pages that split get
-   * a directory of their own below it. The top one goes on up to TOP_BITS while it is well filled.
+   * A directory: kind (1), number of bits b (1), whether it has had a directory below it (1), then
+   * from 8 on 1 << b addresses. A page that needs fewer than b bits to be identified has several
+   * neighboring entries. A directory doubles until it has DIRECTORY_BITS bits; after that, pages
+   * that split get a directory of their own below it. The top one goes on up to TOP_BITS while it
+   * is well filled.
    *
    * A page: kind (1), number of bits that its directory uses for it (1), cells (1), slots (1), size
    * of its block (2, in units of 8), bytes of data (2); then for each slot a tag (the hash's lowest
@@ -39,7 +41,7 @@ public abstract class HashTable {
    * particular order.
    *
    * A cell: Varint of payload length * 2 + (1 if far), then the payload, or the address (4) of a
-   * block that contains only the payload. Payloads above NEAR_MAX are far.
+   * block that contains only the payload. Payloads above NEAR_MAX are far (out of line).
    *
    * In a table of block addresses (4 bytes), a cell is just its payload, there are no offsets, and
    * the cells are in the order of the slots.
@@ -49,7 +51,7 @@ public abstract class HashTable {
   private static final int PAGE = 1;
   private static final int DIRECTORY = 2;
 
-  /** The kind of a page whose cells have the same size, and that size. */
+  /** The type tag of a page whose cells have a fixed size, and that cell size in bytes. */
   private static final int EVEN_PAGE = 3;
 
   public static final int EVEN_CELL = 4;
@@ -57,14 +59,16 @@ public abstract class HashTable {
   private static final int HEAD = 8;
 
   /**
-   * One directory, of at most 256 KiB, serves two million cells; each further level is a cache
-   * miss.
+   * The maximum number of hash bits of the top directory. At 256 KiB it covers two million cells;
+   * each further level costs a cache miss.
    */
   private static final int TOP_BITS = 16;
 
   private static final int DIRECTORY_BITS = 10;
 
-  /** A table whose pages need more bits of the hash does not fit into a processor's cache. */
+  /**
+   * A table that needs more hash bits than this to address its pages does not fit in the CPU cache.
+   */
   private static final int CACHED_DEPTH_MAX = 10;
 
   /** The maximum number of hash bits that distinguish pages; cursors have as many. */
@@ -92,7 +96,8 @@ public abstract class HashTable {
   private static final long HIGH_BITS = 0x8080808080808080L;
 
   /**
-   * How much denser than the average a page may be for random cells to be uniformly distributed.
+   * Random sampling stays uniform as long as no page is more than this many times denser than the
+   * average.
    */
   private static final int DENSITY_MAX = 2;
 
@@ -103,10 +108,10 @@ public abstract class HashTable {
   protected final OverflowBlocks overflowBlocks;
   private final int rootField;
 
-  /** The size of every cell; 0 when sizes differ. */
+  /** The fixed size of each cell in bytes, or 0 if cell sizes vary. */
   private final int cellSize;
 
-  // The result of the last descent: the page, and the directories above it.
+  // The result of the last lookup: the page found, and the directories on the path to it.
   private int page;
   private ByteBuffer chunk = Buffers.EMPTY;
   private int base;
@@ -126,17 +131,19 @@ public abstract class HashTable {
     this(overflow, rootField, false);
   }
 
-  /** Creates a table whose payloads may all be just addresses of blocks. */
+  /**
+   * Creates a hash table. If {@code ofAddresses} is true, every payload is a 4-byte block address.
+   */
   public HashTable(OverflowBlocks overflow, int rootField, boolean ofAddresses) {
     this.overflowBlocks = overflow;
     this.rootField = rootField;
     cellSize = ofAddresses ? EVEN_CELL : 0;
   }
 
-  /** Whether a payload has a key. */
+  /** Whether the key in a cell's payload equals the given key. */
   public abstract boolean hasKey(ByteBuffer a, int at, int n, ByteBuffer key, int off, int len);
 
-  /** The hash of a payload's key. */
+  /** Returns the hash of the key in a cell's payload. */
   public abstract long hashOf(ByteBuffer a, int at, int n);
 
   private int root() {
@@ -151,7 +158,7 @@ public abstract class HashTable {
     overflowBlocks.putInt(rootField + 4, pages() + n);
   }
 
-  /** How many cells there are. */
+  /** The number of entries in the hash table. */
   public long size() {
     return overflowBlocks.getLong(rootField + 8);
   }
@@ -160,7 +167,10 @@ public abstract class HashTable {
     overflowBlocks.putLong(rootField + 8, size() + n);
   }
 
-  /** The array of the payload last found or added; valid until the next change. */
+  /**
+   * The buffer that contains the payload of the cell last found or added. Valid until the next
+   * change.
+   */
   public ByteBuffer bytes() {
     return payloadChunk;
   }
@@ -173,7 +183,10 @@ public abstract class HashTable {
     return payloadLength;
   }
 
-  /** Identifies the cell last found or drawn, until the next change. */
+  /**
+   * Returns an identifier for the cell last found or randomly selected, valid until the table
+   * changes.
+   */
   long place() {
     return (long) page << 8 | slot;
   }
@@ -227,7 +240,7 @@ public abstract class HashTable {
     return cellSize == 0 ? cellBytes((int) (Varint.get(a, at) >>> 1)) : cellSize;
   }
 
-  /** Points at the payload of a cell. */
+  /** Makes the payload of the cell at this position the current payload. */
   private void payload(ByteBuffer a, int at) {
     if (cellSize != 0) {
       payloadLength = cellSize;
@@ -259,7 +272,7 @@ public abstract class HashTable {
     payload(chunk, base + dataStart(slots) + cellOffset(chunk, base, slots, ofSlot));
   }
 
-  /** Creates an empty page, which the caller links. */
+  /** Allocates an empty page, which the caller must link into the table. */
   private int newPage(int bits, int slots, int data) {
     int needed = dataStart(slots) + data;
     int bytes = Arena.blockBytes(cellSize == 0 ? needed + PAGE_STEP - 1 & -PAGE_STEP : needed);
@@ -284,7 +297,9 @@ public abstract class HashTable {
     return Math.min(SLOTS_MAX, cells + SLOTS_STEP - 1 & -SLOTS_STEP);
   }
 
-  /** Appends a cell, for which there must be space, and returns its position in the array. */
+  /**
+   * Appends a cell to a page that has space for it, and returns the cell's position in the buffer.
+   */
   private int append(ByteBuffer a, int at, int tag, int bytes) {
     int cells = cells(a, at);
     int slots = slots(a, at);
@@ -298,7 +313,7 @@ public abstract class HashTable {
     return at + dataStart(slots) + data;
   }
 
-  // ---- descending
+  // ---- finding the page for a hash
 
   /** Descends to the page for a hash; the table must not be empty. */
   private void descend(long toHash) {
@@ -308,7 +323,7 @@ public abstract class HashTable {
     int consumed = 0;
     int n = 0;
     int bits = 0;
-    int head; // the kind and the number of bits
+    int head; // the node's type tag and its number of hash bits
     while (((head = Blocks.getShort(a, at)) & 0xff) == DIRECTORY) {
       bits = head >> 8;
       int index = (int) (toHash << consumed >>> -bits);
@@ -336,7 +351,7 @@ public abstract class HashTable {
     return bits(overflowBlocks.chunk(address), overflowBlocks.offset(address));
   }
 
-  /** Replaces the address of the last descent's page everywhere. */
+  /** Redirects all directory entries for the current page to a new address. */
   private void link(int address, int pageBits) {
     if (levels == 0) {
       overflowBlocks.putInt(rootField, address);
@@ -371,11 +386,11 @@ public abstract class HashTable {
   }
 
   /**
-   * Prefetches, without any lock, what lookups of keys will read, one level of all lookups after
-   * the other, so that the waits for memory overlap. The data may be in the middle of a change, so
-   * it is only read.
+   * Prefetches, without any lock, what lookups of keys will read, advancing all lookups one level
+   * at a time, so that their cache misses overlap. The data may be in the middle of a change, so it
+   * is only read.
    *
-   * @param hashes of the keys, from {@code from} to {@code to}
+   * @param hashes the hashes of the keys, from {@code from} to {@code to}
    * @param places scratch space of the same length
    * @throws IndexOutOfBoundsException when a concurrent change interferes
    */
@@ -412,7 +427,8 @@ public abstract class HashTable {
       for (int i = from; i < to; i++) {
         isDone &= !prefetchDirectory(arena, hashes[i], places, i);
       }
-      isDone = isDone || !isDirectory(arena, (int) places[from]); // the others are about as deep
+      // Check only the first lookup; the others have similar depth.
+      isDone = isDone || !isDirectory(arena, (int) places[from]);
     }
     return touch(arena, places, from, to, 0, CACHE_LINE);
   }
@@ -423,8 +439,8 @@ public abstract class HashTable {
   }
 
   /**
-   * Reads three bytes at each address, from an offset on and a stride apart. No branch depends on
-   * them, so the processor runs ahead.
+   * Prefetches by reading three bytes at each address, starting at {@code offset} and {@code
+   * stride} apart. No branch depends on the bytes, so the CPU can run ahead.
    */
   private static int touch(
       Arena arena, long[] addresses, int from, int to, int offset, int stride) {
@@ -439,7 +455,9 @@ public abstract class HashTable {
     return sum;
   }
 
-  /** Prefetches what {@link #removeAddress} will read, for the holder of the lock. */
+  /**
+   * Prefetches the pages that {@link #removeAddress} will read. The caller holds the shard's lock.
+   */
   public int prefetch(long[] hashes, int count, long[] places) {
     Arena arena = overflowBlocks.arena();
     int sum = prefetchPages(arena, root(), hashes, 0, count, places);
@@ -448,10 +466,11 @@ public abstract class HashTable {
   }
 
   /**
-   * One step of {@link #prefetch} from a directory.
+   * Advances one lookup of {@link #prefetch} by one directory level.
    *
-   * @param places the address reached, and in the upper bits how many hash bits were used
-   * @return false at a page
+   * @param places for each lookup, the address reached, with the number of hash bits consumed in
+   *     the upper half
+   * @return false if the lookup has already reached a page
    */
   private static boolean prefetchDirectory(Arena arena, long hash, long[] places, int i) {
     int address = (int) places[i];
@@ -468,8 +487,8 @@ public abstract class HashTable {
   }
 
   /**
-   * The address of a page's first cell with a tag, or of the block that this cell refers to.
-   * Without such a cell, it is where a new one would go.
+   * Returns the address to prefetch for a lookup: the page's first cell with a matching hash tag,
+   * or the block that this cell refers to. If no cell matches, returns where a new one would go.
    */
   private static int likelyCell(Arena arena, int address, int tag) {
     ByteBuffer a = arena.chunkOrNull(address);
@@ -528,8 +547,8 @@ public abstract class HashTable {
   }
 
   /**
-   * Removes the cell with a block's address, without reading any block; false if there is none with
-   * this hash.
+   * Removes the cell that holds the given block address, without reading any referenced block.
+   * Returns false if there is no such cell for this hash.
    */
   public boolean removeAddress(long ofHash, int block) {
     // Unlike descend, this does not record the path, which only shrinking needs.
@@ -554,7 +573,8 @@ public abstract class HashTable {
         if (found < cells && Blocks.getInt(a, data + EVEN_CELL * found) == block) {
           cutEven(a, at, data, found, cells - 1);
           addSize(-1);
-          if (cells == 1 || cells == SLOTS_STEP) { // the cells are tiny beside their blocks
+          // Shrink only rarely: address cells are tiny compared with the blocks they refer to.
+          if (cells == 1 || cells == SLOTS_STEP) {
             descend(ofHash);
             shrinkIfSparse();
           }
@@ -565,7 +585,7 @@ public abstract class HashTable {
     return false;
   }
 
-  /** Replaces a cell of the fixed size by the last one of its page. */
+  /** Removes a fixed-size cell by overwriting it with the last cell of its page. */
   private static void cutEven(ByteBuffer a, int at, int data, int slot, int last) {
     byte tag = Blocks.get(a, at + HEAD + last);
     Blocks.putInt(a, data + slot * EVEN_CELL, Blocks.getInt(a, data + last * EVEN_CELL));
@@ -601,7 +621,10 @@ public abstract class HashTable {
     addSize(1);
   }
 
-  /** As {@link #insert}, for the key that {@link #find} has just missed, if its page has space. */
+  /**
+   * Like {@link #insert}, for the key that {@link #find} has just failed to find. Returns false if
+   * its page has no space.
+   */
   boolean tryInsertMissed(int payload) {
     if (payload > NEAR_MAX || root() == 0 || !hasSpace(cellBytes(payload))) {
       return false;
@@ -724,9 +747,9 @@ public abstract class HashTable {
   }
 
   /**
-   * Whether to split a page that could still grow. All pages of a table fill up at the same pace
-   * and need larger blocks at the same time, while their old blocks stay free: these are then used
-   * for the halves.
+   * Whether to split a page although it could still grow. All pages of a table fill at the same
+   * pace and move to larger blocks at about the same time. Splitting lets the two halves reuse the
+   * small blocks that this frees.
    */
   private boolean splitsEarly(int cells) {
     int bytes = blockBytes(chunk, base);
@@ -737,13 +760,13 @@ public abstract class HashTable {
         && arena.hasFree(bytes / 2 + PAGE_STEP);
   }
 
-  /** The data size of a page made for this many cells and bytes. */
+  /** The size of the data area to allocate for a page with this many cells and data bytes. */
   private int dataFor(int cells, int data) {
     if (cellSize != 0) {
       return roundSlots(cells) * cellSize;
     }
-    // A large table's pages are not in the cache, where copying is dear: small cells get space for
-    // all slots.
+    // Copying a page is expensive when the table exceeds the CPU cache, so preallocate space for
+    // all slots if the cells are small.
     return data
         + (levels > 0 && depth > CACHED_DEPTH_MAX
             ? Math.clamp((long) data / cells * (roundSlots(cells) - cells), 0, 2 * PAGE_STEP)
@@ -830,7 +853,8 @@ public abstract class HashTable {
   }
 
   /**
-   * Members from a scan of a larger table have similar hashes, and must not get a large directory.
+   * Whether a directory may double in size. Members inserted in the scan order of a larger table
+   * have similar hashes, and must not cause a large, mostly empty directory.
    */
   private boolean mayDouble(int bits) {
     return bits < DIRECTORY_BITS
@@ -839,7 +863,7 @@ public abstract class HashTable {
             && Blocks.get(overflowBlocks.chunk(root()), overflowBlocks.offset(root()) + 2) == 0);
   }
 
-  /** The slots of the current page whose cells have 1 as the next bit, as a bit set. */
+  /** Returns a bit set of the current page's slots whose next hash bit is 1. */
   private long upperHalf() {
     int cells = cells(chunk, base);
     long upper = 0;
@@ -851,7 +875,10 @@ public abstract class HashTable {
     return upper;
   }
 
-  /** The directory for the halves of the current page, with space for both. */
+  /**
+   * Returns the directory that will refer to both halves of the page being split, creating or
+   * doubling it if necessary.
+   */
   private int directoryForSplit(boolean isBelow, int oldBits) {
     if (isBelow) {
       int address = newDirectory(1);
@@ -887,7 +914,7 @@ public abstract class HashTable {
     indices[level] = doubles ? indices[level] << 1 : indices[level] >> 1;
   }
 
-  /** Replaces a directory on the path. */
+  /** Points the parent of the directory at this level of the lookup path to a new address. */
   private void linkDirectory(int level, int address) {
     if (level == 0) {
       overflowBlocks.putInt(rootField, address);
@@ -896,7 +923,7 @@ public abstract class HashTable {
     }
   }
 
-  /** Copies the cells of the current page to two others. */
+  /** Distributes the current page's cells between the two pages that result from a split. */
   private void distribute(long upper, int low, int high) {
     int cells = cells(chunk, base);
     int slots = slots(chunk, base);
@@ -910,7 +937,7 @@ public abstract class HashTable {
     }
   }
 
-  /** Copies all cells of the current page to another. */
+  /** Appends all cells of the current page to another page. */
   private void appendAllTo(int to) {
     ByteBuffer a = overflowBlocks.chunk(to);
     int at = overflowBlocks.offset(to);
@@ -931,7 +958,7 @@ public abstract class HashTable {
 
   // ---- shrinking
 
-  /** Frees memory if the current page has become small; never needs more memory. */
+  /** Merges or shrinks the current page if it has become sparse. Never fails for lack of memory. */
   private void shrinkIfSparse() {
     if (size() == 0) {
       freeAll();
@@ -942,7 +969,8 @@ public abstract class HashTable {
       if (levels > 0 && cells <= MERGED_CELLS_MAX / 2 && merge()) {
         return;
       }
-    } catch (NoMemoryException full) { // they stay separate
+    } catch (NoMemoryException full) {
+      // There is no memory for a merged page, so the pages stay separate.
       return;
     }
     shrinkPage(0);
@@ -956,7 +984,8 @@ public abstract class HashTable {
     if (2 * (dataStart(slots) + data) < blockBytes(chunk, base)) {
       try {
         rebuild(slots, dataFor(cells + 1, data));
-      } catch (NoMemoryException full) { // it stays as it is
+      } catch (NoMemoryException full) {
+        // There is no memory for a smaller block, so the page keeps its size.
       }
     }
   }
@@ -1009,8 +1038,8 @@ public abstract class HashTable {
       freeDirectory(directory);
       return;
     }
-    // The search begins nearby, or removals in the order of a scan would pass all merged pages each
-    // time.
+    // Start checking near the merged page. Otherwise, removals in scan order would walk over all
+    // previously merged pages each time.
     for (int distance = 0; distance < 1 << bits; distance += 2) {
       int i = (indices[level] & -2) ^ distance;
       if (addressAt(directory, i) != addressAt(directory, i + 1)) {
@@ -1059,7 +1088,7 @@ public abstract class HashTable {
     freePage(address);
   }
 
-  /** How many neighboring addresses of a directory refer to a child. */
+  /** The number of consecutive directory entries that refer to the same child. */
   private int runOf(int child, int bits) {
     ByteBuffer a = overflowBlocks.chunk(child);
     int at = overflowBlocks.offset(child);
@@ -1068,7 +1097,10 @@ public abstract class HashTable {
 
   // ---- defragmentation
 
-  /** See {@link AggregateValue#relocateParts}. The cursor's position is a hash. */
+  /**
+   * Defragments the table, using a hash as the position to resume from. See {@link
+   * AggregateValue#relocateParts}.
+   */
   public boolean relocate(DefragCursor cursor) {
     if (root() == 0) {
       return true;
@@ -1090,7 +1122,7 @@ public abstract class HashTable {
     return cursor.high == 0;
   }
 
-  /** Relocates the far payloads of the current page. */
+  /** Relocates the current page's large payloads, which are stored in separate blocks. */
   private void relocateFar(DefragCursor cursor) {
     int slots = slots(chunk, base);
     for (int i = 0; cellSize == 0 && i < cells(chunk, base); i++) {

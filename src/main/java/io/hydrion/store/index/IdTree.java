@@ -41,7 +41,8 @@ public final class IdTree {
   private final OverflowBlocks overflow;
   private final int leafStride;
 
-  // The location of the tree's header: a block, or 0 for the root.
+  // The address of the block that holds the tree's header, or 0 if the header is in the value's
+  // root.
   private int block;
   private int field;
 
@@ -49,7 +50,7 @@ public final class IdTree {
   private final int[] nodes = new int[LEVELS_MAX];
   private final int[] slots = new int[LEVELS_MAX];
 
-  // The leaf of the cursor.
+  // The leaf node that the cursor is in.
   private ByteBuffer chunk = Buffers.EMPTY;
   private int base;
 
@@ -59,7 +60,8 @@ public final class IdTree {
   }
 
   /**
-   * Points at the tree whose header is at an offset in a block, or in the root if the block is 0.
+   * Points this flyweight at the tree whose header is at the given offset in a block, or in the
+   * value's root if the block is 0.
    */
   public IdTree at(int inBlock, int offset) {
     block = inBlock;
@@ -213,7 +215,7 @@ public final class IdTree {
     return base + ENTRIES + leafStride * slots[0];
   }
 
-  /** The first half of the ID at the cursor. */
+  /** The high 64 bits (the milliseconds part) of the ID at the cursor. */
   public long ms() {
     return Buffers.getLong(chunk, entry());
   }
@@ -222,7 +224,7 @@ public final class IdTree {
     return Buffers.getLong(chunk, entry() + 8);
   }
 
-  /** The array that contains the value at the cursor. */
+  /** The buffer that contains the value at the cursor. */
   public ByteBuffer bytes() {
     return chunk;
   }
@@ -232,7 +234,7 @@ public final class IdTree {
     return entry() + ID_BYTES;
   }
 
-  /** Finds an id. */
+  /** Moves the cursor to an ID, and returns whether it exists. */
   public boolean find(long ms, long seq) {
     if (root() == 0) {
       return false;
@@ -441,7 +443,10 @@ public final class IdTree {
     }
   }
 
-  /** Allocates a node for each level from the leaf up, or none at all. */
+  /**
+   * Allocates one node for each level from the leaf up. If memory runs out, frees them all and
+   * throws.
+   */
   private int[] allocateLevels(int levels) {
     int[] fresh = new int[levels];
     int made = 0;
@@ -508,7 +513,8 @@ public final class IdTree {
       try {
         nodes[0] = node;
         resizeRootLeaf(capacity(node) / 2);
-      } catch (NoMemoryException full) { // it stays as it is
+      } catch (NoMemoryException full) {
+        // There is no memory for a smaller node, so the leaf keeps its capacity.
       }
     }
   }
@@ -525,7 +531,7 @@ public final class IdTree {
     }
   }
 
-  /** Merges two neighbors, the first of which is at a slot of their parent. */
+  /** Merges two adjacent sibling nodes. The left one is at {@code slot} in their parent. */
   private void merge(int level, int slot) {
     int parent = nodes[level + 1];
     int left = child(parent, level + 1, slot);
@@ -533,7 +539,8 @@ public final class IdTree {
     int n = count(left);
     int more = count(right);
     copyEntries(right, 0, left, n, more, level);
-    if (level > 0) { // the first entry's ID becomes relevant
+    // The right node's first ID was undefined and is needed now, so copy it from the parent.
+    if (level > 0) {
       ByteBuffer from = overflow.chunk(parent);
       int at = entryAt(parent, level + 1, slot + 1);
       Buffers.copy(from, at, overflow.chunk(left), entryAt(left, level, n), ID_BYTES);
@@ -564,12 +571,18 @@ public final class IdTree {
 
   // ---- defragmentation
 
-  /** Relocates the nodes; see {@link AggregateValue#relocateParts}. The position is an ID. */
+  /**
+   * Defragments the tree's nodes, using an ID as the position to resume from. See {@link
+   * AggregateValue#relocateParts}.
+   */
   public boolean relocate(DefragCursor cursor) {
     return relocate(cursor, () -> {});
   }
 
-  /** As above, and runs {@code each} at every entry, to relocate what its value refers to. */
+  /**
+   * Defragments the tree's nodes, and runs {@code each} at every entry to relocate the blocks that
+   * its value refers to.
+   */
   public boolean relocate(DefragCursor cursor, Runnable each) {
     int leaf = 0;
     for (boolean more = ceiling(cursor.high, cursor.low); more; more = next()) {

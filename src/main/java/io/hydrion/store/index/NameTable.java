@@ -8,14 +8,15 @@ import io.hydrion.util.Buffers;
 import java.nio.ByteBuffer;
 
 /**
- * The named blocks of a value, sorted by name: a sorted array of addresses, suitable for hundreds
- * or thousands of names.
+ * A table of named blocks within a value, such as a stream's consumer groups. It is an array of
+ * addresses sorted by name, suitable for up to thousands of names.
  */
 public final class NameTable {
   /*
-   * The table is one arena block: space for addresses (4), number of addresses (4), the addresses.
-   * Where it lies is kept in a field of the value's root or of a block of it; 0 when it is empty.
-   * A block with a name begins with the name's length (4); the name lies at a fixed offset.
+   * The table is one arena block: the capacity (4 bytes), the number of addresses (4), and the
+   * addresses. Its own address is stored in the value's root or in another block, and is 0 when the
+   * table is empty. A named block begins with the name's length (4), and has the name at a fixed
+   * offset.
    */
   private static final int HEAD = 8;
   private static final int CAPACITY_MIN = 4;
@@ -23,7 +24,7 @@ public final class NameTable {
   private final OverflowBlocks overflow;
   private final int nameOffset;
 
-  // The location of the table's address: a block, or 0 for the root.
+  // The block that stores the table's address, or 0 if it is stored in the value's root.
   private int block;
   private int field;
 
@@ -33,7 +34,8 @@ public final class NameTable {
   }
 
   /**
-   * Points at the table whose address is at an offset in a block, or in the root if the block is 0.
+   * Points this flyweight at the table whose address is stored at the given offset in a block, or
+   * in the value's root if the block is 0.
    */
   public NameTable at(int inBlock, int offset) {
     block = inBlock;
@@ -60,7 +62,7 @@ public final class NameTable {
     return table == 0 ? 0 : Buffers.getInt(overflow.chunk(table), overflow.offset(table) + 4);
   }
 
-  /** The block with this rank in the order of names. */
+  /** Returns the address of the n-th block in name order. */
   public int get(int rank) {
     int table = table();
     return Buffers.getInt(overflow.chunk(table), overflow.offset(table) + HEAD + 4 * rank);
@@ -95,15 +97,15 @@ public final class NameTable {
     return -1 - low;
   }
 
-  /** The block with a name; 0 when there is none. */
+  /** Returns the address of the block with this name, or 0 if there is none. */
   public int find(ByteBuffer name, int off, int len) {
     int rank = rank(name, off, len);
     return rank < 0 ? 0 : get(rank);
   }
 
   /**
-   * Creates a block with a name at a rank, with all other bytes 0. Nothing has changed when there
-   * is no memory.
+   * Allocates a zeroed block with the given name, and inserts it at position {@code rank}. The
+   * table is unchanged if there is no memory.
    */
   public int add(int rank, ByteBuffer name, int off, int len) {
     if (len > Arena.BLOCK_MAX - nameOffset) {
@@ -181,12 +183,13 @@ public final class NameTable {
     } else if (capacity > CAPACITY_MIN && n <= capacity / 4) {
       try {
         resize(table, n, capacity / 2);
-      } catch (NoMemoryException full) { // it stays as it is
+      } catch (NoMemoryException full) {
+        // There is no memory for a smaller table, so it keeps its capacity.
       }
     }
   }
 
-  /** Relocates the table and the block with a rank, whose address is returned. */
+  /** Defragments the table and its n-th named block, and returns that block's address. */
   public int relocate(int rank, DefragCursor cursor) {
     int table = overflow.relocate(table(), tableBytes(table()), cursor);
     setTable(table);

@@ -18,7 +18,7 @@ final class ListElements {
    */
   private ListElements() {}
 
-  /** The size of an element with a given length. */
+  /** The encoded size of a list element with this content length. */
   static int size(int length) {
     long size = 2L * Varint.size(length) + length;
     if (size > Arena.BLOCK_MAX / 2) {
@@ -32,7 +32,7 @@ final class ListElements {
     return (int) Varint.get(a, at);
   }
 
-  /** The start of the bytes of an element that starts at a position. */
+  /** The offset of an element's content, which follows its length prefix. */
   static int body(int at, int length) {
     return at + Varint.size(length);
   }
@@ -94,7 +94,7 @@ final class ListElements {
     return at;
   }
 
-  /** The start of the element with a rank among {@code count}; searches from the nearer end. */
+  /** Returns the offset of the n-th of {@code count} elements, searching from the nearer end. */
   static int seek(ByteBuffer a, int from, int end, long rank, long count) {
     return rank <= count / 2 ? skip(a, from, rank) : skipBack(a, end, count - rank);
   }

@@ -18,7 +18,7 @@ import java.nio.ByteBuffer;
  */
 final class ListNodes {
   /*
-   * A node is one block of the value's Parts:
+   * A node is one block of the value's OverflowBlocks:
    *   4 bytes   the previous node, or 0
    *   4 bytes   the next node, or 0
    *   4 bytes   the size of the block
@@ -63,7 +63,7 @@ final class ListNodes {
   private final int last;
   private final int size;
 
-  // The limits of a node.
+  // The maximum size in bytes and the maximum element count of a list node.
   private int bytesMax;
   private int countMax;
 
@@ -74,7 +74,7 @@ final class ListNodes {
   private int length;
 
   /**
-   * @param fields the offset of the root's fields
+   * @param fields the offset of the list's fields within the value's root
    */
   ListNodes(OverflowBlocks overflow, int fields) {
     this.overflow = overflow;
@@ -117,7 +117,7 @@ final class ListNodes {
     return overflow.getInt(last);
   }
 
-  /** Whether there is only one node. */
+  /** Whether the list consists of a single node. */
   boolean isSingle() {
     return first() == last();
   }
@@ -288,7 +288,10 @@ final class ListNodes {
         used(from));
   }
 
-  /** Moves a node to another block, or, with the same capacity, its elements within the node. */
+  /**
+   * Moves a list node to a block with a new capacity. If the capacity is unchanged, shifts the
+   * elements within the node instead.
+   */
   private int rebuild(int old, int capacity, int start) {
     int used = used(old);
     int moved = old;
@@ -321,9 +324,9 @@ final class ListNodes {
     return get(inNode, COUNT) < countMax && (long) HEAD + used(inNode) + more <= bytesMax;
   }
 
-  // ---- the ends
+  // ---- changes at the head and tail
 
-  /** Adds an element at an end. */
+  /** Adds an element at the head or tail of the list. */
   void push(ByteBuffer a, int off, int n, boolean front) {
     int need = ListElements.size(n);
     int to = front ? first() : last();
@@ -421,12 +424,12 @@ final class ListNodes {
     }
   }
 
-  // ---- the middle
+  // ---- changes in the middle of the list
 
   /**
-   * Changes the number of bytes at a position in a node, moving the shorter side.
+   * Grows or shrinks a byte range within a list node, shifting the side that has less data.
    *
-   * @return the new position of the bytes, or -1 when there is no space
+   * @return the range's new position, or -1 if the node has no space
    */
   private int resize(int inNode, int place, int old, int n) {
     ByteBuffer a = overflow.chunk(inNode);
@@ -454,7 +457,10 @@ final class ListNodes {
     return -1;
   }
 
-  /** Reserves space at a position in a node that has enough or may grow, and selects it. */
+  /**
+   * Opens a gap for an element within a list node, growing the node if necessary, and makes it the
+   * current position.
+   */
   private void open(int inNode, int place, int old, int n) {
     int to = resize(inNode, place, old, n);
     node = inNode;
@@ -574,7 +580,8 @@ final class ListNodes {
     if (get(sparse, CAPACITY) > CAPACITY_MIN && bytes < get(sparse, CAPACITY) / 4) {
       try {
         rebuild(sparse, bytes + bytes / 2, HEAD + bytes / 4);
-      } catch (NoMemoryException full) { // it stays as it is
+      } catch (NoMemoryException full) {
+        // There is no memory for a smaller block, so the node keeps its size.
       }
     }
   }
@@ -603,7 +610,8 @@ final class ListNodes {
     int merged;
     try {
       merged = insertNode(get(left, PREVIOUS), left, capacity, HEAD + (int) bytes / 4);
-    } catch (NoMemoryException full) { // they stay separate
+    } catch (NoMemoryException full) {
+      // There is no memory for a merged node, so the nodes stay separate.
       return false;
     }
     int start = get(merged, START);
@@ -625,7 +633,7 @@ final class ListNodes {
     return true;
   }
 
-  /** Removes this many elements, but not all, from an end. */
+  /** Removes {@code n} elements from the head or tail. At least one element must remain. */
   void trim(long n, boolean front) {
     long left = n;
     addSize(-n);
@@ -653,7 +661,10 @@ final class ListNodes {
     }
   }
 
-  /** Removes all elements; an arena of the value's own is dropped with the key. */
+  /**
+   * Removes all elements. If the list has a dedicated arena, its nodes are freed only when the key
+   * is deleted.
+   */
   void clear() {
     if (!overflow.isOwn()) {
       freeAll();
@@ -665,37 +676,38 @@ final class ListNodes {
 
   // ---- the whole list
 
-  /** Shrinks a single node that is nearly empty. */
+  /** Shrinks the list's only node if it is nearly empty. */
   void shrink() {
     int only = first();
     int capacity = get(only, CAPACITY);
     if (capacity >= SHRINKS_FROM && used(only) < capacity / 8) {
       try {
         rebuild(only, capacity / 4, HEAD + (capacity / 4 - HEAD - used(only)) / 2);
-      } catch (NoMemoryException full) { // it stays as it is
+      } catch (NoMemoryException full) {
+        // There is no memory for a smaller block, so the node keeps its size.
       }
     }
   }
 
-  /** The size of a single node's elements. */
+  /** The total size of the elements in the list's only node, in bytes. */
   int singleBytes() {
     return used(first());
   }
 
-  /** A copy of a single node's elements. */
+  /** Returns a copy of the elements in the list's only node. */
   byte[] copySingle() {
     int only = first();
     int from = overflow.offset(only) + get(only, START);
     return Buffers.copy(overflow.chunk(only), from, used(only));
   }
 
-  /** Frees a single node whose root no longer exists. */
+  /** Frees a list's only node after the list has been converted to the packed encoding. */
   static void freeSingle(Arena arena, int only) {
     ByteBuffer a = arena.chunk(only);
     arena.free(only, Buffers.getInt(a, arena.offset(only) + CAPACITY));
   }
 
-  /** The single node. */
+  /** The address of the list's only node. */
   int single() {
     return first();
   }
@@ -753,8 +765,8 @@ final class ListNodes {
   }
 
   /**
-   * See {@link AggregateValue#relocateParts}. A rank would take too long to find again, so this
-   * continues at the arena's bookmark.
+   * Defragments the list's nodes; see {@link AggregateValue#relocateParts}. Resumes at a node
+   * address saved in the arena, because seeking to an element index would be too slow.
    */
   boolean relocate(DefragCursor cursor) {
     int next = overflow.arena().bookmark() != 0 ? overflow.arena().bookmark() : first();

@@ -19,15 +19,16 @@ import java.nio.ByteBuffer;
  */
 public final class ListValue extends AggregateValue {
   /*
-   * A packed value: the number of elements (2), then the elements as ListElements has them. The
-   * root of another one: the fields of Parts, then those of ListNodes.
+   * A packed list consists of the element count (2 bytes) and the elements in the format of
+   * ListElements. The root of a LINKED list has the fields of OverflowBlocks, then those of
+   * ListNodes.
    */
   private static final int HEAD = 2;
 
-  /** Above this size a packed value is converted to nodes. */
+  /** A packed list is converted to linked nodes when it exceeds this many bytes. */
   private static final int PACKED_MAX = 512;
 
-  /** Down to this size, nodes are converted to a packed value. */
+  /** A linked list that has shrunk to this many bytes is converted back to the packed encoding. */
   private static final int PACKED_AGAIN = 128;
 
   /** The array for a copied element of up to this size is reused. */
@@ -35,10 +36,10 @@ public final class ListValue extends AggregateValue {
 
   private final ListNodes nodes;
 
-  /** The result of {@link #copied}. */
+  /** The reusable array into which {@link #copied} copies an element. */
   private byte[] copy = Bytes.EMPTY;
 
-  /** The bytes after a position of a packed value, while its record changes its length. */
+  /** Scratch space that holds the tail of a packed list while its record is resized. */
   private byte[] tail = Bytes.EMPTY;
 
   // The current element of a packed value, as offsets in the value, since the record may move.
@@ -71,7 +72,7 @@ public final class ListValue extends AggregateValue {
 
   // ---- the current element
 
-  /** The array that contains the current element, until the next change of the partition. */
+  /** The buffer that contains the current element. Valid until the partition changes. */
   public ByteBuffer bytes() {
     return isLinked() ? nodes.bytes() : record();
   }
@@ -136,7 +137,8 @@ public final class ListValue extends AggregateValue {
   }
 
   /**
-   * The start of a packed value's element, or, for its size as the index, the end of the last one.
+   * The offset of an element in a packed list. If the index equals the list's size, returns the end
+   * of the last element.
    */
   private int placeOf(long index) {
     int value = keyEntry.valueOffset;
@@ -217,7 +219,10 @@ public final class ListValue extends AggregateValue {
     ListElements.put(record(), keyEntry.valueOffset + place, a, off, len);
   }
 
-  /** Changes the number of bytes at a position in a packed value, unless there is no space. */
+  /**
+   * Grows or shrinks a byte range within a packed list. The list is unchanged if there is no
+   * memory.
+   */
   private void resizePacked(int place, int old, int n) {
     int whole = keyEntry.exists() ? keyEntry.valueLength : HEAD;
     int behind = whole - place - old;
@@ -233,7 +238,7 @@ public final class ListValue extends AggregateValue {
     }
   }
 
-  /** Converts a packed or missing value to nodes, with one more element. */
+  /** Converts a packed or missing list to linked nodes, and pushes one more element. */
   private void unpack(ByteBuffer a, int off, int len, boolean front) {
     OverflowBlocks built = new OverflowBlocks(partition, keyEntry);
     built.build(partition, partition.arena(), rootBytes());
@@ -249,7 +254,10 @@ public final class ListValue extends AggregateValue {
     }
   }
 
-  /** Allocations may replace the array of the record. */
+  /**
+   * Fills the first node from a copy of the packed elements, because allocations may replace the
+   * record's buffer.
+   */
   private void beginWithPacked(ListNodes into) {
     if (keyEntry.exists()) {
       ByteBuffer value = ByteBuffer.wrap(keyEntry.copyValue());
@@ -405,7 +413,8 @@ public final class ListValue extends AggregateValue {
     int node = nodes.single();
     try {
       resize(Encoding.PACKED, HEAD + n);
-    } catch (NoMemoryException full) { // the nodes stay
+    } catch (NoMemoryException full) {
+      // There is no memory for the packed encoding, so the list stays linked.
       return;
     }
     ListNodes.freeSingle(partition.arena(), node);

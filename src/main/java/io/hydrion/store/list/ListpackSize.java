@@ -6,12 +6,14 @@ import java.nio.ByteBuffer;
 
 /** Computes the size of Redis's listpacks, which determines when Redis begins a new one. */
 public final class ListpackSize {
-  /** The size and the number of elements at the start, and the byte at the end. */
+  /**
+   * The fixed overhead of a listpack: the size and element count in its header, and the end byte.
+   */
   public static final int FRAME = 7;
 
   private ListpackSize() {}
 
-  /** The size of a string, which may be stored as an integer. */
+  /** The size of a string as a listpack element, which may be encoded as an integer. */
   public static int element(ByteBuffer a, int off, int length) {
     if (length <= Bytes.LONG_TEXT_MAX && Buffers.isLong(a, off, length)) {
       return integer(Buffers.parseLong(a, off, length));

@@ -6,20 +6,21 @@ import java.io.OutputStream;
 import java.nio.ByteBuffer;
 
 /**
- * Gives the items that a {@link ModuleOutput} has taken. Each method throws when the next item is
- * of another kind, or the data ends.
+ * Reads the numbers and strings that a {@link ModuleOutput} has written. Each method throws if the
+ * next item has another type or the data ends.
  */
 public interface ModuleInput {
-  /** Chooses where a string goes. */
+  /** Provides the output stream into which a string is read. */
   @FunctionalInterface
   interface Destination {
     /**
-     * @param length in bytes; the data is long enough for that, if it is highly compressed
+     * @param length the string's length in bytes, checked only against what the remaining input
+     *     could hold if highly compressed
      */
     OutputStream open(long length) throws IOException;
   }
 
-  /** The nine characters that name the type. */
+  /** The nine-character name of the Redis module type. */
   String moduleName();
 
   /** The encoding version, 0 to 1023. */
@@ -33,17 +34,20 @@ public interface ModuleInput {
 
   double real() throws IOException;
 
-  /** A string as a range of an array, from position to limit; valid until the next call. */
+  /**
+   * Reads a string, as the range from the buffer's position to its limit. Valid until the next
+   * call.
+   */
   ByteBuffer string() throws IOException;
 
-  /** Passes a string on in small pieces, so that it is in memory only once. */
+  /** Streams a string to the destination in small pieces, so that it is in memory only once. */
   void string(Destination to) throws IOException;
 
-  /** All further items, which must be strings, joined. */
+  /** Returns all remaining items, which must be strings, as one concatenated input stream. */
   InputStream chunks();
 
   boolean isAtEnd();
 
-  /** Passes on all further items. */
+  /** Copies all remaining items to the output. */
   void transferTo(ModuleOutput out) throws IOException;
 }

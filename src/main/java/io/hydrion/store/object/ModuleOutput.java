@@ -5,9 +5,9 @@ import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 
-/** Takes an object in Redis's module encoding: a series of numbers and strings. */
+/** Writes an object in Redis's module encoding: a series of numbers and strings. */
 public interface ModuleOutput {
-  /** Writes bytes. */
+  /** Writes a string's content to an output stream. */
   @FunctionalInterface
   interface Content {
     void writeTo(OutputStream out) throws IOException;
@@ -15,21 +15,24 @@ public interface ModuleOutput {
 
   void unsigned(long number) throws IOException;
 
-  /** Redis marks these as unsigned, too. */
+  /** Writes a signed integer. Redis tags signed integers as unsigned in RDB files too. */
   default void signed(long number) throws IOException {
     unsigned(number);
   }
 
   void real(double number) throws IOException;
 
-  /** A string of exactly this many bytes, which need not be in memory as a whole. */
+  /** Writes a string of exactly {@code length} bytes, which need not all be in memory at once. */
   void string(long length, Content content) throws IOException;
 
   default void string(byte[] a, int off, int len) throws IOException {
     string(len, out -> out.write(a, off, len));
   }
 
-  /** Bytes of unknown length as the last strings of a value, for {@link ModuleInput#chunks}. */
+  /**
+   * Writes data of unknown length as a series of strings, which must be the value's last items.
+   * {@link ModuleInput#chunks} reads them back.
+   */
   default void chunks(Content content) throws IOException {
     OutputStream strings =
         new OutputStream() {
@@ -52,7 +55,7 @@ public interface ModuleOutput {
     }
   }
 
-  /** Writes the items to a stream without their markers, for a digest. */
+  /** Returns an output that writes items without their type markers, for computing a digest. */
   static ModuleOutput to(OutputStream stream) {
     DataOutputStream out = new DataOutputStream(stream);
     return new ModuleOutput() {

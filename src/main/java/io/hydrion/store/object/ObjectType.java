@@ -16,7 +16,7 @@ public record ObjectType(String name, String moduleName, int version, Loader loa
     }
   }
 
-  /** A type of our own. */
+  /** Creates a Hydrion-specific type, with encoding version 0. */
   public ObjectType(String name, String moduleName, Loader loader) {
     this(name, moduleName, 0, loader);
   }
@@ -37,7 +37,10 @@ public record ObjectType(String name, String moduleName, int version, Loader loa
      */
     ObjectValue load(ModuleInput in, long bytesMax) throws IOException;
 
-    /** Whether it also reads an encoding version after the one that is written. */
+    /**
+     * Whether this loader can read the given encoding version, which is newer than the one this
+     * server writes.
+     */
     default boolean readsLater(int version) {
       return false;
     }

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 public interface ObjectValue extends Value {
   ObjectType type();
 
-  /** The heap that it takes, in bytes; this counts towards maxmemory. */
+  /** The heap size of this object in bytes, which counts towards maxmemory. */
   long bytes();
 
   /**
@@ -25,7 +25,7 @@ public interface ObjectValue extends Value {
   void save(ModuleOutput out) throws IOException;
 
   /**
-   * As above, for a type whose format includes the name of its key, or its {@link #links}.
+   * Serializes an object whose format includes its key name or its {@link #links}.
    *
    * @param hasLinks false for DUMP, whose payload may be restored under any name
    */
@@ -34,17 +34,21 @@ public interface ObjectValue extends Value {
   }
 
   /**
-   * The other keys of its database that commands on it may use. A link counts only while the value
-   * of that key links back, so deleting or replacing either key needs no lock but its own.
+   * The other keys in the same database that commands on this value may access. A link is valid
+   * only while the other key's value links back, so deleting or replacing either key needs only
+   * that key's lock.
    */
   default List<ByteKey> links() {
     return List.of();
   }
 
-  /** Gives one of its {@link #links} another name; null removes it. */
+  /**
+   * Changes one of this value's {@link #links} to another key name, or removes it if {@code to} is
+   * null.
+   */
   default void relink(ByteKey from, @Nullable ByteKey to) {}
 
-  /** Whether it links to a key outside a slot. */
+  /** Whether this value links to a key outside the given slot. */
   default boolean linksBeyond(int slot) {
     for (ByteKey link : links()) {
       if (Slots.of(link.bytes(), 0, link.bytes().length) != slot) {
@@ -65,9 +69,9 @@ public interface ObjectValue extends Value {
   }
 
   /**
-   * The content as it is now, for a snapshot to save on another thread while this one changes. Only
-   * large objects are asked. If the heap is too full for that, this throws a {@code
-   * NoMemoryException}, and the object is saved under the lock.
+   * Returns a point-in-time view that a snapshot can save on another thread while this object
+   * changes. Called only for large objects. If the heap is too full, throws a {@code
+   * NoMemoryException}, and the object is saved under the lock instead.
    */
   default ObjectValue capture() {
     return copy();
@@ -88,6 +92,8 @@ public interface ObjectValue extends Value {
     save(ModuleOutput.to(out));
   }
 
-  /** Releases what the collector cannot, once the key no longer has this object. */
+  /**
+   * Releases resources that garbage collection cannot, once the key no longer holds this object.
+   */
   default void free() {}
 }

@@ -1,4 +1,4 @@
-/** What a type implements whose values are Java objects. */
+/** The interfaces for value types that are stored as Java objects. */
 @NullMarked
 package io.hydrion.store.object;
 

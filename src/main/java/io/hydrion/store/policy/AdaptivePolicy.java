@@ -9,44 +9,52 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Evicts the key with the highest idle time × size ÷ frequency. The bits are the tick of its last
- * use (20) above its frequency (4). A sketch gives a key its frequency back when it returns.
+ * Evicts the key with the highest idle time × size ÷ frequency. A key's access bits hold the tick
+ * of its last use (high 20 bits) and its frequency (low 4 bits). A sketch restores the frequency of
+ * an evicted key when it returns.
  *
- * <p>Time is logical. A turn is as many new or long idle keys as the store has keys. So the clock
- * wraps after 4,096 turns, however large or old the store is. A key that was idle all that time
- * looks recent for one turn.
+ * <p>Time is logical. One generation has passed when the number of new or long-idle keys accessed
+ * equals the number of keys in the store. The clock therefore wraps after 4,096 generations,
+ * however large or old the store is. A key that was idle all that time looks recent for one
+ * generation.
  */
 final class AdaptivePolicy implements EvictionPolicy {
   private static final int COUNT_BITS = 4;
   private static final int TICK_MASK = BITS_MASK >>> COUNT_BITS;
 
-  // Lengths of time, in ticks.
+  // Durations, in ticks of the policy's logical clock.
   private static final int TURN = 256;
 
-  /** A key that was used this recently goes last, however large it is. */
+  /** A key that was used within this many ticks is evicted last, however large it is. */
   private static final int GRACE = 2;
 
-  /** The uses within one burst count once. */
+  /** Repeated accesses to a key within a burst of this many ticks count as one. */
   private static final int BURST = TURN / 32;
 
-  /** The use of a key that was idle for this long moves the clock as a new key does. */
+  /**
+   * Accessing a key that was idle for this many ticks advances the logical clock as much as adding
+   * a key.
+   */
   private static final int LONG_IDLE = TURN / 4;
 
-  /** Frequencies are halved once in a period. */
+  /** The interval at which access frequencies are halved, in ticks. */
   private static final int PERIOD = 16 * TURN;
 
-  /** This many other uses move the clock as much as a new key. */
+  /** This many accesses to recently used keys advance the logical clock as much as one new key. */
   private static final int USES_PER_NEW_KEY = 16;
 
-  /** The store is measured after about this many new keys, since it may have been emptied. */
+  /**
+   * The store's size is measured again after about this many new keys, since it may have been
+   * emptied.
+   */
   private static final int NEW_KEYS_PER_MEASUREMENT = 1024;
 
-  /** The sketch has a word for each key, but takes at most 1/32 of the store's memory. */
+  /** The frequency sketch has one long per key, but uses at most 1/32 of the store's memory. */
   private static final int STORE_BYTES_PER_WORD = 32 * Long.BYTES;
 
   private final Supplier<RandomGenerator> random;
 
-  /** Advances by chance, so that no thread has to count uses. */
+  /** The logical clock. It advances probabilistically, so that threads need not count accesses. */
   private final AtomicInteger clock = new AtomicInteger();
 
   private volatile @Nullable Store store;
@@ -68,7 +76,8 @@ final class AdaptivePolicy implements EvictionPolicy {
   }
 
   /**
-   * Fits the clock and the sketch to the store. A new sketch forgets only the keys that are gone.
+   * Adapts the clock rate and the sketch size to the store's size. Replacing the sketch loses only
+   * the frequencies of keys that are no longer stored.
    */
   private void measure() {
     Store of = store;
@@ -105,7 +114,7 @@ final class AdaptivePolicy implements EvictionPolicy {
     return sketch.get(hash, Math.floorDiv(tick, PERIOD));
   }
 
-  /** Counts one more use. */
+  /** Increments a key's access frequency, and returns its new access bits. */
   private int counted(int hash, int count, int tick) {
     if (count < COUNT_MAX) {
       sketch.put(hash, count + 1, Math.floorDiv(tick, PERIOD));
@@ -134,7 +143,8 @@ final class AdaptivePolicy implements EvictionPolicy {
     }
     int periods = Math.floorDiv(idle + PERIOD - 1 - Math.floorMod(tick, PERIOD), PERIOD);
     int aged = FrequencySketch.aged(count, periods);
-    // A key that comes from disk has the bits with which it was last written there.
+    // Also consult the sketch, because a key loaded from disk has the access bits from when it was
+    // written there.
     return counted(hash, aged < COUNT_MAX ? Math.max(aged, known(hash, tick)) : aged, tick);
   }
 
@@ -157,7 +167,10 @@ final class AdaptivePolicy implements EvictionPolicy {
     return (long) Long.BYTES * sketch.words();
   }
 
-  /** The count, above 15 less the logarithm of the idle time: a snapshot saves both this way. */
+  /**
+   * Packs the access count into the high 4 bits, and 15 minus log2 of the idle time into the low 4
+   * bits, so that a snapshot preserves both.
+   */
   @Override
   public int frequency(int bits, long now) {
     int log = Integer.SIZE - 1 - Integer.numberOfLeadingZeros(idle(bits, clock.get()) + 1);

@@ -6,7 +6,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Provides Hydrion's own policies. */
+/** Provides Hydrion's built-in eviction policies. */
 public final class BuiltInPolicies implements EvictionPolicy.Provider {
   @Override
   public List<String> names() {

@@ -7,7 +7,7 @@ import java.util.TreeMap;
 
 /** Finds eviction policies by name, Hydrion's own and those of plug-ins. */
 public final class EvictionPolicies {
-  /** The policy of a store with a limit that names none. */
+  /** The eviction policy of a store that has a memory limit but specifies no policy. */
   public static final String DEFAULT = "allkeys-adaptive";
 
   private EvictionPolicies() {}

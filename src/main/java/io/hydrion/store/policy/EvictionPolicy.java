@@ -12,47 +12,48 @@ import java.util.List;
  * the epoch.
  */
 public interface EvictionPolicy {
-  /** The largest value of a key's bits. Higher bits are dropped. */
+  /** The mask of the 24 access bits that a policy can keep per key. Higher bits are dropped. */
   int BITS_MASK = 0xffffff;
 
   /** Which keys may be evicted. */
   enum Scope {
     NONE,
-    /** Those with an expiry. */
+    /** Only keys with an expiry may be evicted. */
     VOLATILE,
     ALL
   }
 
   /** A sampled key; valid only during the call. */
   interface Key {
-    /** A hash of its name, with a secret seed. */
+    /** A hash of the key's name, computed with a secret seed. */
     int hash();
 
-    /** What {@link #added} or {@link #used} has last returned for it. */
+    /** The key's access bits, as last returned by {@link #added} or {@link #used}. */
     int bits();
 
-    /** When it expires; {@link Long#MAX_VALUE}: never. */
+    /** When the key expires, or {@link Long#MAX_VALUE} if it never does. */
     long expireAt();
 
-    /** About how much space its eviction frees, in bytes; at least 1. */
+    /** The approximate number of bytes that evicting this key frees; at least 1. */
     long bytes();
   }
 
-  /** The size of a policy's store. Each call adds up its shards. */
+  /** Reports the size of the store that a policy manages. Each call sums over all shards. */
   interface Store {
-    /** How many of its keys have their values in memory. */
+    /** The number of the store's keys whose values are in memory. */
     long keys();
 
-    /** Their memory, but no more than its limit. */
+    /** The memory used by the store's keys in bytes, capped at the store's limit. */
     long bytes();
   }
 
   /** The parameters after a policy's name: {@code name:idle=600,grace=120}. */
   interface Parameters {
     /**
-     * A parameter, which is never negative. One that no provider asks for is an error.
+     * Returns a policy parameter, which is never negative. A parameter that the user specifies but
+     * the provider never reads is an error.
      *
-     * @param byDefault the result if it is not given
+     * @param byDefault the result if the parameter is not specified
      */
     long number(String name, long byDefault);
   }
@@ -73,20 +74,20 @@ public interface EvictionPolicy {
   /** Called before all other methods, and again when the store's settings have changed. */
   default void attach(Store store) {}
 
-  /** The bits of a new key. */
+  /** Returns the initial access bits of a new key. */
   int added(int hash, long now);
 
-  /** The bits of a key that is read or written. */
+  /** Returns the updated access bits of a key that is read or written. */
   int used(int hash, int bits, long now);
 
-  /** Whether every change of a key gives it the bits of a new key again. */
+  /** Whether every write to a key resets its access bits to those of a new key. */
   default boolean renewsOnChange() {
     return false;
   }
 
   /**
-   * The highest score goes first. A key whose score has fallen since it was sampled stays, so a
-   * score should only fall when its key is used.
+   * Returns a key's eviction score; the highest is evicted first. A key whose score has fallen
+   * since it was sampled is spared, so a score should fall only when the key is used.
    */
   long score(Key key, long now);
 
@@ -94,7 +95,7 @@ public interface EvictionPolicy {
     return Scope.ALL;
   }
 
-  /** How many keys to sample for each eviction; 0: one at random, without a score. */
+  /** How many keys to sample for each eviction, or 0 to evict a random key without scoring. */
   default int samples(int maxmemorySamples) {
     return maxmemorySamples;
   }
@@ -104,22 +105,31 @@ public interface EvictionPolicy {
     return 0;
   }
 
-  /** The lifetime of keys in seconds, if the store has no TTL; 0: they do not expire. */
+  /** The default TTL of keys in seconds if the store sets none, or 0 for no expiry. */
   default long lifetimeSeconds() {
     return 0;
   }
 
-  /** For OBJECT IDLETIME and snapshots; -1: not tracked. */
+  /**
+   * A key's idle time in seconds, for OBJECT IDLETIME and snapshots, or -1 if the policy does not
+   * track it.
+   */
   default long idleSeconds(int bits, long now) {
     return -1;
   }
 
-  /** For OBJECT FREQ and snapshots: 0 to 255; -1: not tracked. */
+  /**
+   * A key's access frequency from 0 to 255, for OBJECT FREQ and snapshots, or -1 if the policy does
+   * not track it.
+   */
   default int frequency(int bits, long now) {
     return -1;
   }
 
-  /** The bits of a key from a snapshot or RESTORE. Figures that are not known are -1. */
+  /**
+   * Returns the access bits for a key loaded from a snapshot or by RESTORE. An unknown idle time or
+   * frequency is passed as -1.
+   */
   default int restored(long idleSeconds, int frequency, long now) {
     return 0;
   }

@@ -4,7 +4,10 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /** Evicts the key that was created first, however often it is used. */
 final class FifoPolicy implements EvictionPolicy {
-  /** The bits count new keys in fours, so that they wrap after 67 million. */
+  /**
+   * The insertion counter is divided by four, so that a key's 24 access bits wrap only after 67
+   * million new keys.
+   */
   private static final int SHIFT = 2;
 
   private final AtomicLong added = new AtomicLong();

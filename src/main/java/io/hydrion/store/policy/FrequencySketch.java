@@ -12,7 +12,8 @@ import org.jspecify.annotations.Nullable;
 final class FrequencySketch {
   static final int COUNT_MAX = 15;
 
-  // A word has four entries, and above them the period in which it was written.
+  // Each long holds four entries, and in its top bits the aging period in which it was last
+  // written.
   private static final int ENTRY_BITS = 15;
   private static final int ENTRY_MASK = (1 << ENTRY_BITS) - 1;
   private static final int PERIOD_SHIFT = 4 * ENTRY_BITS;
@@ -33,12 +34,12 @@ final class FrequencySketch {
     return words;
   }
 
-  /** A count after some periods. */
+  /** Ages an access count by halving it once per elapsed period. */
   static int aged(int count, int periods) {
     return count >> Math.min(periods, Integer.SIZE - 1);
   }
 
-  /** A key's count; 0 if it is not known. */
+  /** Returns a key's estimated access count, or 0 if the sketch does not know the key. */
   int get(int hash, int period) {
     int at = position(hash);
     long[] page = pages[at / PAGE_WORDS];
@@ -88,7 +89,7 @@ final class FrequencySketch {
     return (int) (Integer.toUnsignedLong(hash) * words >>> Integer.SIZE);
   }
 
-  /** Takes the low bits of the hash, and the position the high ones. */
+  /** Derives the fingerprint from the hash's low bits. The table position uses the high bits. */
   private static int fingerprint(int hash) {
     return hash << 4 & ENTRY_MASK;
   }

@@ -10,35 +10,38 @@ import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 
 /**
- * Estimates what a store would hit with less or more memory. It follows a sample of the keys,
- * chosen by their hashes, through LRU caches that are smaller by the same factor: SHARDS
- * (Waldspurger et al., FAST '15). That gives the shape of the curve, and the store's own counts
- * give its height.
+ * Estimates the hit ratio that a store would have with less or more memory. It simulates LRU caches
+ * on a hash-based sample of the keys, with the cache sizes scaled down by the sampling rate: SHARDS
+ * (Waldspurger et al., FAST '15). The simulation gives the shape of the curve, and the store's real
+ * hit counts calibrate it.
  *
- * <p>Thread-safe. Commands never wait for it: one that finds it busy goes unrecorded.
+ * <p>Thread-safe. Commands never wait for it: an access is not recorded if its lock is busy.
  */
 public final class MissRatioCurve {
-  /** The sizes, as multiples of the store's limit. */
+  /** The simulated cache sizes, as multiples of the store's memory limit. */
   private static final List<String> SCALES = List.of("0.25", "0.5", "1", "2", "4");
 
   private static final int OWN_SCALE = SCALES.indexOf("1");
   private static final int SAMPLES_MAX = 4096;
 
-  /** With its share of the table. */
+  /** The heap size of one sampled key, including its share of the hash table. */
   private static final int BYTES_PER_SAMPLE = 64;
 
   /** At most one key in eight is sampled, which bounds the CPU time. */
   private static final int SHIFT_MIN = 3;
 
-  /** A read has half its weight after this many reads of sampled keys, on average. */
+  /** The half-life of the hit statistics, as an average number of reads of sampled keys. */
   private static final long HALF_LIFE = 16_384;
 
   private static final int USES_PER_UPKEEP = 2048;
 
-  /** Miss ratios far below this are too noisy to divide one by the other. */
+  /**
+   * A smoothing term for dividing the real miss ratio by the simulated one. Ratios far below it are
+   * mostly noise.
+   */
   private static final double NOISE = 0.02;
 
-  /** A key, or the head of a circular list of them. */
+  /** A sampled key, or the head of a circular list of sampled keys. */
   private static final class Sample {
     int hash;
     int segment;
@@ -54,22 +57,25 @@ public final class MissRatioCurve {
   private final ReentrantLock lock = new ReentrantLock();
   private final Int2ObjectOpenHashMap<Sample> samples = new Int2ObjectOpenHashMap<>();
 
-  /** The LRU stack in pieces. The cache of a scale consists of its segment and those before. */
+  /** The LRU stack, split into segments. The i-th simulated cache consists of segments 0 to i. */
   private final Sample[] segments = new Sample[SCALES.size()];
 
-  /** One key in 2 to the power of this is sampled. */
+  /** The sampling rate: one key in 2^shift is sampled. */
   private volatile int shift = SHIFT_MIN;
 
   private int uses;
   private long readsSeen;
   private long missesSeen;
 
-  // Counts that fade.
+  // Exponentially decaying counts of reads and misses.
   private double reads;
   private double realMisses;
   private final double[] simulatedMisses = new double[SCALES.size()];
 
-  /** The suppliers count the store's reads, and those that it did not serve from memory. */
+  /**
+   * @param allReads supplies the store's total number of reads
+   * @param misses supplies the number of reads that were not served from memory
+   */
   public MissRatioCurve(long limit, LongSupplier allReads, LongSupplier misses) {
     this.limit = limit;
     this.allReads = allReads;
@@ -109,9 +115,10 @@ public final class MissRatioCurve {
   }
 
   /**
-   * Records a change. An eviction is none, since a larger store would have kept the key.
+   * Records a write or deletion. Evictions must not be recorded, since a larger store would have
+   * kept the key.
    *
-   * @param bytes the key's memory; 0 if it is deleted or has expired
+   * @param bytes the key's memory, or 0 if it was deleted or has expired
    */
   public void changed(int hash, long bytes, long expireAt, long now) {
     if (lock.tryLock()) {
@@ -143,7 +150,7 @@ public final class MissRatioCurve {
       samples.put(hash, sample);
     }
     if (sample != null && bytes > 0) {
-      // One huge value must not empty all the caches.
+      // Cap the size, so that one huge value cannot empty all simulated caches.
       sample.bytes = Math.clamp(capacity(0), 1, bytes);
       sample.expireAt = expireAt;
       link(sample, 0);
@@ -157,7 +164,10 @@ public final class MissRatioCurve {
     }
   }
 
-  /** Moves what each cache would evict to the next segment, and adapts the rate of sampling. */
+  /**
+   * Moves the keys that each simulated cache would evict to the next LRU segment, and adapts the
+   * sampling rate.
+   */
   private void fit() {
     while (samples.size() > SAMPLES_MAX) {
       resample(shift + 1);
@@ -177,11 +187,14 @@ public final class MissRatioCurve {
       inSmaller += segments[i].bytes;
     }
     if (samples.size() < Math.min(before, SAMPLES_MAX / 8) && shift > SHIFT_MIN) {
-      resample(shift - 1); // the values have grown
+      resample(shift - 1); // values have grown and few samples fit, so sample more keys
     }
   }
 
-  /** Keys that join the sample have no history, so all begin anew then. */
+  /**
+   * Changes the sampling rate. Raising it discards all samples, because the newly included keys
+   * have no history.
+   */
   private void resample(int nextShift) {
     boolean grows = nextShift < shift;
     shift = nextShift;
@@ -220,11 +233,11 @@ public final class MissRatioCurve {
     }
   }
 
-  /** Adds the store's reads since the last call, and lets all counts fade. */
+  /** Adds the store's reads and misses since the last call, and decays all counts. */
   private void takeCounts() {
     long readsNow = allReads.getAsLong();
     long missesNow = misses.getAsLong();
-    // CONFIG RESETSTAT and FLUSHDB set counts back.
+    // The counters can decrease, because CONFIG RESETSTAT and FLUSHDB reset them.
     long missed = Math.max(0, missesNow - missesSeen);
     long all = Math.max(0, readsNow - readsSeen);
     readsSeen = readsNow;
@@ -235,7 +248,10 @@ public final class MissRatioCurve {
     Arrays.setAll(simulatedMisses, i -> kept * simulatedMisses[i]);
   }
 
-  /** The share of recent reads that would hit, by multiple of the limit; empty without reads. */
+  /**
+   * The estimated hit ratio of recent reads for each multiple of the memory limit. Empty if there
+   * were no reads.
+   */
   public Map<String, Double> hitRatios() {
     lock.lock();
     try {
@@ -253,7 +269,7 @@ public final class MissRatioCurve {
     }
   }
 
-  /** The heap that it holds, in bytes; read without the lock. */
+  /** The heap size of this estimator in bytes, read without the lock. */
   public long memory() {
     return (long) BYTES_PER_SAMPLE * samples.size();
   }

@@ -4,15 +4,18 @@ import io.hydrion.config.value.MaxmemoryPolicy;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Redis's policies. For LFU, the bits are a logarithmic counter (8) below the minute of its last
- * decay (16), for all others the second of the last use, as in Redis's "Using Redis as an LRU
- * cache".
+ * Redis's eviction policies, as described in "Using Redis as an LRU cache". For LFU, a key's access
+ * bits hold the minute of the last decay (high 16 bits) and a logarithmic counter (low 8 bits). For
+ * all other policies they hold the second of the last use.
  */
 public final class RedisPolicy implements EvictionPolicy {
   private static final int INITIAL_COUNTER = 5;
   private static final int COUNTER_MAX = 255;
 
-  /** Another thread may have used a key a moment later, which must not look like 194 days ago. */
+  /**
+   * The tolerance for access times slightly in the future, set by another thread. Without it they
+   * would wrap around on the 24-bit clock and look 194 days old.
+   */
   private static final long CLOCK_SKEW_MILLIS = 60_000;
 
   private final MaxmemoryPolicy kind;
@@ -24,7 +27,7 @@ public final class RedisPolicy implements EvictionPolicy {
   private final long logFactor;
   private final long decayMinutes;
 
-  /** The figures are those of lfu-log-factor and lfu-decay-time. */
+  /** Creates a policy with the given values of lfu-log-factor and lfu-decay-time. */
   public RedisPolicy(MaxmemoryPolicy kind, long logFactor, long decayMinutes) {
     this.kind = kind;
     lfu = kind.lfu();
@@ -33,12 +36,15 @@ public final class RedisPolicy implements EvictionPolicy {
     this.decayMinutes = decayMinutes;
   }
 
-  /** The bits of a key that is used now, for LRU. */
+  /** The LRU clock: the current time in seconds, truncated to 24 bits. */
   static int second(long now) {
     return (int) (now / 1000) & BITS_MASK;
   }
 
-  /** The seconds since {@link #second}, plus a constant. */
+  /**
+   * The seconds elapsed since an LRU timestamp from {@link #second}, plus the constant clock skew
+   * tolerance.
+   */
   static long age(int bits, long now) {
     return second(now + CLOCK_SKEW_MILLIS) - bits & BITS_MASK;
   }

@@ -1,9 +1,9 @@
 package io.hydrion.store.policy;
 
 /**
- * For sessions, which expire after a lifetime. Idle ones are evicted first, the longest idle before
- * the others. Next are those that have the least time left. Those that were used within the grace
- * period come last.
+ * An eviction policy for sessions, which expire after a lifetime. Idle sessions are evicted first,
+ * longest idle first. Next come the sessions closest to expiry, and last those used within the
+ * grace period.
  */
 final class SessionPolicy extends ExpiryPolicy {
   private final long lifetimeSeconds;

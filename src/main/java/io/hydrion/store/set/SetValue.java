@@ -16,11 +16,14 @@ import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.util.random.RandomGenerator;
 
-/** A set: sorted integers while it has only a few members, all integers; otherwise cells. */
+/**
+ * A set. A small set of integers is stored as a sorted array, and any other set as the cells of a
+ * {@link CellMap}.
+ */
 public final class SetValue extends CellMap {
   /*
-   * A cell's payload is the member. Integers: the bytes of each (1), then the integers, 2, 4 or 8
-   * bytes each, ascending.
+   * A cell's payload is the set member. The integer encoding consists of the width (1 byte),
+   * followed by the integers in ascending order, 2, 4 or 8 bytes each.
    */
   private static final int INTEGERS_HEAD = 1;
   private static final int INTEGERS_MAX = 1 << 17;
@@ -142,17 +145,17 @@ public final class SetValue extends CellMap {
     }
   }
 
-  /** Identifies the current member, until the next change. */
+  /** Returns an identifier for the current member, valid until the set changes. */
   public long place() {
     return isIntegers() ? found : cellPlace();
   }
 
-  /** Whether both are the value of the same key. */
+  /** Whether this flyweight and the other point at the same key's set. */
   public boolean isSameAs(SetValue other) {
     return partition == other.partition && keyEntry.place() == other.keyEntry.place();
   }
 
-  /** The array that contains the current member, until the next change. */
+  /** The buffer that contains the current member. Valid until the next change. */
   public ByteBuffer bytes() {
     if (isIntegers()) {
       textLength = Buffers.putDecimal(text, 0, integer(found));
@@ -304,7 +307,7 @@ public final class SetValue extends CellMap {
     grew(-1);
   }
 
-  /** Converts integers to cells. */
+  /** Converts the set from sorted integers to the packed or hash table encoding. */
   private void convertToCells() {
     int n = integers();
     long[] values = new long[n];

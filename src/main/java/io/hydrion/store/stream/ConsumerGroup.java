@@ -51,7 +51,10 @@ public final class ConsumerGroup {
   private static final int DELIVERIES = 12;
   private static final int PENDING_BYTES = 20;
 
-  /** A consumer with more pending entries is not relocated, since each has its address. */
+  /**
+   * Defragmentation does not move a consumer with more pending entries than this, because each of
+   * them stores the consumer's address.
+   */
   private static final int RELOCATED_PENDING_MAX = 4096;
 
   /** The value of {@link #entriesRead} when it is unknown. */
@@ -72,7 +75,7 @@ public final class ConsumerGroup {
     times = new IdTree(overflow, 16);
   }
 
-  /** Points at the group in a block. */
+  /** Points this flyweight at the consumer group stored at an address. */
   ConsumerGroup at(int address) {
     block = address;
     consumers.at(address, CONSUMERS);
@@ -89,7 +92,7 @@ public final class ConsumerGroup {
     Buffers.putLong(overflow.chunk(ofBlock), overflow.offset(ofBlock) + field, value);
   }
 
-  /** The array that contains the group's name. */
+  /** The buffer that contains the group's name. */
   public ByteBuffer nameBytes() {
     return overflow.chunk(block);
   }
@@ -102,7 +105,7 @@ public final class ConsumerGroup {
     return consumers.nameLength(block);
   }
 
-  /** The last delivered ID. */
+  /** The milliseconds part of the group's last delivered ID. */
   public long lastMs() {
     return getLong(block, LAST_ID);
   }
@@ -131,12 +134,12 @@ public final class ConsumerGroup {
     return consumers.size();
   }
 
-  /** The consumer with this rank in the order of names. */
+  /** Returns the address of the n-th consumer in name order. */
   public int consumerAt(int rank) {
     return consumers.get(rank);
   }
 
-  /** The consumer with a name; 0 when there is none. */
+  /** Returns the address of the consumer with this name, or 0 if there is none. */
   public int consumer(ByteBuffer name, int off, int len) {
     return consumers.find(name, off, len);
   }
@@ -230,14 +233,14 @@ public final class ConsumerGroup {
   }
 
   /**
-   * As {@link #firstPending}, but only for a consumer's entries; the current entry is that of the
-   * group.
+   * Like {@link #firstPending}, but considers only one consumer's entries. The entry found becomes
+   * the group's current pending entry.
    */
   public boolean firstPendingOf(int consumer, long ms, long seq) {
     return own.at(consumer, OWN).ceiling(ms, seq) && pending.find(own.ms(), own.seq());
   }
 
-  /** Continues after {@link #firstPendingOf}. */
+  /** Moves to the next pending entry of the consumer passed to {@link #firstPendingOf}. */
   public boolean nextPendingOfConsumer() {
     return own.next() && pending.find(own.ms(), own.seq());
   }
@@ -361,7 +364,7 @@ public final class ConsumerGroup {
     return times.ms();
   }
 
-  /** Adds the current pending entry, which stays the current one, to the tree of times. */
+  /** Adds the current pending entry to the index by delivery time, without moving the cursor. */
   private void indexTime() {
     if (!hasTimes()) {
       return;
@@ -377,14 +380,17 @@ public final class ConsumerGroup {
       times.insert(at, key);
       Buffers.putLong(times.bytes(), times.value(), ms);
       Buffers.putLong(times.bytes(), times.value() + 8, seq);
-    } catch (NoMemoryException full) { // it can be built again
+    } catch (NoMemoryException full) {
+      // Drop the index by delivery time. It is rebuilt when next needed.
       times.clear();
       setHasTimes(false);
     }
     pending.find(ms, seq);
   }
 
-  /** Removes the current pending entry, which stays the current one, from the tree of times. */
+  /**
+   * Removes the current pending entry from the index by delivery time, without moving the cursor.
+   */
   private void forgetTime() {
     if (!hasTimes()) {
       return;
@@ -482,7 +488,7 @@ public final class ConsumerGroup {
     }
   }
 
-  /** Frees all blocks except the group's own. */
+  /** Frees the group's consumers and pending entries, but not the group's own block. */
   void free() {
     pending.clear();
     times.clear();
@@ -493,7 +499,10 @@ public final class ConsumerGroup {
     }
   }
 
-  /** Relocates all blocks except the group's own; see {@link AggregateValue#relocateParts}. */
+  /**
+   * Defragments the group's consumers and pending entries, but not the group's own block. See
+   * {@link AggregateValue#relocateParts}.
+   */
   boolean relocate(DefragCursor cursor) {
     return cursor.each(
         2 + consumerCount(),

@@ -7,8 +7,8 @@ import io.hydrion.util.Varint;
 import java.nio.ByteBuffer;
 
 /**
- * The layout of a block of stream entries, which is an arena block. Static methods that take the
- * array and the position of the block.
+ * The layout of an arena block that holds stream entries. The static methods take the block's
+ * buffer and offset.
  */
 final class StreamBlock {
   /*
@@ -45,7 +45,7 @@ final class StreamBlock {
   /** Flag of an entry: it has been deleted. */
   static final int GONE = 1;
 
-  /** Flag of an entry: its field names are those of the block. */
+  /** Entry flag: the entry has the field names stored in the block's header, and omits them. */
   static final int SAME_FIELDS = 2;
 
   /** The maximum size of a listpack in bytes. */
@@ -53,7 +53,7 @@ final class StreamBlock {
 
   private StreamBlock() {}
 
-  // ---- numbers of 64 bits
+  // ---- 64-bit varints
 
   static int wideSize(long n) {
     return n == 0 ? 1 : (Long.SIZE - Long.numberOfLeadingZeros(n) + 6) / 7;
@@ -119,7 +119,7 @@ final class StreamBlock {
     return payload > LISTPACK_MAX;
   }
 
-  /** Whether the fields are those of the block, in the same order. */
+  /** Whether an entry's field names equal those in the block's header, in the same order. */
   static boolean hasFields(ByteBuffer a, int at, ByteRanges from, int first, int words) {
     int place = at + FIELDS;
     long n = Varint.get(a, place);
@@ -148,7 +148,7 @@ final class StreamBlock {
     return n;
   }
 
-  /** The number of bytes between an entry's length and its trailer. */
+  /** The size of a stream entry's body, which excludes its flags, length prefix and trailer. */
   static long bodyBytes(
       ByteRanges from, int first, int words, boolean same, long msDelta, long seqDelta) {
     long n = wideSize(msDelta) + wideSize(Varint.zigzag(seqDelta));
@@ -252,8 +252,8 @@ final class StreamBlock {
   }
 
   /**
-   * Moves the live entries together. The last entry's ID stays in any case, since trimming goes by
-   * it.
+   * Compacts a stream block by removing its deleted entries. The last entry's ID is always kept,
+   * since trimming depends on it.
    *
    * @return the bytes in use
    */
@@ -278,9 +278,9 @@ final class StreamBlock {
     return to - at;
   }
 
-  // ---- positions
+  // ---- entry offsets
 
-  /** The start of an entry's ID. */
+  /** The offset of a stream entry's encoded ID. */
   static int idAt(ByteBuffer a, int entry) {
     return entry + 1 + Varint.size(Varint.get(a, entry + 1));
   }

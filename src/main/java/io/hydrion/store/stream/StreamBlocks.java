@@ -42,7 +42,10 @@ public final class StreamBlocks {
   static final int DELETED_ID = FIRST_ID + 16;
   static final int ROOT_END = DELETED_ID + 16;
 
-  /** Up to this size, a new block gets as much space as the previous one has needed. */
+  /**
+   * A new stream block is preallocated with the size that the previous block needed, up to this
+   * many bytes.
+   */
   private static final int PREALLOCATED_MAX = 8192;
 
   private final OverflowBlocks overflow;
@@ -66,7 +69,7 @@ public final class StreamBlocks {
     return tree.size();
   }
 
-  /** A tree of the blocks, for iterating. */
+  /** Returns a new, independent cursor over the B+-tree of the stream's blocks. */
   IdTree newTree() {
     return new IdTree(overflow, 4).at(0, TREE);
   }
@@ -85,7 +88,7 @@ public final class StreamBlocks {
     return order != 0 ? order : Long.compareUnsigned(seq, otherSeq);
   }
 
-  /** Compares an ID in the root with another. */
+  /** Compares the stream ID in a field of the value's root with the given ID. */
   int compareTo(int field, long ms, long seq) {
     return compare(overflow.getLong(field), overflow.getLong(field + 8), ms, seq);
   }
@@ -95,7 +98,8 @@ public final class StreamBlocks {
   /**
    * Appends an entry, whose ID must be above all others.
    *
-   * @param words the number of ranges, fields and values in turn, starting at {@code first}
+   * @param words the number of ranges, alternating between fields and values, starting at {@code
+   *     first}
    * @throws NoMemoryException when there is no space; nothing has changed then
    */
   void append(Settings limits, long ms, long seq, ByteRanges from, int first, int words) {
@@ -154,7 +158,7 @@ public final class StreamBlocks {
     return moveBlock(block, (int) Math.max(needed, Math.min(ample, Arena.BLOCK_MAX)));
   }
 
-  /** Moves a block to an arena block of another size. */
+  /** Reallocates a block of stream entries with a different size. */
   private int moveBlock(int block, int bytes) {
     int size = Arena.blockBytes(bytes);
     int fresh = overflow.allocate(size);
@@ -220,7 +224,8 @@ public final class StreamBlocks {
     if (Arena.blockBytes(used) < Buffers.getInt(a, at + StreamBlock.BYTES)) {
       try {
         moveBlock(block, used);
-      } catch (NoMemoryException full) { // it keeps its space
+      } catch (NoMemoryException full) {
+        // There is no memory for a smaller block, so it keeps its unused space.
       }
     }
   }
@@ -228,8 +233,8 @@ public final class StreamBlocks {
   // ---- deleting
 
   /**
-   * Deletes the entry that a cursor has found; the cursor then has no position. The root's IDs are
-   * not updated until {@link #findFirstId}.
+   * Deletes the entry that a cursor has found; the cursor then has no position. The stream's first
+   * ID is not updated until {@link #findFirstId}.
    */
   void delete(StreamCursor cursor) {
     int block = cursor.block();
@@ -280,7 +285,7 @@ public final class StreamBlocks {
     }
   }
 
-  /** Records that an ID has been deleted. */
+  /** Updates the stream's highest deleted ID. */
   void recordDeleted(long ms, long seq) {
     if (compareTo(DELETED_ID, ms, seq) < 0) {
       putId(DELETED_ID, ms, seq);
@@ -353,7 +358,7 @@ public final class StreamBlocks {
         i = StreamBlock.behind(a, i)) {
       if ((Buffers.get(a, i) & StreamBlock.GONE) == 0
           && trimming.allows(entryMs(a, at, i), entrySeq(a, at, i))) {
-        a = overflow.chunk(block); // references to the entry may have been changed
+        a = overflow.chunk(block); // reload the buffer, as the callback may have changed the PELs
         markDeleted(block, i);
         deleted++;
         left--;
@@ -366,7 +371,10 @@ public final class StreamBlocks {
     return deleted;
   }
 
-  /** See {@link StreamValue#trimAllowed}. */
+  /**
+   * Deletes the oldest stream entries that the callback allows. See {@link
+   * StreamValue#trimAllowed}.
+   */
   long trimAllowed(
       boolean byId,
       long length,
@@ -417,7 +425,10 @@ public final class StreamBlocks {
 
   // ---- Redis's memory layout
 
-  /** The maximum number of blocks whose nodes are counted; for more, the number is extrapolated. */
+  /**
+   * The maximum number of blocks examined to count the radix tree nodes that Redis would have. For
+   * longer streams the count is extrapolated.
+   */
   private static final int RADIX_BLOCKS_MAX = 1 << 16;
 
   /**
@@ -429,7 +440,8 @@ public final class StreamBlocks {
     if (!tree.first()) {
       return 1;
     }
-    int[] open = new int[ID_LENGTH + 1]; // the depths of the branchings on the path to the last ID
+    // The depths of the radix tree's branch nodes on the path to the last ID.
+    int[] open = new int[ID_LENGTH + 1];
     int depth = 0;
     open[0] = -1;
     long nodes = 0;
@@ -476,7 +488,10 @@ public final class StreamBlocks {
     }
   }
 
-  /** See {@link StreamValue#exportBlocks}. */
+  /**
+   * Passes copies of the stream's blocks to a callback, in order. See {@link
+   * StreamValue#exportBlocks}.
+   */
   void export(Consumer<byte[]> to) {
     for (boolean more = tree.first(); more; more = tree.next()) {
       ByteBuffer a = overflow.chunk(address(tree));
@@ -494,7 +509,10 @@ public final class StreamBlocks {
     }
   }
 
-  /** See {@link StreamValue#importBlock}. */
+  /**
+   * Appends an exported block to the stream, and returns where it ends. See {@link
+   * StreamValue#importBlock}.
+   */
   int importBlock(ByteBuffer a, int at) {
     addCopy(a, at);
     overflow.putLong(LENGTH, length() + StreamBlock.liveCount(a, at));
@@ -528,7 +546,7 @@ public final class StreamBlocks {
     overflow.putInt(LAST_BLOCK, 0);
   }
 
-  /** See {@link AggregateValue#relocateParts}. */
+  /** Defragments the stream's entry blocks. See {@link AggregateValue#relocateParts}. */
   boolean relocate(DefragCursor cursor) {
     return tree.relocate(cursor, () -> relocateBlock(cursor));
   }

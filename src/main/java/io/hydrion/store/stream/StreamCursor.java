@@ -28,16 +28,19 @@ public final class StreamCursor {
   private ByteBuffer chunk = Buffers.EMPTY;
   private int base;
 
-  /** Forward: the start of the next entry. Backward: the end of the previous one. */
+  /**
+   * The cursor's offset: the start of the next entry when iterating forward, or the end of the
+   * previous entry when iterating backward.
+   */
   private int place;
 
   private int start;
   private int end;
 
-  /** The current block, or, at the end, the last one. */
+  /** The block most recently entered. It stays set after the iteration ends. */
   private int entered;
 
-  // The mark: a block, the position of an entry in it, and the entry's ID.
+  // The position saved by mark(): a block, an entry's offset in it, and the entry's ID.
   private int markBlock;
   private int markPlace;
   private long markMs;
@@ -49,7 +52,7 @@ public final class StreamCursor {
   private long seq;
   private int body;
 
-  // Its fields.
+  // The state for iterating over the current entry's fields.
   private boolean sameFields;
   private int fields;
   private int fieldsLeft;
@@ -145,7 +148,7 @@ public final class StreamCursor {
     return false;
   }
 
-  /** Marks the current entry of a forward iteration. */
+  /** Saves the current entry of a forward iteration, for {@link #rewind}. */
   public void mark() {
     markBlock = block;
     markPlace = entry - base;
@@ -276,7 +279,7 @@ public final class StreamCursor {
     return true;
   }
 
-  /** The array that contains field and value. */
+  /** The buffer that contains the current field and its value. */
   public ByteBuffer bytes() {
     return chunk;
   }

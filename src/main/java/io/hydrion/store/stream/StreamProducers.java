@@ -48,7 +48,10 @@ public final class StreamProducers {
     void visit(ByteBuffer id, int off, int len, long ms, long seq);
   }
 
-  /** A producer's idempotent ID, and the settings for a stream that has none yet. */
+  /**
+   * A producer's idempotent ID to add, with the retention settings to use if the stream has none
+   * yet.
+   */
   public record NewId(byte[] producer, byte[] id, int seconds, int sizeMax) {}
 
   private final OverflowBlocks overflow;
@@ -58,7 +61,8 @@ public final class StreamProducers {
   private final IdTree queue;
 
   /**
-   * @param field the offset of the block's address in the root
+   * @param field the offset in the stream's root at which the address of the producer data is
+   *     stored
    */
   StreamProducers(OverflowBlocks overflow, int field) {
     this.overflow = overflow;
@@ -92,17 +96,17 @@ public final class StreamProducers {
     return Buffers.getInt(overflow.chunk(block), overflow.offset(block) + at);
   }
 
-  /** For how many seconds an ID is kept. */
+  /** How long an idempotent ID is retained, in seconds. */
   public int duration() {
     return getInt(DURATION);
   }
 
-  /** How many IDs are kept per producer. */
+  /** The maximum number of idempotent IDs retained per producer. */
   public int sizeMax() {
     return getInt(SIZE_MAX);
   }
 
-  /** How many IDs have ever been added. */
+  /** The total number of idempotent IDs ever added to the stream. */
   public long added() {
     return getLong(ADDED);
   }
@@ -117,7 +121,10 @@ public final class StreamProducers {
     putLong(DUPLICATES, duplicates);
   }
 
-  /** Sets for how long and how many IDs are kept; creates the block if necessary. */
+  /**
+   * Sets how long idempotent IDs are retained and how many per producer, allocating the producer
+   * data if necessary.
+   */
   public void configure(int seconds, int most) {
     if (block() == 0) {
       int made = overflow.allocate(BLOCK_BYTES);
@@ -152,7 +159,7 @@ public final class StreamProducers {
     return count;
   }
 
-  /** The block of a producer, or 0. */
+  /** Returns the address of the producer with this name, or 0 if there is none. */
   private int producer(ByteBuffer name, int off, int len) {
     return exists() ? producers().find(name, off, len) : 0;
   }
@@ -163,7 +170,9 @@ public final class StreamProducers {
     return producer == 0 ? 0 : ids.at(producer, IDS).find(ByteBuffer.wrap(id), at, len);
   }
 
-  /** The first half of the ID of the entry found by {@link #find}. */
+  /**
+   * The milliseconds part of the stream entry ID for an idempotent ID returned by {@link #find}.
+   */
   public long ms(int found) {
     return Buffers.getLong(overflow.chunk(found), overflow.offset(found) + ENTRY_ID);
   }
@@ -187,7 +196,10 @@ public final class StreamProducers {
     add(of, ofAt, ofLen, id, at, len, ms, seq, () -> {});
   }
 
-  /** As above, together with a change that may find no memory either: both happen, or neither. */
+  /**
+   * Adds an idempotent ID and runs a change to the stream. If either runs out of memory, neither
+   * takes effect.
+   */
   public void add(NewId next, long ms, long seq, Runnable change) {
     boolean isFirst = !exists();
     if (isFirst) {
@@ -272,8 +284,8 @@ public final class StreamProducers {
   }
 
   /**
-   * Forgets the ids of entries up to a time: those of a producer, and of another one each time, so
-   * that none is forgotten about.
+   * Expires a producer's idempotent IDs up to the given time. Each call also expires those of one
+   * other producer, round-robin, so that inactive producers are cleaned up too.
    */
   public void expire(ByteBuffer of, int ofAt, int ofLen, long untilMs) {
     int count = producerCount();
@@ -300,14 +312,14 @@ public final class StreamProducers {
     }
   }
 
-  /** Forgets an ID of a producer, if it is known, along with the older ones. */
+  /** Removes a producer's idempotent ID, if present, along with all its older IDs. */
   public void forget(ByteBuffer of, int ofAt, int ofLen, byte[] id) {
     while (find(of, ofAt, ofLen, id, 0, id.length) != 0) {
       removeOldest(producer(of, ofAt, ofLen));
     }
   }
 
-  /** Forgets all ids; the counts stay. */
+  /** Removes all idempotent IDs, but keeps the statistics. */
   public void clear() {
     for (int i = producerCount() - 1; i >= 0; i--) {
       int producer = producers().get(i);
@@ -318,9 +330,9 @@ public final class StreamProducers {
     }
   }
 
-  // ---- all of them
+  // ---- all producers
 
-  /** The array that contains the name of the producer with this rank in the order of names. */
+  /** The buffer that contains the name of the n-th producer in name order. */
   public ByteBuffer nameBytes(int rank) {
     return overflow.chunk(producers().get(rank));
   }
@@ -349,7 +361,7 @@ public final class StreamProducers {
     }
   }
 
-  /** Copies everything to a stream under construction. */
+  /** Copies the idempotent IDs, settings and statistics to a stream under construction. */
   void copyTo(StreamProducers to) {
     if (!exists()) {
       return;
@@ -371,7 +383,9 @@ public final class StreamProducers {
     }
   }
 
-  /** See {@link AggregateValue#relocateParts}. */
+  /**
+   * Defragments the producers and their idempotent IDs. See {@link AggregateValue#relocateParts}.
+   */
   boolean relocate(DefragCursor cursor) {
     if (exists()) {
       overflow.putInt(field, overflow.relocate(block(), BLOCK_BYTES, cursor));

@@ -21,8 +21,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class StreamValue extends AggregateValue {
   /*
-   * Always linked. The root: the fields of Parts, those of StreamBlocks, the address of the table
-   * of the groups (4), that of what StreamProducers keeps (4).
+   * A stream always has the LINKED encoding. Its root has the fields of OverflowBlocks and of
+   * StreamBlocks, the address of the consumer group table (4 bytes), and the address of the
+   * StreamProducers data (4).
    */
   private static final int GROUPS = StreamBlocks.ROOT_END;
   private static final int PRODUCERS = GROUPS + 4;
@@ -116,7 +117,7 @@ public final class StreamValue extends AggregateValue {
     return blocks.radixNodes();
   }
 
-  /** Compares the last ID with another. */
+  /** Compares the stream's last ID with the given ID. */
   public int compareLast(long ms, long seq) {
     return compareIds(lastMs(), lastSeq(), ms, seq);
   }
@@ -148,7 +149,7 @@ public final class StreamValue extends AggregateValue {
     return built;
   }
 
-  /** Creates an empty stream, which must not exist. */
+  /** Creates an empty stream. The key must not exist yet. */
   public void create() {
     link(build());
   }
@@ -156,7 +157,8 @@ public final class StreamValue extends AggregateValue {
   /**
    * Appends an entry, whose ID must be above the last one; creates the stream if necessary.
    *
-   * @param words the number of ranges, fields and values in turn, starting at {@code first}
+   * @param words the number of ranges, alternating between fields and values, starting at {@code
+   *     first}
    * @throws NoMemoryException when there is no memory; nothing has changed then
    */
   public void append(long ms, long seq, ByteRanges from, int first, int words) {
@@ -176,7 +178,10 @@ public final class StreamValue extends AggregateValue {
     }
   }
 
-  /** As above, with an idempotent ID, which must be new. */
+  /**
+   * Appends an entry with a producer's idempotent ID, which must be new. Creates the stream if
+   * necessary.
+   */
   public void append(
       long ms, long seq, ByteRanges from, int first, int words, StreamProducers.NewId id) {
     if (keyEntry.exists()) {
@@ -241,7 +246,10 @@ public final class StreamValue extends AggregateValue {
     return keyEntry.exists() ? blocks.trimAllowed(byId, length, ms, seq, trimming, cursor) : 0;
   }
 
-  /** Moves a stream that has grown to an arena of its own, or one that has shrunk out of it. */
+  /**
+   * Moves a stream that has grown large into its own arena, or moves one that has shrunk back into
+   * the shared arena.
+   */
   public void rehome() {
     settle();
     if (keyEntry.isNewer()) {
@@ -249,12 +257,15 @@ public final class StreamValue extends AggregateValue {
     }
   }
 
-  /** Whether any of its groups has a consumer. */
+  /** Whether any of the stream's consumer groups has a consumer. */
   public boolean hasConsumers() {
     return IntStream.range(0, groupCount()).anyMatch(i -> groupAt(i).consumerCount() > 0);
   }
 
-  /** Whether the stream has idempotent IDs or released entries, as Redis has since 8.8. */
+  /**
+   * Whether the stream needs Redis 8.8 or later, because it has idempotent IDs or entries released
+   * by XNACK.
+   */
   public boolean isNewer() {
     boolean isNewer = producers.exists();
     for (int i = 0; i < groupCount() && !isNewer; i++) {
@@ -269,12 +280,18 @@ public final class StreamValue extends AggregateValue {
     return keyEntry.exists() ? groups.size() : 0;
   }
 
-  /** The group with this rank in the order of names. Valid until another one is requested. */
+  /**
+   * Returns the n-th consumer group in name order. The flyweight is valid until another group is
+   * requested.
+   */
   public ConsumerGroup groupAt(int rank) {
     return group.at(groups.get(rank));
   }
 
-  /** The group with a name; null when there is none. Valid until another one is requested. */
+  /**
+   * Returns the consumer group with this name, or null if there is none. The flyweight is valid
+   * until another group is requested.
+   */
   public @Nullable ConsumerGroup group(ByteBuffer name, int off, int len) {
     int address = keyEntry.exists() ? groups.find(name, off, len) : 0;
     return address == 0 ? null : group.at(address);
@@ -316,7 +333,10 @@ public final class StreamValue extends AggregateValue {
     return true;
   }
 
-  /** How many entries have been read when a group is at an ID, or {@link ConsumerGroup#UNKNOWN}. */
+  /**
+   * The entries-read count of a consumer group whose last delivered ID is the given one, or {@link
+   * ConsumerGroup#UNKNOWN}.
+   */
   public long entriesReadAt(long ms, long seq) {
     long added = entriesAdded();
     if (added == 0) {
@@ -348,7 +368,8 @@ public final class StreamValue extends AggregateValue {
   }
 
   /**
-   * How many entries a group has read after the entry with an ID, which is new to it, is delivered.
+   * The entries-read count that a consumer group will have after the given new entry is delivered
+   * to it.
    */
   public long entriesReadWith(ConsumerGroup group, long ms, long seq) {
     long read = group.entriesRead();
@@ -401,9 +422,12 @@ public final class StreamValue extends AggregateValue {
     return any;
   }
 
-  // ---- all of a stream
+  // ---- the whole stream
 
-  /** Passes copies of its blocks to a consumer, in order. Deleted entries keep only their IDs. */
+  /**
+   * Passes copies of the stream's blocks to a callback, in order. Deleted entries keep only their
+   * IDs.
+   */
   public void exportBlocks(Consumer<byte[]> to) {
     blocks.export(to);
   }

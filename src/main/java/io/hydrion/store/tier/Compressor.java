@@ -16,7 +16,7 @@ import net.jpountz.lz4.LZ4Factory;
 public final class Compressor {
   private static final int ZSTD_LEVEL = 3;
 
-  /** Higher levels are several times slower. */
+  /** The Brotli compression level. Higher levels are several times slower. */
   private static final int BROTLI_QUALITY = 4;
 
   private Compressor() {}

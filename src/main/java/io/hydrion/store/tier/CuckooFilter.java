@@ -6,16 +6,17 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A multiset of 64-bit hashes that may err only by saying yes (Fan et al., "Cuckoo Filter:
- * Practically Better Than Bloom", CoNEXT '14). It grows without knowing its items, by adding
- * tables: each has a false positive rate of 0.012 % when full, and 100 million items take 46. Not
- * thread-safe; its figures may be read at any time.
+ * A multiset of 64-bit hashes with false positives but no false negatives (Fan et al., "Cuckoo
+ * Filter: Practically Better Than Bloom", CoNEXT '14). It grows by adding tables, so it never needs
+ * the original items. Each table has a false positive rate of 0.012 % when full, and 100 million
+ * items take 46 tables. Not thread-safe, but its statistics may be read at any time.
  */
 public final class CuckooFilter {
   /*
-   * A bucket is a long with four fingerprints of 16 bits. An item's two buckets in a table are the
-   * low bits of two numbers that are the same for all tables. So items that look alike in one table
-   * also do in all smaller ones, and a removal that begins with the largest leaves a match for each.
+   * A bucket is a long with four 16-bit fingerprints. An item's two bucket indexes are the low bits
+   * of two numbers that are the same for all tables. Items that collide in one table therefore
+   * collide in all smaller ones, so removing from the largest table first never causes a false
+   * negative.
    */
 
   private static final int SLOTS = 4;
@@ -66,13 +67,13 @@ public final class CuckooFilter {
       return (int) (HashCommon.murmurHash3(hash + kick) >>> 62);
     }
 
-    /** Changes nothing if it fails. */
+    /** Inserts a hash. Returns false, leaving the table unchanged, if there is no space. */
     boolean add(long hash) {
       return offer(hash, fingerprint(hash)) || displace(hash, fingerprint(hash), KICKS_MAX) > 0;
     }
   }
 
-  /** By ascending size. */
+  /** The filter's tables, in ascending order of size. */
   private final List<Table> tables = new ArrayList<>();
 
   private long capacity;
@@ -82,7 +83,7 @@ public final class CuckooFilter {
     return Math.max(1, (int) (hash >>> Long.SIZE - BITS));
   }
 
-  /** Adds an item, also if it seems to be there. */
+  /** Adds an item, even if the filter already appears to contain it. */
   public void add(long hash) {
     for (Table table : tables.reversed()) {
       if (table.size < LOAD_MAX * SLOTS * table.buckets.length && table.add(hash)) {
@@ -90,7 +91,7 @@ public final class CuckooFilter {
         return;
       }
     }
-    // It grows by a half or a third, which keeps an item below 4 bytes.
+    // The filter grows by a half or a third, which keeps it below 4 bytes per item.
     int length = Integer.highestOneBit(Math.clamp(capacity / SLOTS / 2, BUCKETS_MIN, BUCKETS_MAX));
     int at = (int) tables.stream().filter(table -> table.buckets.length <= length).count();
     Table table = new Table(length);
@@ -104,7 +105,7 @@ public final class CuckooFilter {
     tableCount += sign;
   }
 
-  /** False only if the item is not there. */
+  /** Whether the item may be in the filter. False means that it is definitely absent. */
   public boolean mayContain(long hash) {
     int fingerprint = fingerprint(hash);
     for (Table table : tables) {
@@ -115,7 +116,10 @@ public final class CuckooFilter {
     return false;
   }
 
-  /** Removes an item, which must have been added: another might be removed in its place. */
+  /**
+   * Removes an item. It must have been added, or a different item with the same fingerprint might
+   * be removed.
+   */
   public void remove(long hash) {
     int fingerprint = fingerprint(hash);
     for (Table table : tables.reversed()) {
@@ -130,7 +134,7 @@ public final class CuckooFilter {
     throw new IllegalArgumentException("not in the filter");
   }
 
-  /** How many items its tables have places for. */
+  /** The number of items that the filter's tables can hold. */
   public long capacity() {
     return capacity;
   }
@@ -139,7 +143,7 @@ public final class CuckooFilter {
     return capacity * BITS / Byte.SIZE;
   }
 
-  /** How many of a million other items it would take for its own if it were full. */
+  /** The expected false positives per million lookups of absent items when the filter is full. */
   public long falsePositivesPerMillion() {
     return 1_000_000L * tableCount * 2 * SLOTS / MASK;
   }

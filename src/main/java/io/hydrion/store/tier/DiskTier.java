@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * TierException}s.
  */
 public final class DiskTier {
-  /** What is counted. */
+  /** The disk tier's statistics counters. */
   public enum Count {
     READS,
     WRITES,
@@ -43,7 +43,10 @@ public final class DiskTier {
   private static final int TOMBSTONE_BYTES = 96;
   private static final int WRITES_PER_LOOK = 256 * 1024;
 
-  /** What is left free for the log, snapshots, and the compactions that deletions need. */
+  /**
+   * The disk space kept free for the append log, snapshots, and the compactions that deletions
+   * need.
+   */
   private static final long RESERVE_MIN = 256L << 20;
 
   private static final long RESERVE_MAX = 4L << 30;
@@ -55,10 +58,16 @@ public final class DiskTier {
   private final AtomicLong lastId = new AtomicLong();
   private final LongAdder[] counts = {new LongAdder(), new LongAdder(), new LongAdder()};
 
-  /** Keys that the engine has failed to delete. They are hidden until it does. */
+  /**
+   * Keys that the storage engine failed to delete. They are hidden from reads until a retry
+   * succeeds.
+   */
   private final Set<ByteKey> tombstones = ConcurrentHashMap.newKeySet();
 
-  /** The same for the keys of partitions, which nobody reads any more. */
+  /**
+   * The ids of dropped partitions whose entries are still to be deleted from disk. Nothing reads
+   * them any more.
+   */
   private final Set<Long> droppedIds = ConcurrentHashMap.newKeySet();
 
   private volatile View current;
@@ -69,7 +78,7 @@ public final class DiskTier {
   private volatile @Nullable TierException readFailure;
 
   /**
-   * @param keys null: values are plaintext
+   * @param keys the encryption keys, or null to store values in plaintext
    */
   public DiskTier(StorageEngine engine, Path directory, @Nullable EncryptionKeys keys)
       throws IOException {
@@ -81,22 +90,28 @@ public final class DiskTier {
     look();
   }
 
-  /** A number for the keys of one partition, which all begin with it. */
+  /** Allocates an id for a partition. All of that partition's keys on disk are prefixed with it. */
   public long newId() {
     return lastId.incrementAndGet();
   }
 
-  /** Keeps {@link #newId} from giving a number that is on disk from an earlier run. */
+  /**
+   * Prevents {@link #newId} from returning a partition id that is already on disk from a previous
+   * run.
+   */
   public void reserveIds(long upTo) {
     lastId.accumulateAndGet(upTo, Math::max);
   }
 
-  /** The first key of a partition, and the end of the one before. */
+  /**
+   * Returns a partition's key prefix on disk, which is also the exclusive end of the previous
+   * partition's key range.
+   */
   public static byte[] prefix(long id) {
     return ByteBuffer.allocate(Long.BYTES).putLong(id).array();
   }
 
-  /** The entries as they are now, or were at one moment. */
+  /** A view of the disk tier's entries, either live or a point-in-time snapshot. */
   public final class View implements AutoCloseable {
     private final StorageEngine.Reader reader;
     private final Set<ByteKey> hidden;
@@ -108,7 +123,10 @@ public final class DiskTier {
       this.hidden = hidden;
     }
 
-    /** Null if there is none. The array has some bytes after the value. */
+    /**
+     * Returns the value stored for a key, or null if there is none. The array still has the
+     * checksum after the value.
+     */
     public byte @Nullable [] get(byte[] key) {
       try {
         count(Count.READS);
@@ -135,7 +153,7 @@ public final class DiskTier {
             if (limit == 1) {
               throw e;
             }
-            limit = 1; // the entries before the damage are good
+            limit = 1; // read one by one to get the intact entries before the damage
             continue;
           }
           for (Map.Entry<byte[], byte[]> entry : batch) {
@@ -167,10 +185,11 @@ public final class DiskTier {
     return current;
   }
 
-  /** The entries of this moment, at which nobody writes. */
+  /** Takes a point-in-time snapshot of the disk tier. No thread may write during this call. */
   public View snapshot() {
     try {
-      Set<ByteKey> hidden = Set.copyOf(tombstones); // first: a retry deletes, and then forgets
+      // Copy before the snapshot: a retry deletes a key, then its tombstone.
+      Set<ByteKey> hidden = Set.copyOf(tombstones);
       return new View(engine.snapshot(), hidden, true);
     } catch (IOException e) {
       throw readFailure(e);
@@ -189,7 +208,10 @@ public final class DiskTier {
     return readFailure;
   }
 
-  /** The checksum covers the key, so that no value passes for another's. */
+  /**
+   * Computes a checksum over both key and value, so that one key's value cannot be mistaken for
+   * another's.
+   */
   private static int checksum(byte[] key, byte[] value, int length) {
     CRC32C sum = new CRC32C();
     sum.update(key);
@@ -206,7 +228,10 @@ public final class DiskTier {
     return value;
   }
 
-  /** Stores some bytes followed by others. After a failure, the key has no value. */
+  /**
+   * Stores {@code head} followed by a range of {@code rest} as a key's value. After a failure, the
+   * key has no value.
+   */
   public void put(byte[] key, byte[] head, byte[] rest, int off, int len) {
     TierException failure = writeFailure();
     if (failure != null) {
@@ -218,7 +243,8 @@ public final class DiskTier {
     Bytes.putInt(value, length, checksum(key, value, length));
     try {
       if (!tombstones.isEmpty()) {
-        synchronized (tombstones) { // a retry must not delete the new value
+        // Remove the tombstone, so that a retried deletion does not delete the new value.
+        synchronized (tombstones) {
           tombstones.remove(new ByteKey(key));
         }
       }
@@ -242,7 +268,7 @@ public final class DiskTier {
     }
   }
 
-  /** Deletes all keys of a partition, soon. */
+  /** Schedules the deletion of all of a partition's keys from disk. */
   public void drop(long id) {
     droppedIds.add(id);
   }
@@ -257,19 +283,21 @@ public final class DiskTier {
     return failure;
   }
 
-  /** Why nothing can be put; null if it can. */
+  /** Why the disk tier cannot be written, or null if it can. */
   public @Nullable TierException writeFailure() {
     return isFull
         ? new TierException("cannot be written: the disk is nearly full", null)
         : writeFailure;
   }
 
-  /** See {@link StorageEngine#isBehind}. */
+  /**
+   * Whether writes arrive faster than the disk can absorb them. See {@link StorageEngine#isBehind}.
+   */
   public boolean isBehind() {
     return isBehind;
   }
 
-  /** Finds out whether the disk is behind, or full. */
+  /** Checks whether the disk is falling behind on writes or is nearly full. */
   public void look() {
     writtenSinceLook.set(0);
     isBehind = writeFailure == null && engine.isBehind();
@@ -283,11 +311,14 @@ public final class DiskTier {
             "Less than {} bytes are free for {}. Full stores refuse writes.", reserve, directory);
       }
     } catch (IOException e) {
-      LOG.debug("Cannot tell the free space of {}", directory, e); // a write will fail
+      // A full disk will still show up as a failed write.
+      LOG.debug("Cannot tell the free space of {}", directory, e);
     }
   }
 
-  /** Does the deletions that are left, and finds out whether a failure is over. */
+  /**
+   * Performs the pending deletions, and checks whether the disk has recovered from a write failure.
+   */
   public void catchUp() {
     try {
       for (Long id : droppedIds) {
@@ -313,16 +344,21 @@ public final class DiskTier {
     look();
   }
 
-  /** See {@link StorageEngine#isBroken}. */
+  /**
+   * Whether the storage engine is permanently unable to write. See {@link StorageEngine#isBroken}.
+   */
   public boolean isBroken() {
     return engine.isBroken();
   }
 
-  /** Puts an empty engine over the broken one. The next {@link #catchUp} ends the failure. */
+  /**
+   * Layers an empty storage engine over the broken one to take all new writes. The next {@link
+   * #catchUp} clears the write failure.
+   */
   public void overlay(StorageEngine empty) {
     StorageEngine both = new OverlayEngine(empty, engine);
-    current =
-        new View(both.current(), tombstones, false); // first: nothing can be written to it yet
+    // Switch reads first, before writes can reach the new engine.
+    current = new View(both.current(), tombstones, false);
     engine = both;
     TierException failure =
         new TierException(
@@ -332,7 +368,7 @@ public final class DiskTier {
     LOG.error(failure.getMessage());
   }
 
-  /** Takes all that has been deleted out of the files. */
+  /** Compacts the disk tier's files to physically remove deleted data. */
   public void compact() throws IOException {
     requireCaughtUp();
     engine.compact();
@@ -351,7 +387,7 @@ public final class DiskTier {
     return engine.memory();
   }
 
-  /** The heap that failed deletions take, in bytes. */
+  /** The heap bytes used to remember the deletions that failed and must be retried. */
   public long tombstoneMemory() {
     return (long) TOMBSTONE_BYTES * tombstones.size();
   }

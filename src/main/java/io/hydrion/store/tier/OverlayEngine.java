@@ -11,8 +11,9 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An engine that takes all changes, over a broken one that is only read. An empty value above, a
- * <i>whiteout</i>, hides the entry below; {@link DiskTier} has no empty values of its own.
+ * Layers a writable storage engine over a broken one that is only read. An empty value in the upper
+ * layer, a <i>whiteout</i>, hides the entry in the lower layer; {@link DiskTier} never stores empty
+ * values itself.
  */
 final class OverlayEngine implements StorageEngine {
   private final StorageEngine upper;
@@ -23,7 +24,10 @@ final class OverlayEngine implements StorageEngine {
     this.lower = lower;
   }
 
-  /** The lower layer never changes, so it needs no snapshot. */
+  /**
+   * A merged view of the writable engine and the broken engine below it. The lower one never
+   * changes, so it needs no snapshot.
+   */
   private record Layers(Reader above, Reader below) implements Snapshot {
     @Override
     public byte @Nullable [] get(byte[] key) throws IOException {
@@ -99,7 +103,10 @@ final class OverlayEngine implements StorageEngine {
     }
   }
 
-  /** What is below stays: ranges are those of dropped partitions, which nobody reads again. */
+  /**
+   * Deletes a range from the upper engine only. Ranges belong to dropped partitions, so the entries
+   * left in the lower engine are never read again.
+   */
   @Override
   public void deleteRange(byte[] from, byte[] below) throws IOException {
     upper.deleteRange(from, below);

@@ -31,12 +31,18 @@ import org.rocksdb.Slice;
 import org.rocksdb.Status;
 import org.rocksdb.WriteOptions;
 
-/** RocksDB without its log, and without compression. Large values are in blob files. */
+/**
+ * A storage engine on RocksDB, with its write-ahead log and compression disabled. Large values are
+ * in blob files.
+ */
 final class RocksEngine implements StorageEngine {
   private static final int BLOB_MIN = 16 * 1024;
   private static final int MEMTABLES = 6;
 
-  /** Clients wait from here on. RocksDB itself would stop a writer, and its locks, much later. */
+  /**
+   * The backlog of memtables or level-0 files at which clients get backpressure. RocksDB's own
+   * write stall comes much later, and would block a thread that holds shard locks.
+   */
   private static final int BEHIND_MEMTABLES = 2;
 
   private static final int BEHIND_FILES = 24;
@@ -56,7 +62,10 @@ final class RocksEngine implements StorageEngine {
   private final View current = new View(null);
   private final Set<View> snapshots = ConcurrentHashMap.newKeySet();
 
-  /** Held for reading during each call: one after {@link #close} would end the process. */
+  /**
+   * Read-locked during each RocksDB call, because a native call after {@link #close} would crash
+   * the process.
+   */
   private final StampedLock inUse = new StampedLock();
 
   private boolean isClosed;
@@ -71,7 +80,10 @@ final class RocksEngine implements StorageEngine {
     }
   }
 
-  /** RocksDB would leave a copy of its library behind at each crash. */
+  /**
+   * Loads the native library through a temporary directory that is deleted right away. RocksDB's
+   * default loader would leave a copy behind after each crash.
+   */
   private static synchronized void loadLibrary() throws IOException {
     if (!isLoaded) {
       Path temporary = Files.createTempDirectory("hydrion-rocksdb");
@@ -268,7 +280,7 @@ final class RocksEngine implements StorageEngine {
         });
   }
 
-  /** Sets which share of the blob files, the oldest first, compactions rewrite. */
+  /** Sets the fraction of blob files, oldest first, that compactions rewrite. */
   private void collectBlobs(double share) throws RocksDBException {
     db.setOptions(
         MutableColumnFamilyOptions.builder().setBlobGarbageCollectionAgeCutoff(share).build());

@@ -9,11 +9,11 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A sorted map of bytes that holds the cold data of all stores with ENGINE hybrid or disk. Keys are
- * compared as unsigned bytes, and have up to 64. Values have less than 1 MiB; they come
+ * compared as unsigned bytes, and are at most 64 bytes long. Values have less than 1 MiB; they come
  * checksummed, compressed and encrypted. No array is changed once it has been passed or returned.
  *
  * <p>Nothing has to survive a crash: the server then starts with an empty directory, and fills it
- * from its snapshot and log. What is there at {@link #close} must be there at the next open.
+ * from its snapshot and append log. What is there at {@link #close} must be there at the next open.
  *
  * <p>Implementations are thread-safe. Writes and single reads may come under the locks of keys, and
  * should not wait for the disk. Calls after {@link #close} throw an {@link IOException}.
@@ -25,13 +25,15 @@ public interface StorageEngine extends Closeable {
     String name();
 
     /**
-     * @param directory exists, and belongs to the engine alone
-     * @param memoryBytes about how much memory the engine may use
+     * Opens a storage engine.
+     *
+     * @param directory an existing directory for the engine's exclusive use
+     * @param memoryBytes approximately how much memory the engine may use
      */
     StorageEngine open(Path directory, long memoryBytes) throws IOException;
   }
 
-  /** Reads entries. */
+  /** Read access to a storage engine's key-value entries. */
   interface Reader {
     /** A scan should stop once its values have this many bytes. */
     int SCAN_BYTES = 256 * 1024;
@@ -45,37 +47,42 @@ public interface StorageEngine extends Closeable {
       return batch.size() >= limit || bytes >= SCAN_BYTES;
     }
 
-    /** Null if there is none. */
+    /** Returns the value stored for a key, or null if there is none. */
     byte @Nullable [] get(byte[] key) throws IOException;
 
     /**
-     * The first entries from a key on and below another, in order; fewer only at the end, or if
-     * their values have {@link #SCAN_BYTES} or more. If there is damage among them, it fails.
+     * Returns up to {@code limit} entries in the key range {@code [from, below)}, in order. Returns
+     * fewer only at the end of the range, or once their values total {@link #SCAN_BYTES}. Fails if
+     * any of them is damaged.
      */
     List<Map.Entry<byte[], byte[]>> scan(byte[] from, byte[] below, int limit) throws IOException;
   }
 
-  /** The entries of one moment. */
+  /** A point-in-time view of the storage engine's entries. */
   interface Snapshot extends Reader, AutoCloseable {
     @Override
     void close();
   }
 
-  /** Reads the entries as they are at each call. */
+  /** Returns a live reader, which always sees the latest writes. */
   Reader current();
 
-  /** Must be quick: no command runs meanwhile. */
+  /**
+   * Takes a point-in-time snapshot. It must be fast, because all commands are blocked meanwhile.
+   */
   Snapshot snapshot() throws IOException;
 
-  /** After a failure, the key may have either value. */
+  /** Stores a value. After a failure, the key may have either its old or its new value. */
   void put(byte[] key, byte[] value) throws IOException;
 
   void delete(byte[] key) throws IOException;
 
-  /** Deletes all entries from a key on and below another. */
+  /** Deletes all entries in the key range {@code [from, below)}. */
   void deleteRange(byte[] from, byte[] below) throws IOException;
 
-  /** Takes all that has been deleted or overwritten out of the files. This may take long. */
+  /**
+   * Physically removes all deleted and overwritten data from the files. This may take a long time.
+   */
   default void compact() throws IOException {}
 
   /** Whether writes come faster than the disk takes them. Clients then wait for a moment. */
@@ -84,13 +91,13 @@ public interface StorageEngine extends Closeable {
   }
 
   /**
-   * Whether it will never take a write again, as after damage to its files. The server then opens a
-   * second engine for all changes, and only reads this one.
+   * Whether this engine is permanently unable to write, for example after file corruption. The
+   * server then opens a second engine for all changes, and only reads from this one.
    */
   default boolean isBroken() {
     return false;
   }
 
-  /** The memory that it holds, in bytes; this counts towards maxmemory. */
+  /** The memory that this engine uses, in bytes. It counts towards maxmemory. */
   long memory();
 }

@@ -5,20 +5,24 @@ import it.unimi.dsi.fastutil.HashCommon;
 import java.nio.ByteBuffer;
 
 /**
- * Where a key is in a {@link StorageEngine}: its partition's number (8 bytes), a kind (1), its slot
- * (2), its place in the order of SCAN (4), and 16 bytes of hashes with a secret seed. The name
- * itself is only in the value, which can be encrypted. Numbers are big-endian.
+ * The key under which a Redis key is stored in a {@link StorageEngine}: the partition id (8 bytes),
+ * the entry kind (1), the slot (2), the position in SCAN order (4), and 16 bytes of hashes with a
+ * secret seed. The key name itself is only in the value, which can be encrypted. Numbers are
+ * big-endian.
  */
 public final class TierKey {
-  /** How many places a slot has in the order of SCAN. */
+  /** The number of distinct SCAN order positions within one slot. */
   public static final long ORDERS = 1L << 32;
 
   private static final byte RECORD = 0;
 
-  /** Followed by the place of a piece in its value (4). */
+  /**
+   * The entry kind for a piece of a long value. Its key ends with the piece's offset in the value
+   * (4 bytes).
+   */
   private static final byte PIECE = 1;
 
-  /** Has a time (8) before the slot. */
+  /** The entry kind for the expiry index. Its key has the expiry time (8 bytes) before the slot. */
   private static final byte DEADLINE = 2;
 
   private static final byte ACCESS = 3;
@@ -30,13 +34,15 @@ public final class TierKey {
 
   private final byte[] bytes;
 
-  /** The key of a record's entry. */
+  /** Wraps the encoded disk key of a record. */
   public TierKey(byte[] bytes) {
     this.bytes = bytes;
   }
 
   /**
-   * @param hash that of the index in memory, which has the same seed
+   * Builds the disk key for a Redis key.
+   *
+   * @param hash the key's hash in the in-memory index, computed with the same seed
    */
   public static TierKey of(long id, int slot, int hash, byte[] a, int off, int len, long seed) {
     return new TierKey(
@@ -48,7 +54,10 @@ public final class TierKey {
             .array());
   }
 
-  /** Where a key comes among those of all slots, each of which has {@link #ORDERS} places. */
+  /**
+   * Returns a key's position in SCAN order across all slots. Each slot has {@link #ORDERS}
+   * positions.
+   */
   public static long place(int slot, int hash) {
     return slot * ORDERS + Integer.toUnsignedLong(Integer.reverse(HashCommon.mix(hash)));
   }
@@ -57,7 +66,10 @@ public final class TierKey {
     return ByteBuffer.allocate(length).putLong(id).put(kind);
   }
 
-  /** What precedes the records of a slot from a place on, which may lie in later slots. */
+  /**
+   * Returns the lower bound for scanning records on disk from a slot and SCAN position. A position
+   * beyond the slot's end carries over into later slots.
+   */
   public static byte[] start(long id, int slot, long order) {
     return begin(id, RECORD, DIGEST)
         .putShort((short) (slot + order / ORDERS))
@@ -94,12 +106,12 @@ public final class TierKey {
         .array();
   }
 
-  /** The key of the record's latest access bits. */
+  /** The disk key of the entry that holds this record's latest LRU/LFU access bits. */
   public byte[] access() {
     return begin(idOf(bytes), ACCESS, LENGTH).put(bytes, SLOT, LENGTH - SLOT).array();
   }
 
-  /** The key that stands for this one in its partition's list of deadlines. */
+  /** The disk key of this record's entry in its partition's expiry index. */
   public byte[] deadline(long millis) {
     return begin(idOf(bytes), DEADLINE, LENGTH + Long.BYTES)
         .putLong(Math.max(0, millis))
@@ -107,7 +119,7 @@ public final class TierKey {
         .array();
   }
 
-  /** What precedes the deadlines from a time on. */
+  /** Returns the lower bound for scanning a partition's expiry index from the given time. */
   public static byte[] deadlines(long id, long millis) {
     return begin(id, DEADLINE, SLOT + Long.BYTES).putLong(Math.max(0, millis)).array();
   }
@@ -116,7 +128,7 @@ public final class TierKey {
     return ByteBuffer.wrap(deadline).getLong(SLOT);
   }
 
-  /** Reverses {@link #deadline}. */
+  /** Recovers a record's disk key from its expiry index key, reversing {@link #deadline}. */
   public static TierKey ofDeadline(byte[] deadline) {
     return new TierKey(
         begin(idOf(deadline), RECORD, LENGTH)

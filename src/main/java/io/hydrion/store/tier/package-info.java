@@ -1,7 +1,8 @@
 /**
- * The disk below the memory of stores. A {@link io.hydrion.store.tier.StorageEngine} keeps sorted
- * bytes, and the {@link io.hydrion.store.tier.DiskTier} makes its failures safe; both are
- * thread-safe. Nothing here knows what a record is: see {@code ColdKeys}.
+ * The disk tier, which holds the values that do not fit in a store's memory. A {@link
+ * io.hydrion.store.tier.StorageEngine} is a sorted key-value map, and the {@link
+ * io.hydrion.store.tier.DiskTier} makes its failures safe; both are thread-safe. Nothing here knows
+ * what a record is: see {@code ColdKeys}.
  */
 @NullMarked
 package io.hydrion.store.tier;

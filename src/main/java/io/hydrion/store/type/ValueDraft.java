@@ -27,12 +27,13 @@ public final class ValueDraft implements AggregateValue.Owner, AutoCloseable {
   private final Settings limits;
 
   /**
-   * @param keyspace the one that the value is meant for
+   * @param keyspace the keyspace in which the value will be stored
    */
   public ValueDraft(Settings limits, Keyspace keyspace) {
     long seed = keyspace.seed();
     this.limits = limits;
-    alone = new Shard(0, Slots.COUNT, 1, seed, keyspace.types(), keyspace.slabs()); // of one slot
+    // A private shard with a single slot.
+    alone = new Shard(0, Slots.COUNT, 1, seed, keyspace.types(), keyspace.slabs());
     alone.lock();
     partition = alone.partitionForWrite(0);
     partition.find(entry.key(Bytes.EMPTY, 0, 0, seed));
@@ -55,21 +56,21 @@ public final class ValueDraft implements AggregateValue.Owner, AutoCloseable {
     return set;
   }
 
-  /** As {@link #set}, for a sorted set. */
+  /** The sorted set under construction, initially empty. */
   public SortedSetValue sortedSet() {
     SortedSetValue sortedSet = new SortedSetValue(this, partition, entry);
     sortedSet.open(partition, entry);
     return sortedSet;
   }
 
-  /** As {@link #set}, for a list. */
+  /** The list under construction, initially empty. */
   public ListValue list() {
     ListValue list = new ListValue(this, partition, entry);
     list.open(partition, entry);
     return list;
   }
 
-  /** As {@link #set}, for an array. */
+  /** The array under construction, initially empty. */
   public ArrayValue array() {
     ArrayValue array = new ArrayValue(this, partition, entry);
     array.open(partition, entry);
@@ -81,7 +82,7 @@ public final class ValueDraft implements AggregateValue.Owner, AutoCloseable {
     return partition;
   }
 
-  /** The entry of the value; its key has no meaning. */
+  /** The entry that holds the value under construction. Its key is a dummy. */
   public Entry entry() {
     return entry;
   }

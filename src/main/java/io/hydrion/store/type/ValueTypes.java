@@ -18,7 +18,10 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Redis's types of values, and what some modules can load. */
+/**
+ * The registry of Redis's built-in value types, plus the object types and auxiliary data readers
+ * that modules provide.
+ */
 public record ValueTypes(List<ObjectType> objectTypes, List<Catalog.AuxReader> auxReaders)
     implements TypeRegistry {
   public static final ValueTypes BUILT_IN = new ValueTypes(List.of(), List.of());

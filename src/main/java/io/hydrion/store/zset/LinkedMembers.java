@@ -17,9 +17,9 @@ import java.util.random.RandomGenerator;
  */
 final class LinkedMembers {
   /*
-   * Fields of the root: those of Parts, of the table, of the tree. A cell of the table is nothing
-   * but the address of the member's block, which stays the same as long as the score does not
-   * change, or changes without moving the member.
+   * The root has the fields of OverflowBlocks, then those of the hash table, then those of the
+   * tree. A hash table cell holds only the address of the member's block. That address is stable
+   * unless a score change reallocates the block.
    */
   static final int ROOT_BYTES = OverflowBlocks.ROOT + HashTable.ROOT_BYTES + RankTree.ROOT_BYTES;
 
@@ -46,10 +46,10 @@ final class LinkedMembers {
   private final long[] nextHashes = new long[AHEAD];
   private final long[] nextPlaces = new long[AHEAD];
 
-  /** Receives what prefetching reads, so that the compiler does not remove the reads. */
+  /** A sink for the prefetched bytes, so that the JIT compiler does not eliminate the reads. */
   private final int[] touched = new int[1];
 
-  /** The block of the current member. */
+  /** The address of the current member's block. */
   private int address;
 
   LinkedMembers(OverflowBlocks overflow, long seed) {
@@ -98,7 +98,7 @@ final class LinkedMembers {
     return table.size();
   }
 
-  /** The array that contains the current member, in the layout of {@link ScoredMember}. */
+  /** The buffer that contains the current member, in the layout of {@link ScoredMember}. */
   ByteBuffer bytes() {
     return overflow.chunk(address);
   }
@@ -107,7 +107,7 @@ final class LinkedMembers {
     return overflow.offset(address);
   }
 
-  /** Identifies the current member, until the next change. */
+  /** Returns an identifier for the current member, valid until the set changes. */
   long place() {
     return address;
   }
@@ -183,7 +183,10 @@ final class LinkedMembers {
     address = fresh;
   }
 
-  /** Moves the member whose tree entry was last sought to another position, keeping its block. */
+  /**
+   * Reinserts the member last looked up in the tree at the position for its new score, reusing its
+   * block.
+   */
   private void move(ByteBuffer a, int off, int len, double score) {
     double old = ScoredMember.score(bytes(), offset());
     tree.removeSought();
@@ -192,7 +195,7 @@ final class LinkedMembers {
       tree.insert(address);
     } catch (NoMemoryException full) {
       ScoredMember.put(bytes(), offset(), old, a, off, len);
-      tree.insert(address); // there is space, since it has just been removed
+      tree.insert(address); // cannot fail, since removing the entry just freed its space
       throw full;
     }
   }
@@ -229,7 +232,8 @@ final class LinkedMembers {
     if (ahead == 0) {
       prefetch(rank == size - 1);
     }
-    // A prefetched hash may be that of an earlier member at this address; then it finds nothing.
+    // The prefetched hash may belong to an earlier member at this address. The removal then finds
+    // nothing, and the hash is recomputed.
     if (nextBlocks[ahead] != block || !table.removeAddress(nextHashes[ahead], block)) {
       boolean found = table.removeAddress(hash(a, member, length), block);
       assert found;
@@ -239,8 +243,8 @@ final class LinkedMembers {
   }
 
   /**
-   * Prefetches, once every several removals at the ends, what the table needs for the members
-   * probably removed next, so that the waits for memory overlap.
+   * Prefetches the hash table pages of the members that are likely to be popped next, so that their
+   * cache misses overlap. Runs once per batch of removals.
    */
   private void prefetch(boolean isBackwards) {
     int n = tree.listFromCurrent(nextBlocks, isBackwards);
@@ -374,12 +378,12 @@ final class LinkedMembers {
     tree.freeAll();
   }
 
-  /** See {@link AggregateValue#relocateParts}. */
+  /** Defragments the sorted set's hash table and tree. See {@link AggregateValue#relocateParts}. */
   boolean relocate(DefragCursor cursor) {
     return cursor.each(2, section -> section == 0 ? table.relocate(cursor) : relocateTree(cursor));
   }
 
-  /** The cursor's position is a rank. */
+  /** Defragments the tree and its members, using a rank as the position to resume from. */
   private boolean relocateTree(DefragCursor cursor) {
     while (cursor.high < size()) {
       cursor.high += tree.relocateLeaf(cursor.high, cursor, block -> relocateMember(block, cursor));

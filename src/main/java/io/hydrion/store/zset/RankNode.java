@@ -4,22 +4,20 @@ import io.hydrion.util.Blocks;
 import io.hydrion.util.Buffers;
 import java.nio.ByteBuffer;
 
-/** The layout of the nodes of a {@link RankTree} in an array. */
+/** The byte layout of the nodes of a {@link RankTree}. */
 final class RankNode {
   /*
-   * 1 byte    0: a leaf, 1: an inner node
-   * 1 byte    capacity: how many entries or children there is space for
-   * 1 byte    how many there are
-   * 4 bytes   at 4: of a leaf the address of the one before it, 0 when there is none
-   * 4 bytes   at 8: of a leaf the address of the next
-   * then, at 16, a leaf's entries (8 bytes each); an inner node's separators (8 each, capacity),
-   * child addresses (4 each, capacity), and the children's counts of entries (4 each, capacity)
+   * The layout of a tree node: 1 byte: 0 for a leaf, 1 for an inner node 1 byte: the capacity, in
+   * entries or children 1 byte: the number of entries or children 4 bytes at offset 4: in a leaf,
+   * the address of the previous leaf, or 0 4 bytes at offset 8: in a leaf, the address of the next
+   * leaf From offset 16, a leaf has its entries (8 bytes each). An inner node has three arrays as
+   * long as its capacity: separators (8 bytes each), child addresses (4), and subtree sizes (4).
    */
   static final int LEAF_MAX = 64;
 
   /**
-   * With this capacity an inner node's block is just below 1 KiB, the limit up to which blocks have
-   * any size.
+   * The capacity of an inner node. It keeps the node just under 1 KiB, above which the arena rounds
+   * block sizes up more coarsely.
    */
   static final int INNER_MAX = 62;
 
@@ -74,7 +72,7 @@ final class RankNode {
     Blocks.putInt(a, at + NEXT, address);
   }
 
-  /** A leaf's entry, or an inner node's separator. */
+  /** Returns the i-th entry of a leaf, or the i-th separator key of an inner node. */
   static long entry(ByteBuffer a, int at, int i) {
     return Blocks.getLong(a, at + HEAD + (i << 3));
   }
@@ -84,9 +82,9 @@ final class RankNode {
   }
 
   /**
-   * The first of some entries whose upper half is at or above a number, or {@code to}. Checks the
-   * last entry of each eight first, then eight single ones: these loads do not depend on each
-   * other, and no branch depends on their results.
+   * Returns the index of the first entry in the range whose upper 32 bits are at least {@code
+   * upper}, or {@code to} if there is none. Checks every eighth entry first, and then one group of
+   * eight. These loads are independent, and no branch depends on their results.
    */
   static int lowerBound(ByteBuffer a, int at, int from, int to, long upper) {
     int eights = 0;
@@ -121,7 +119,7 @@ final class RankNode {
     Blocks.putInt(a, childrenAt(a, at) + (i << 2), address);
   }
 
-  /** The number of entries below a child. */
+  /** The number of entries in the i-th child's subtree. */
   static int size(ByteBuffer a, int at, int i) {
     return Blocks.getInt(a, sizesAt(a, at) + (i << 2));
   }
@@ -131,7 +129,7 @@ final class RankNode {
     Blocks.putInt(a, place, Blocks.getInt(a, place) + n);
   }
 
-  /** The number of entries below a range of children. */
+  /** The total number of entries in the subtrees of a range of children. */
   static long sizes(ByteBuffer a, int at, int from, int to) {
     int first = sizesAt(a, at);
     long sum = 0;
@@ -159,7 +157,9 @@ final class RankNode {
     }
   }
 
-  /** Reserves space for one more, or closes the gap after a removal. */
+  /**
+   * Shifts a node's entries to open a gap for an insertion, or to close the gap after a removal.
+   */
   static void shift(ByteBuffer a, int at, int from, int by) {
     int count = count(a, at);
     setCount(a, at, count + by);

@@ -137,7 +137,9 @@ final class RankTree {
     return inclusive ? order <= 0 : order < 0;
   }
 
-  /** The first position, within a range of a node, whose entry does not precede the target. */
+  /**
+   * Returns the first position in a range of a node whose entry is not before the search target.
+   */
   private int search(ByteBuffer a, int at, int from, int to) {
     if (target == Target.TEXT) {
       return searchClosely(a, at, from, to);
@@ -182,7 +184,7 @@ final class RankTree {
     places[height] = search(a, at, 0, RankNode.count(a, at));
   }
 
-  /** The number of entries before the position where the last path ended. */
+  /** The rank of the position at which the last tree search ended. */
   private long rankOfPlace() {
     int height = height();
     long rank = places[height];
@@ -201,20 +203,26 @@ final class RankTree {
     return rankOfPlace();
   }
 
-  /** The number of members with a score below a bound, or also at it. */
+  /**
+   * Counts the members whose score is less than the bound, or also equal to it if {@code
+   * includesBound}.
+   */
   long countBelow(double bound, boolean includesBound) {
     setTarget(Target.SCORE, includesBound, bound);
     return rankOfTarget();
   }
 
-  /** The number of members below a bound, or also at it, when all scores are the same. */
+  /**
+   * Counts the members that are lexicographically less than the bound, or also equal to it if
+   * {@code includesBound}. All scores must be the same.
+   */
   long countBelow(ByteBuffer a, int off, int len, boolean includesBound) {
     setTarget(Target.TEXT, includesBound, 0);
     setText(a, off, len);
     return rankOfTarget();
   }
 
-  /** The number of members before the one in a block. */
+  /** Returns the rank of the member stored at an address. */
   long rankOf(int address) {
     setTargetBlock(address, false);
     return rankOfTarget();
@@ -236,8 +244,8 @@ final class RankTree {
   }
 
   /**
-   * As above, and counts the entry as removed on the way. {@link #finishRemoval} or {@link
-   * #cancelRemoval} must follow.
+   * Moves to the entry with a rank, decrementing the subtree sizes on the way down. Must be
+   * followed by {@link #finishRemoval} or {@link #cancelRemoval}.
    */
   int beginRemoval(long rank) {
     return seek(rank, -1);
@@ -290,7 +298,10 @@ final class RankTree {
     return leaf != 0;
   }
 
-  /** Lists the blocks of the current entry and of those after or before it; returns how many. */
+  /**
+   * Fills an array with the member addresses from the current entry on, forward or backward.
+   * Returns how many were written.
+   */
   int listFromCurrent(int[] blocks, boolean isBackwards) {
     int n = 0;
     for (int node = leaf; node != 0 && n < blocks.length; ) {
@@ -403,7 +414,7 @@ final class RankTree {
     RankNode.setEntry(a, at, i, entry);
   }
 
-  /** Changes the sizes of all nodes above a level of the last path. */
+  /** Adds {@code n} to the subtree sizes along the last search path, above the given level. */
   private void addSizes(int level, int n) {
     for (int i = 0; i < level; i++) {
       RankNode.addSize(overflow.chunk(path[i]), overflow.offset(path[i]), places[i], n);
@@ -420,7 +431,7 @@ final class RankTree {
     overflow.free(address, RankNode.bytesAt(overflow.chunk(address), overflow.offset(address)));
   }
 
-  /** Allocates the nodes needed for an insertion at the end of the last path. */
+  /** Preallocates the nodes that an insertion at the last search position needs for its splits. */
   private void allocateSpares() {
     spareCount = 0;
     try {
@@ -451,14 +462,14 @@ final class RankTree {
     }
   }
 
-  /** Spares are used in the order in which they were allocated. */
+  /** Takes the next node that was preallocated for a split, in allocation order. */
   private int takeSpare() {
     int spare = spares[0];
     System.arraycopy(spares, 1, spares, 0, --spareCount);
     return spare;
   }
 
-  /** Enlarges the top node, which is at a level of the last path. */
+  /** Replaces the tree's top node with a larger one. */
   private int grow(int level) {
     assert level == 0;
     int old = path[level];
@@ -476,7 +487,7 @@ final class RankTree {
     return fresh;
   }
 
-  /** Splits the leaf of the last path, and adds the entry to one half. */
+  /** Splits the leaf found by the last search, and adds the entry to one of the halves. */
   private void splitLeaf(ByteBuffer a, int at, int i, long entry) {
     int count = RankNode.count(a, at);
     int next = RankNode.next(a, at);
@@ -509,7 +520,7 @@ final class RankTree {
     RankNode.setCount(a, at, from);
   }
 
-  /** Adds a node that has been split off next to its origin in the level above. */
+  /** Inserts the new right half of a split node into the parent, next to the left half. */
   private void addChild(int level, int left, int right, boolean appends) {
     ByteBuffer l = overflow.chunk(left);
     ByteBuffer r = overflow.chunk(right);
@@ -561,7 +572,7 @@ final class RankTree {
 
   // ---- changing
 
-  /** Descends to the entry of a member's block. */
+  /** Searches the tree for the entry of the member stored at an address. */
   private void descendTo(int address) {
     setTargetBlock(address, true);
     descend();
@@ -574,9 +585,9 @@ final class RankTree {
   }
 
   /**
-   * Changes the score of the member in a block if that does not change its rank, as far as its leaf
-   * shows; the caller then writes the score to the block at once. Returns false if nothing has
-   * changed; {@link #removeSought} then removes the entry.
+   * Updates a member's tree entry for a new score, if its leaf shows that the rank stays the same.
+   * The caller must then write the score to the member's block immediately. Otherwise returns false
+   * without a change, and the caller can remove the entry with {@link #removeSought}.
    */
   boolean changeInPlace(int address, double toScore) {
     descendTo(address);
@@ -599,7 +610,10 @@ final class RankTree {
     return true;
   }
 
-  /** Updates the separator after the smallest entry of the last path's leaf has changed. */
+  /**
+   * Updates the separator key in an ancestor node after the current leaf's smallest entry has
+   * changed.
+   */
   private void setSeparator(long entry) {
     for (int level = height() - 1; level >= 0; level--) {
       if (places[level] > 0) {
@@ -616,7 +630,7 @@ final class RankTree {
     removeSought();
   }
 
-  /** Removes the entry last sought; there is no current entry then. */
+  /** Removes the entry found by the last search. Afterwards there is no current entry. */
   void removeSought() {
     addSizes(height(), -1);
     finishRemoval();
@@ -637,10 +651,12 @@ final class RankTree {
       return;
     }
     boolean isFirst = RankNode.previous(a, at) == 0;
-    if (i == 0 && !isFirst) { // the first leaf has no separator
+    if (i == 0 && !isFirst) { // Update the leaf's separator key. The leftmost leaf has none.
       renewSeparator(a, at, count);
     }
-    if (count < (isFirst ? 1 : LEAF_MIN)) { // a queue would soon empty the first leaf again
+    // The first leaf is rebalanced only when empty, because a queue workload would soon drain it
+    // again.
+    if (count < (isFirst ? 1 : LEAF_MIN)) {
 
       rebalance(height);
     }
@@ -652,7 +668,9 @@ final class RankTree {
       return;
     }
     int parent = path[height() - 1];
-    if (places[height() - 1] == 0) { // a neighbor's entries will follow
+    // The empty leaf is about to receive its right sibling's entries, so use that sibling's
+    // separator.
+    if (places[height() - 1] == 0) {
       setSeparator(RankNode.entry(overflow.chunk(parent), overflow.offset(parent), 1));
     }
   }
@@ -697,7 +715,10 @@ final class RankTree {
     }
   }
 
-  /** The first separator of a node; for an inner node, its parent has it. */
+  /**
+   * Returns the smallest entry in a node's subtree. For an inner node, it is stored as a separator
+   * in the parent.
+   */
   private static long separatorOf(ByteBuffer p, int pt, int i, ByteBuffer node, int at) {
     return RankNode.isInner(node, at) ? RankNode.entry(p, pt, i) : RankNode.entry(node, at, 0);
   }

@@ -28,7 +28,7 @@ final class RankTreeBuilder {
   private final long[] children = new long[RankTree.LEVELS_MAX];
   private final long[] done = new long[RankTree.LEVELS_MAX];
 
-  /** The nodes being filled; 0: none yet. */
+  /** The address of the node being filled on each level, or 0 if there is none yet. */
   private final int[] current = new int[RankTree.LEVELS_MAX];
 
   private final long[] left = new long[RankTree.LEVELS_MAX];
@@ -99,7 +99,10 @@ final class RankTreeBuilder {
     totals[level] = 0;
   }
 
-  /** Counts an addition to a node, and adds the node to the level above when it has its share. */
+  /**
+   * Counts an entry added to the node being filled, and attaches that node to the level above once
+   * it has its planned number of entries.
+   */
   private void close(int level, long size) {
     totals[level] += size;
     if (--left[level] > 0) {

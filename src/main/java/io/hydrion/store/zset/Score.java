@@ -9,11 +9,11 @@ import java.nio.ByteBuffer;
  */
 final class Score {
   /*
-   * A tag, and what follows it:
-   *   0 to 0xef     that number
-   *   0xf0 + n      a whole number, signed, in n bytes (1 to 7), the lowest first
-   *   0xf8          the bits of a double (8)
-   *   0xf9          the upper half of a double's bits (4), whose lower half is 0
+   * A score is encoded as a tag byte and optional data:
+   * 0 to 0xef: the tag itself is the score
+   * 0xf0 + n: a signed little-endian integer of n bytes (1 to 7) follows
+   * 0xf8: the 8 bytes of a double follow
+   * 0xf9: the upper 4 bytes of a double follow, and its lower 4 are 0
    */
   static final int BYTES_MAX = 9;
 
@@ -29,7 +29,7 @@ final class Score {
     return whole == score && (whole != 0 || Double.doubleToRawLongBits(score) == 0);
   }
 
-  /** The size of a whole number without its tag. */
+  /** The encoded size of an integer score, excluding its tag byte. */
   private static int wholeBytes(long whole) {
     return whole >= 0 && whole < TAGS
         ? 0
@@ -109,11 +109,11 @@ final class Score {
 
   /** Bits that, as unsigned integers, sort like the scores; 0 and -0 are the same. */
   static long order(double score) {
-    long bits = Double.doubleToRawLongBits(score + 0.0); // -0 + 0 is 0
+    long bits = Double.doubleToRawLongBits(score + 0.0); // adding 0.0 normalizes -0.0 to 0.0
     return bits ^ (bits >> 63 | Long.MIN_VALUE);
   }
 
-  /** The inverse of {@link #order}. */
+  /** Converts sortable bits back to a score, reversing {@link #order}. */
   static double ofOrder(long order) {
     return Double.longBitsToDouble(order ^ (~order >> 63 | Long.MIN_VALUE));
   }

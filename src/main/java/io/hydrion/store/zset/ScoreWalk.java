@@ -2,12 +2,15 @@ package io.hydrion.store.zset;
 
 import java.nio.ByteBuffer;
 
-/** Receives the members within a range of scores, and can skip some in advance. */
+/**
+ * Visits the members within a range of scores, and can rule out subranges before their members are
+ * read.
+ */
 public interface ScoreWalk {
   /**
-   * Whether any member with a score between these two can be of interest. The scores span a block
-   * of the order of doubles with the lower 32 bits free. Called more often than there are members
-   * to visit, so that irrelevant ones need not be read.
+   * Whether any member with a score between {@code low} and {@code high} may be of interest. The
+   * range covers the doubles that share the same upper 32 bits. Called before members are visited,
+   * so that irrelevant ones need not be read.
    */
   boolean wants(double low, double high);
 

@@ -14,10 +14,10 @@ import java.util.function.LongConsumer;
  */
 public final class ScoredList implements ScoredSource {
   /*
-   * The members are concatenated in one array, with their ends in another; an open-addressing table
-   * maps a member's hash to its index + 1. For sorting, longs with the upper half of each score's
-   * order above the index are sorted; runs with equal halves are then merge-sorted by the whole
-   * score and the member.
+   * The members are concatenated in one array, with their end offsets in another. An
+   * open-addressing table maps a member's hash to its index + 1. Sorting uses longs with a 32-bit
+   * score prefix in the high half and the index in the low half; runs with equal prefixes are then
+   * merge-sorted by the whole score and the member.
    */
   private static final int FIRST_TEXT = 1024;
   private static final int FIRST_MEMBERS = 64;
@@ -39,7 +39,7 @@ public final class ScoredList implements ScoredSource {
 
   /**
    * @param seed the seed of the hashes
-   * @param memory reserves so many more bytes, or throws
+   * @param memory reserves the given number of additional bytes, or throws
    */
   public ScoredList(long seed, LongConsumer memory) {
     this.memory = memory;
@@ -173,7 +173,7 @@ public final class ScoredList implements ScoredSource {
     return Double.isNaN(scores[at]);
   }
 
-  // ---- sorted
+  // ---- sorting and iteration
 
   /** Sorts the members and starts the iteration; nothing may be added any more. */
   public void sort() {

@@ -23,7 +23,7 @@ final class ScoredMember {
     return Score.get(a, at);
   }
 
-  /** The position of the member's length. */
+  /** The offset of the member's length prefix, which follows the score. */
   private static int lengthAt(ByteBuffer a, int at) {
     return at + Score.sizeAt(a, at);
   }
@@ -32,7 +32,7 @@ final class ScoredMember {
     return (int) Varint.get(a, lengthAt(a, at));
   }
 
-  /** The start of the member. */
+  /** The offset of the member's bytes, after its score and length prefix. */
   static int member(ByteBuffer a, int at) {
     int length = lengthAt(a, at);
     return length + Varint.size(Varint.get(a, length));

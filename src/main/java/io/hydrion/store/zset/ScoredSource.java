@@ -7,10 +7,10 @@ public interface ScoredSource {
   /** Moves to the first, then to the next member; false when there is none. */
   boolean next();
 
-  /** The array that contains the current member. */
+  /** The buffer that contains the current member. */
   ByteBuffer bytes();
 
-  /** The start of the current member. */
+  /** The offset of the current member in {@link #bytes}. */
   int offset();
 
   int length();

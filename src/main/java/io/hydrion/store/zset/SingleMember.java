@@ -2,7 +2,7 @@ package io.hydrion.store.zset;
 
 import java.nio.ByteBuffer;
 
-/** A single member as a source. */
+/** A {@link ScoredSource} that supplies exactly one member. */
 final class SingleMember implements ScoredSource {
   private final ByteBuffer bytes;
   private final int offset;

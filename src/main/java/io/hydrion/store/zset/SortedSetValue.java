@@ -77,7 +77,7 @@ public final class SortedSetValue extends AggregateValue {
 
   // ---- the current member
 
-  /** The array that contains the current member, until the next change. */
+  /** The buffer that contains the current member. Valid until the next change. */
   public ByteBuffer bytes() {
     return isLinked() ? linked.bytes() : record();
   }
@@ -125,12 +125,12 @@ public final class SortedSetValue extends AggregateValue {
     return isLinked() ? linked.rank() : place;
   }
 
-  /** Identifies the current member, until the next change. */
+  /** Returns an identifier for the current member, valid until the set changes. */
   public long place() {
     return isLinked() ? linked.place() : place;
   }
 
-  /** Whether both are the value of the same key. */
+  /** Whether this flyweight and the other point at the same key's sorted set. */
   public boolean isSameAs(SortedSetValue other) {
     return partition == other.partition && keyEntry.address == other.keyEntry.address;
   }
@@ -164,7 +164,10 @@ public final class SortedSetValue extends AggregateValue {
     return isNew;
   }
 
-  /** Allows added members to have a score of -0, as members in a file may have. */
+  /**
+   * Preserves a score of -0 in members added from now on, since members loaded from a file may have
+   * that score.
+   */
   public void keepSign() {
     keepsSign = true;
   }
@@ -201,7 +204,10 @@ public final class SortedSetValue extends AggregateValue {
         && members <= Math.min(owner.limits().get(ZSET_MAX_LISTPACK_ENTRIES), PACKED_MEMBERS_MAX);
   }
 
-  /** Writes a cell to its position among the others, which have the given total size. */
+  /**
+   * Inserts a member at its sorted position in a packed set whose existing content takes {@code
+   * bytes} bytes.
+   */
   private void putCell(int bytes, int n, ByteBuffer a, int off, int len, double score) {
     ByteBuffer r = record();
     int at = keyEntry.valueOffset + HEAD;
@@ -223,7 +229,7 @@ public final class SortedSetValue extends AggregateValue {
     return there < score || (there == score && ScoredMember.compareMember(r, at, a, off, len) < 0);
   }
 
-  /** Changes the score of the current member, which the caller passes again. */
+  /** Changes the score of the current member. The caller passes that member's bytes again. */
   public void change(ByteBuffer a, int off, int len, double score) {
     if (isLinked()) {
       linked.change(a, off, len, score);
@@ -247,7 +253,10 @@ public final class SortedSetValue extends AggregateValue {
     }
   }
 
-  /** Replaces the record's value, if there is one, by members in blocks. */
+  /**
+   * Builds the LINKED encoding (hash table and tree) from a source of members, replacing any
+   * existing value.
+   */
   private void link(long members, ScoredSource source) {
     OverflowBlocks built = new OverflowBlocks(partition, keyEntry);
     built.build(partition, partition.arena(), rootBytes());
@@ -397,7 +406,10 @@ public final class SortedSetValue extends AggregateValue {
 
   // ---- ranks and ranges
 
-  /** The number of members with a score below a bound, or also at it. */
+  /**
+   * Counts the members whose score is less than the bound, or also equal to it if {@code
+   * includesBound}.
+   */
   public long countBelow(double bound, boolean includesBound) {
     if (!keyEntry.exists()) {
       return 0;
@@ -421,8 +433,8 @@ public final class SortedSetValue extends AggregateValue {
   }
 
   /**
-   * The number of members that sort before one by their bytes, or also equal it. Only meaningful if
-   * all scores are the same.
+   * Counts the members that are lexicographically less than the bound, or also equal to it if
+   * {@code includesBound}. Only meaningful if all scores are the same.
    */
   public long countBelow(ByteBuffer a, int off, int len, boolean includesBound) {
     if (!keyEntry.exists()) {
@@ -522,8 +534,8 @@ public final class SortedSetValue extends AggregateValue {
   }
 
   /**
-   * Passes members from a cursor on to the visitor, as {@link HashTable#scan} does; a packed set in
-   * one step.
+   * Passes members from a cursor on to the visitor, as {@link HashTable#scan} does; a packed set is
+   * returned whole in one call.
    */
   public long scan(long cursor, long count, MemberVisitor visitor) {
     if (!isLinked()) {

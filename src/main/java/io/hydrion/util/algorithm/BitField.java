@@ -79,7 +79,8 @@ public final class BitField {
       return increment < 0 && increment < -value ? -1 : 0;
     }
     long min = -max - 1;
-    // These may wrap around for a value that is out of range, and Redis's reply depends on that.
+    // These subtractions may wrap around for an out-of-range value. Redis's BITFIELD reply depends
+    // on that.
     long headroom = max - value;
     long headroomBelow = min - value;
     boolean narrow = bits != 64;

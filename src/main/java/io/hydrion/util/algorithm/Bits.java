@@ -80,7 +80,7 @@ public final class Bits {
     return i;
   }
 
-  /** Inverts the first bytes. */
+  /** Inverts all bits of the first {@code len} bytes. */
   public static void invert(byte[] a, int len) {
     int i = 0;
     for (; i + 8 <= len; i += 8) {

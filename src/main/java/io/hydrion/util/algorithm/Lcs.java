@@ -29,7 +29,9 @@ public final class Lcs {
   private final int columnOffset;
   private final int columns;
 
-  /** Whether the rows are the bytes of the second string. */
+  /**
+   * Whether the inputs were swapped, so that the LCS table's rows correspond to the second string.
+   */
   private final boolean swapped;
 
   private final int words;
@@ -176,7 +178,7 @@ public final class Lcs {
     }
   }
 
-  /** The number of zeros among a row's first bits: the length up to there. */
+  /** Counts the zeros among a row's first bits, which gives the LCS length up to that column. */
   private static int count(long[] row, int at, int bits) {
     int ones = 0;
     int whole = bits >>> 6;

@@ -4,7 +4,10 @@ import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 
-/** Appleby's MurmurHash2, which formats of Redis prescribe. Clients can make it collide. */
+/**
+ * Appleby's MurmurHash2, which some of Redis's data formats require. Clients can craft collisions
+ * for it.
+ */
 public final class MurmurHash2 {
   public static final int FACTOR_32 = 0x5bd1e995;
   public static final long FACTOR_64 = 0xc6a4a7935bd1e995L;

@@ -18,9 +18,12 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Formats and finds addresses. */
+/** Formats network addresses, and discovers this machine's own. */
 public final class Addresses {
-  /** Reserved for documentation (RFC 5737), so only a default route leads there. */
+  /**
+   * An address reserved for documentation (RFC 5737), so it can be reached only through the default
+   * route.
+   */
   private static final String BEYOND_DEFAULT_ROUTE = "203.0.113.1";
 
   private static final int DISCARD_PORT = 9;
@@ -60,7 +63,7 @@ public final class Addresses {
         + (needsScope ? host.substring(percent).replace("]", "") : "");
   }
 
-  /** The {@link #canonicalHost} in a {@code host:port}. */
+  /** Extracts the host from a {@code host:port} string, in the form of {@link #canonicalHost}. */
   public static String hostOf(String text) {
     return canonicalHost(text.substring(0, Math.max(0, text.lastIndexOf(':'))));
   }
@@ -76,10 +79,14 @@ public final class Addresses {
     return colon < 0 ? a.equals(b) : b.endsWith(a.substring(colon)) && hostOf(a).equals(hostOf(b));
   }
 
-  /** The IP address in a {@link #text}; null for any other text. No name is looked up. */
+  /**
+   * Extracts the IP address from an {@code ip:port} string made by {@link #text}, without a DNS
+   * lookup. Returns null for any other string.
+   */
   public static @Nullable InetAddress ip(String text) {
     int colon = text.lastIndexOf(':');
-    return colon < 0 || text.startsWith("?") // no socket; this spares the start from loading Netty
+    // A client without a socket; avoids loading Netty at startup.
+    return colon < 0 || text.startsWith("?")
         ? null
         : NetUtil.createInetAddressFromIpAddressString(withoutScope(text.substring(0, colon)));
   }
@@ -90,8 +97,8 @@ public final class Addresses {
   }
 
   /**
-   * What limits count as one address: an IPv4 address, or the /64 network of an IPv6 address, all
-   * of which a single host may use.
+   * Returns the address by which per-IP limits group clients: the IPv4 address itself, or the /64
+   * network of an IPv6 address, since a single host may use that whole network.
    */
   public static InetAddress network(InetAddress address) {
     if (address instanceof Inet4Address || address.isLoopbackAddress()) {
@@ -114,11 +121,11 @@ public final class Addresses {
   }
 
   /**
-   * An address at which other machines can reach a server of this one: the one from which this
-   * machine reaches them, if the server listens there.
+   * Returns an address at which other machines can reach this server. Prefers the source address of
+   * the route to those machines, if the server listens on it.
    *
-   * @param bound the addresses on which it listens, as the directive {@code bind} has them
-   * @param peers some of those machines, perhaps including this one
+   * @param bound the server's listening addresses, as given in the {@code bind} directive
+   * @param peers some of the other machines, possibly including this one
    */
   public static String reachable(List<String> bound, List<InetAddress> peers) {
     List<String> hosts = bound.stream().map(text -> ListenAddress.of(text).host()).toList();
@@ -151,7 +158,7 @@ public final class Addresses {
     }
   }
 
-  /** An optional address of {@code bind} may be missing on this machine. */
+  /** Whether an address belongs to this machine. An optional address in {@code bind} may not. */
   private static boolean isOwn(InetAddress address) {
     try {
       return NetworkInterface.getByInetAddress(address) != null;
@@ -160,7 +167,10 @@ public final class Addresses {
     }
   }
 
-  /** Connecting a datagram socket chooses a route, and sends nothing. */
+  /**
+   * Returns the local address used to reach a peer. Connecting a datagram socket selects a route
+   * without sending anything.
+   */
   private static Optional<InetAddress> sourceFor(InetAddress peer) {
     try (DatagramSocket socket = new DatagramSocket()) {
       socket.connect(new InetSocketAddress(peer, DISCARD_PORT));
@@ -170,7 +180,10 @@ public final class Addresses {
     }
   }
 
-  /** Oldest interface first: bridges and tunnels are added later. */
+  /**
+   * The IPv4 addresses of the active network interfaces, oldest first, since bridges and tunnels
+   * are added later.
+   */
   private static Stream<InetAddress> interfaceAddresses() {
     List<InetAddress> found = new ArrayList<>();
     try {
@@ -182,7 +195,7 @@ public final class Addresses {
         }
       }
     } catch (SocketException e) {
-      // As without a network.
+      // Treat a failure to list the interfaces like having no network.
     }
     return found.stream().filter(address -> address instanceof Inet4Address);
   }

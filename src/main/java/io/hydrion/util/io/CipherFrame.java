@@ -24,11 +24,14 @@ import javax.crypto.spec.GCMParameterSpec;
  * within the frame before it ends that frame there: this is how a file is truncated without
  * rewriting bytes that stay.
  *
- * @param length of its plaintext
+ * @param length the length of its plaintext
  * @param synced the position up to which the file had been synced when this was written
  */
 record CipherFrame(long position, long offset, int length, long synced) {
-  /** Frames are aligned, so that each sector holds whole blocks of them. */
+  /**
+   * The alignment of encrypted frames in bytes, so that each disk sector holds only whole cipher
+   * blocks.
+   */
   static final int BLOCK = 16;
 
   static final int LENGTH_MAX = 4096;
@@ -47,18 +50,24 @@ record CipherFrame(long position, long offset, int length, long synced) {
     return position + size(length);
   }
 
-  /** The offset after its plaintext. */
+  /** The plaintext offset just past the end of this frame. */
   long end() {
     return offset + length;
   }
 
-  /** The length in the head at an index; -1 if that is no head. */
+  /**
+   * Reads the plaintext length from the frame header at a buffer index. Returns -1 if there is no
+   * valid header there.
+   */
   static int lengthAt(ByteBuffer bytes, int at) {
     int length = bytes.getChar(at + NONCE);
     return length <= LENGTH_MAX && bytes.getChar(at + NONCE + 2) == (char) ~length ? length : -1;
   }
 
-  /** Whether the start of a file has anything like the head of a frame, in its place. */
+  /**
+   * Whether the first bytes of a file contain a plausible header of an encrypted frame at an
+   * aligned position.
+   */
   static boolean occursIn(ByteBuffer start) {
     for (int at = EncryptionKeys.HEADER; at + HEAD <= start.limit(); at += BLOCK) {
       CipherFrame frame = of(start, at, at);
@@ -72,13 +81,13 @@ record CipherFrame(long position, long offset, int length, long synced) {
     return false;
   }
 
-  /** What the head at an index claims; {@link #open} verifies it. */
+  /** Parses the frame header at a buffer index. It is not authenticated until {@link #open}. */
   static CipherFrame of(ByteBuffer bytes, int at, long position) {
     return new CipherFrame(
         position, bytes.getLong(at + BLOCK), lengthAt(bytes, at), bytes.getLong(at + BLOCK + 8));
   }
 
-  /** Appends this frame to a buffer. */
+  /** Encrypts this frame and appends it to a buffer. */
   void seal(Cipher cipher, SecretKey key, byte[] nonce, byte[] plain, int off, ByteBuffer to) {
     int at = to.position();
     to.put(nonce).putChar((char) length).putChar((char) ~length).putLong(offset).putLong(synced);
@@ -95,7 +104,8 @@ record CipherFrame(long position, long offset, int length, long synced) {
   /** Decrypts this frame, which is at an index; returns whether it is authentic. */
   boolean open(Cipher cipher, SecretKey key, byte[] bytes, int at, byte[] plain) {
     for (int i = at + HEAD + length + TAG; i < at + size(length); i++) {
-      if (bytes[i] != FILL && bytes[i] != 0) { // a write that was torn here has lost nothing
+      // Zeros are accepted as padding, since a write that was torn within the padding lost no data.
+      if (bytes[i] != FILL && bytes[i] != 0) {
         return false;
       }
     }
@@ -117,8 +127,8 @@ record CipherFrame(long position, long offset, int length, long synced) {
   }
 
   /**
-   * Whether a frame that is not authentic looks like an interrupted write: the file ends within it,
-   * or it has zeros where a sector or its last bytes are missing. One changed byte never does.
+   * Whether a frame that failed authentication looks like a torn write: the file ends within it, or
+   * a sector or its last bytes are zeros. A single changed byte never looks like that.
    */
   static boolean looksTorn(ByteBuffer bytes, int at) {
     if (bytes.limit() - at < SIZE_MIN) {

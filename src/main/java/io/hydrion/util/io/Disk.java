@@ -24,7 +24,7 @@ public interface Disk {
   Input open(Path file) throws IOException;
 
   /**
-   * Opens a file to be read at any place, also while it is written.
+   * Opens a file for random-access reads, which may run while it is being written.
    *
    * @throws java.nio.file.NoSuchFileException when there is none
    */
@@ -122,14 +122,13 @@ public interface Disk {
     void close();
   }
 
-  /** A file that is read at any place, by any number of threads. */
+  /** A file opened for random-access reads by any number of threads. */
   interface RandomInput extends Closeable {
     /**
-     * Reads at least one byte from an offset on and at most so many; returns how many, or -1 at the
-     * end.
+     * Reads between 1 and {@code len} bytes at a file offset. Returns how many, or -1 at the end.
      *
-     * @throws java.nio.channels.ClosedChannelException when it was closed, as by the interrupt of a
-     *     thread that was reading
+     * @throws java.nio.channels.ClosedChannelException if the file was closed, for example by an
+     *     interrupt of a reading thread
      */
     int read(long at, byte[] into, int off, int len) throws IOException;
 

@@ -20,14 +20,15 @@ import org.jspecify.annotations.Nullable;
  * Encrypts all files of another disk. A file is a header (see {@link EncryptionKeys}) followed by
  * {@link CipherFrame}s; each write appends new frames, and no byte is ever overwritten.
  *
- * <p>A frame that is not authentic ends the file as a torn write if it looks like one and no later
- * frame says that it had been synced. Otherwise reading throws an {@link EncryptionException}.
+ * <p>A frame that fails authentication is treated as a torn write at the end of the file if it
+ * looks like one and no later frame records that it had been synced. Otherwise reading throws an
+ * {@link EncryptionException}.
  */
 public final class EncryptedDisk implements Disk {
   /** What {@link #migrate} appends to the name of a file for its unfinished copy. */
   public static final String COPY_SUFFIX = ".encrypting";
 
-  /** How many frames are read or written at a time, front to back. */
+  /** The number of encrypted frames read or written at a time during sequential I/O. */
   private static final int BATCH = 16;
 
   /** How many frames are read at a time when searching. */
@@ -47,7 +48,10 @@ public final class EncryptedDisk implements Disk {
     this.endsAtDamage = endsAtDamage;
   }
 
-  /** For repairs: a view in which {@link #open} takes damage for a torn write. */
+  /**
+   * Returns a view for repair tools, in which {@link #open} treats corruption as a torn write that
+   * ends the file.
+   */
   public EncryptedDisk endingAtDamage() {
     return new EncryptedDisk(disk, keys, true);
   }
@@ -56,7 +60,7 @@ public final class EncryptedDisk implements Disk {
     return keys;
   }
 
-  // ---- which key a file has
+  // ---- identifying a file's encryption key
 
   /** Whether a file of a plain disk is encrypted. */
   public static boolean isEncrypted(Disk disk, Path file) throws IOException {
@@ -82,15 +86,15 @@ public final class EncryptedDisk implements Disk {
     }
   }
 
-  /** Whether a file has not even a whole header. */
+  /** Whether a file is too short to contain a complete encryption header. */
   public boolean isHeadless(Path file) throws IOException {
     return disk.size(file) < HEADER;
   }
 
   /**
-   * Whether a file has the first key, or no data.
+   * Whether a file is encrypted with the current (first) master key, or has no data.
    *
-   * @throws EncryptionException when it is not encrypted, or with an unknown key
+   * @throws EncryptionException if it is unencrypted or uses an unknown key
    */
   public boolean isCurrent(Path file) throws IOException {
     try (RandomInput in = disk.openRandom(file)) {
@@ -99,17 +103,17 @@ public final class EncryptedDisk implements Disk {
     }
   }
 
-  /** The key of a file; null if it is blank. */
+  /** Returns a file's encryption key, or null if the file has no data. */
   private @Nullable SecretKey keyOf(RandomInput in, Path file) throws IOException {
     byte[] start = start(in);
     return EncryptionKeys.isBlank(start, in.size()) ? null : keys.keyOf(start, file);
   }
 
   /**
-   * Atomically replaces a file that is plaintext or has an older key by a copy with the first key.
-   * Nobody may have it open.
+   * Atomically re-encrypts a file with the current (first) master key, if it is plaintext or uses
+   * an older key. The file must not be open.
    *
-   * @return false if there was no need
+   * @return false if no change was needed
    */
   public boolean migrate(Path file) throws IOException {
     boolean isPlain;
@@ -129,9 +133,9 @@ public final class EncryptedDisk implements Disk {
         out.write(buffer, 0, n);
       }
       out.sync();
-      out.writeEmptyFrame(); // says that all is synced, so no damage in it passes for a torn write
+      out.writeEmptyFrame(); // records the sync, so corruption is not mistaken for a torn write
       if (in.isTorn()) {
-        out.out.write(new byte[1], 0, 1); // it stays torn: its reader decides whether that matters
+        out.out.write(new byte[1], 0, 1); // keep the torn tail, for the file's reader to judge
       }
       out.sync();
     } catch (IOException e) {
@@ -215,14 +219,20 @@ public final class EncryptedDisk implements Disk {
     }
   }
 
-  /** Drops the bytes of a write that are not to be kept: they would have to be overwritten. */
+  /**
+   * Writes a file as encrypted frames. The bytes of a write beyond {@code kept} are discarded,
+   * because encrypted data is never overwritten.
+   */
   private final class FrameOutput implements Output {
     private final Output out;
     private final Path file;
     private final SecretKey key;
     private final Cipher cipher = EncryptionKeys.newCipher();
 
-    /** A counter from a random start, which no truncation turns back. */
+    /**
+     * The AES-GCM nonce: a counter with a random start, which never goes back, even when the file
+     * is truncated.
+     */
     private final byte[] nonce = EncryptionKeys.randomBytes(EncryptionKeys.NONCE);
 
     private final ReentrantLock syncLock = new ReentrantLock();
@@ -231,10 +241,13 @@ public final class EncryptedDisk implements Disk {
     private volatile long size;
     private volatile long synced = HEADER;
 
-    /** Whether a failed write may have left bytes after the position. */
+    /** Whether a failed write may have left partial data beyond the current file position. */
     private boolean hasTail;
 
-    /** Kept since the system reports it only once, perhaps to a sync of this class's own. */
+    /**
+     * A remembered fsync failure. The operating system reports it only once, possibly to an
+     * internal sync that the caller does not see.
+     */
     private @Nullable IOException syncFailure;
 
     FrameOutput(Output out, Path file, SecretKey key, long position, long size) {
@@ -313,7 +326,10 @@ public final class EncryptedDisk implements Disk {
       }
     }
 
-    /** Removes all after the position, durably: a crash must not mix it with new frames. */
+    /**
+     * Durably truncates the file at the current position, so that a crash cannot mix the old tail
+     * with new frames.
+     */
     void cutTail() throws IOException {
       hasTail = true;
       out.truncate(position);
@@ -334,7 +350,7 @@ public final class EncryptedDisk implements Disk {
       }
       advance(last == null ? HEADER : last.next(), newSize);
       hasTail = true;
-      disk.truncate(file, position); // in one step, since these frames may have been synced
+      disk.truncate(file, position); // truncate in one step, as the removed frames may be synced
       cutTail();
       if (last != null && last.end() > newSize) {
         writeEmptyFrame();
@@ -355,7 +371,10 @@ public final class EncryptedDisk implements Disk {
 
   // ---- reading
 
-  /** The size of the result includes what follows a gap in a torn tail, but cannot be read. */
+  /**
+   * Opens an encrypted file for reading. If its torn tail has a gap, the reported size includes the
+   * unreadable data after the gap.
+   */
   @Override
   public Input open(Path file) throws IOException {
     RandomInput in = disk.openRandom(file);
@@ -372,7 +391,7 @@ public final class EncryptedDisk implements Disk {
     private final long size;
     private final long synced;
 
-    /** Null at the end. */
+    /** The reader of the file's encrypted frames, or null once the end has been reached. */
     private @Nullable FrameReader frames;
 
     private long offset;
@@ -446,7 +465,10 @@ public final class EncryptedDisk implements Disk {
     private final RandomInput in;
     private final Path file;
 
-    /** Null if the file has no complete header, and so no writer. */
+    /**
+     * The file's encryption key, or null if its header is incomplete, in which case nothing is
+     * writing to it.
+     */
     private final @Nullable SecretKey key;
 
     /** The cursor of the last read: the next one often continues there. */
@@ -499,7 +521,7 @@ public final class EncryptedDisk implements Disk {
     }
   }
 
-  // ---- names
+  // ---- directory operations
 
   @Override
   public boolean exists(Path file) throws IOException {

@@ -3,8 +3,8 @@ package io.hydrion.util.io;
 import java.io.IOException;
 
 /**
- * A file cannot be read with the given keys, or has been changed. Unlike the damage of a log, this
- * never leads a server to repair or replace anything.
+ * Thrown when a file cannot be decrypted with the given keys, or has been modified. Unlike a
+ * damaged append log, this never makes the server repair or replace a file.
  */
 public final class EncryptionException extends IOException {
   private static final long serialVersionUID = 1;

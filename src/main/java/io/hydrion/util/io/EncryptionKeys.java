@@ -60,7 +60,7 @@ public final class EncryptionKeys {
     this.source = source;
   }
 
-  /** Created on first use: a server without keys does not need it. */
+  /** Holds the SecureRandom lazily, since a server without encryption keys does not need it. */
   private static final class Entropy {
     static final SecureRandom SOURCE = new SecureRandom();
   }
@@ -155,7 +155,10 @@ public final class EncryptionKeys {
 
   // ---- headers
 
-  /** Whether bytes begin like a header, even if two of them were changed. */
+  /**
+   * Whether the data starts with the encryption header's magic bytes, tolerating up to two corrupt
+   * bytes.
+   */
   public static boolean isEncrypted(byte[] start) {
     int equal = 0;
     for (int i = 0; i < Math.min(start.length, MAGIC.length); i++) {
@@ -174,7 +177,7 @@ public final class EncryptionKeys {
     return length <= HEADER;
   }
 
-  /** A header for the first key. */
+  /** Creates an encryption header with a random salt for the current (first) master key. */
   byte[] newHeader() {
     byte[] header = Arrays.copyOf(MAGIC, HEADER);
     System.arraycopy(randomBytes(SALT), 0, header, MAGIC.length, SALT);
@@ -184,11 +187,11 @@ public final class EncryptionKeys {
   }
 
   /**
-   * The index of the master key that a file or message needs; 0 is the one that encrypts.
+   * Returns the index of the master key that decrypts a file or message; 0 is the current key.
    *
-   * @param start its first bytes
-   * @param name what errors call it
-   * @throws EncryptionException when it is not encrypted, or with none of these keys
+   * @param start the first bytes of the file or message
+   * @param name its name for error messages
+   * @throws EncryptionException if it is unencrypted or uses none of these keys
    */
   public int indexOf(byte[] start, Object name) throws EncryptionException {
     if (!isEncrypted(start)) {
@@ -207,7 +210,7 @@ public final class EncryptionKeys {
         name + " is encrypted with a key that is not in " + source + ", or its header is damaged");
   }
 
-  /** The key of what follows a header. */
+  /** Derives the AES key of a file or message from its header. */
   SecretKey keyOf(byte[] header, Object name) throws EncryptionException {
     return new SecretKeySpec(derive(masters.get(indexOf(header, name)), "key", header), "AES");
   }
@@ -246,9 +249,9 @@ public final class EncryptionKeys {
   }
 
   /**
-   * Reverses {@link #encrypt}.
+   * Decrypts a message produced by {@link #encrypt}.
    *
-   * @param name what errors call it
+   * @param name the name to use in error messages
    */
   public byte[] decrypt(byte[] sealed, Object name) throws EncryptionException {
     try {

@@ -35,12 +35,12 @@ public class FileDisk implements Disk {
     }
   }
 
-  /** As {@link #deleteTree}, as far as that is possible. */
+  /** A best-effort {@link #deleteTree} that does not throw. */
   public static void deleteTemporary(Path directory) {
     try {
       deleteTree(directory);
     } catch (IOException e) {
-      directory.toFile().deleteOnExit(); // somebody else has it open
+      directory.toFile().deleteOnExit(); // a file in the directory is still open elsewhere
     }
   }
 
@@ -135,7 +135,7 @@ public class FileDisk implements Disk {
     return channel;
   }
 
-  /** Written without a channel, which an interrupt of the thread would close. */
+  /** Writes a file without a FileChannel, because a thread interrupt would close the channel. */
   private static final class FileOutput implements Output {
     private final RandomAccessFile file;
     private long size;
@@ -211,7 +211,7 @@ public class FileDisk implements Disk {
       try {
         channel.close();
       } catch (IOException e) {
-        // Nothing was written, so nothing is lost.
+        // The file was only read, so a failure to close it loses nothing.
       }
     }
   }

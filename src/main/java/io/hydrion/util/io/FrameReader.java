@@ -15,10 +15,13 @@ import org.jspecify.annotations.Nullable;
 
 /** A cursor over the {@link CipherFrame}s of a file. For one thread at a time. */
 final class FrameReader {
-  /** Stands before the first frame. */
+  /** A sentinel frame that precedes the file's first frame. */
   private static final CipherFrame START = new CipherFrame(HEADER - SIZE_MIN, 0, 0, HEADER);
 
-  /** A frame, and the one that may truncate it. */
+  /**
+   * The read-ahead size: one maximal frame, plus the empty frame that may follow to mark it as
+   * truncated.
+   */
   private static final int SPAN = SIZE_MAX + SIZE_MIN;
 
   private final Disk.RandomInput in;
@@ -53,7 +56,7 @@ final class FrameReader {
     return frame;
   }
 
-  /** The offset after the current frame. */
+  /** The plaintext offset at which the current frame ends. */
   long end() {
     return end;
   }
@@ -65,14 +68,18 @@ final class FrameReader {
     return n;
   }
 
-  /** Goes to the next frame; false if there is no authentic one, and then nothing can be copied. */
+  /**
+   * Moves to the next frame. Returns false if it is missing or fails authentication; no plaintext
+   * may be copied then.
+   */
   boolean next() throws IOException {
     CipherFrame next = head(frame.next());
     return next != null && next.offset() == end && enter(next);
   }
 
   /**
-   * Tells the end of the file and a torn write from damage, after {@link #next} has failed.
+   * After {@link #next} has failed, throws if the cause is corruption rather than the end of the
+   * file or a torn write.
    *
    * @param synced a position up to which the file is known to have been synced
    */
@@ -89,7 +96,9 @@ final class FrameReader {
     }
   }
 
-  /** Goes to the last authentic frame, even if others before it are not. */
+  /**
+   * Moves to the file's last frame that passes authentication, even if earlier frames are damaged.
+   */
   void seekLast() throws IOException {
     for (long at = (limit - SIZE_MIN) & -BLOCK; at >= HEADER; at -= BLOCK) {
       if (at < windowAt || window.limit() == 0) {
@@ -102,11 +111,13 @@ final class FrameReader {
     rewind();
   }
 
-  /** Goes to the last frame before the first that is missing or not authentic. */
+  /**
+   * Moves to the last frame of the file's intact prefix, before the first missing or damaged frame.
+   */
   void seekEnd() throws IOException {
     seekLast();
     long synced = frame.synced();
-    // Only what was not synced can have gaps; start at a frame before that.
+    // Only unsynced data can have gaps, so start at a frame shortly before the synced position.
     if (synced - SIZE_MAX <= HEADER || !enterFirstFrom(synced - SIZE_MAX)) {
       rewind();
     }
@@ -120,12 +131,16 @@ final class FrameReader {
     isWindowLast = false;
   }
 
-  /** Goes to the frame that holds an offset; if there is none, false as from {@link #next}. */
+  /**
+   * Moves to the frame that contains a plaintext offset. Returns false, like {@link #next}, if
+   * there is none.
+   */
   boolean seek(long offset) throws IOException {
     if (frame.offset() > offset || !enter(head(frame.position()))) {
       rewind();
     }
-    // A frame is longer than its plaintext, so a jump by the distance in offsets falls short.
+    // A frame is longer on disk than its plaintext, so jumping ahead by the plaintext distance
+    // never overshoots.
     while (offset - end > 2 * SIZE_MAX) {
       if (!enterFirstFrom((frame.next() + offset - end - SIZE_MAX) & -BLOCK)) {
         break;
@@ -137,7 +152,7 @@ final class FrameReader {
         ahead = head(ahead.next())) {
       before = ahead;
     }
-    enter(before); // if that fails, the loop below finds out where
+    enter(before); // on failure, the loop below finds the first bad frame
     while (end <= offset) {
       if (!next()) {
         return false;
@@ -186,7 +201,10 @@ final class FrameReader {
     return true;
   }
 
-  /** What the head of a complete frame at a position claims; null if there is none. */
+  /**
+   * Parses the header of the frame at a file position, without authenticating it. Returns null if
+   * no complete frame is there.
+   */
   private @Nullable CipherFrame head(long position) throws IOException {
     return position < HEADER ? null : headAt(load(position), position);
   }
@@ -199,7 +217,10 @@ final class FrameReader {
         : CipherFrame.of(window, at, position);
   }
 
-  /** Reads a {@link #SPAN} from a position on, or all that is left; returns its index. */
+  /**
+   * Buffers {@link #SPAN} bytes from a file position, or the rest of the file, and returns that
+   * position's index in the buffer.
+   */
   private int load(long position) throws IOException {
     if (position < windowAt || (!isWindowLast && position + SPAN > windowAt + window.limit())) {
       fill(position);
@@ -215,7 +236,7 @@ final class FrameReader {
     isWindowLast = window.limit() < window.capacity();
   }
 
-  /** Reads so many bytes, or up to the end of the file; returns how many. */
+  /** Reads {@code length} bytes, or fewer at the end of the file, and returns how many. */
   static int readFully(Disk.RandomInput in, long position, byte[] into, int length)
       throws IOException {
     int have = 0;

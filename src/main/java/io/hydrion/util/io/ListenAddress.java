@@ -1,10 +1,10 @@
 package io.hydrion.util.io;
 
 /**
- * An address to listen on, as the directive {@code bind} has it.
+ * An address to listen on, as given in the {@code bind} directive.
  *
- * @param text the address without its dash
- * @param isOptional whether this machine may lack it
+ * @param text the address without the leading dash that marks it optional
+ * @param isOptional whether the address may be unavailable on this machine
  */
 public record ListenAddress(String text, boolean isOptional) {
   /** Parses an address; a dash in front makes it optional. */
@@ -23,7 +23,8 @@ public record ListenAddress(String text, boolean isOptional) {
   }
 
   /**
-   * Whether an IPv6 address is covered by a socket for all IPv4 addresses, which accepts IPv6 too.
+   * Whether this IPv6 address is already covered by a socket bound to the IPv4 wildcard, which also
+   * accepts IPv6.
    */
   public boolean isIpv6() {
     return text.startsWith("::");

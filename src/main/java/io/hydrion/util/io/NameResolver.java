@@ -33,22 +33,22 @@ public final class NameResolver {
   /** For how many names the last known addresses are kept. */
   static final int NAMES_MAX = 4096;
 
-  /** After this time, nobody waits for a lookup any more. */
+  /** The timeout after which a DNS lookup fails for all its waiters. */
   private static final long LOOKUP_MILLIS_MAX = 30_000;
 
   /** The resolver of all servers in this process. */
   public static final NameResolver SYSTEM = new NameResolver(InetAddress::getAllByName, 100);
 
-  /** A lookup that blocks. */
+  /** A blocking DNS lookup. */
   @FunctionalInterface
   interface Dns {
     InetAddress[] lookUp(String host) throws UnknownHostException;
   }
 
   /**
-   * A lookup in progress.
+   * A DNS lookup in progress.
    *
-   * @param promptAnswer the same answer, unless the lookup is slow; then it fails
+   * @param promptAnswer completes like {@code answer}, but fails early if the lookup is slow
    */
   private record Lookup(
       CompletableFuture<List<InetAddress>> answer,
@@ -57,10 +57,13 @@ public final class NameResolver {
   private final Dns dns;
   private final long slowMillis;
 
-  /** Guarded by this. */
+  /** The DNS lookups in progress, by host name. Guarded by this. */
   private final Map<String, Lookup> lookups = new HashMap<>();
 
-  /** In the order of their last answers. Guarded by this. */
+  /**
+   * The last known addresses of each host, ordered by the time of the last DNS answer. Guarded by
+   * this.
+   */
   private final SequencedMap<String, List<InetAddress>> lastKnown = new LinkedHashMap<>();
 
   /**
@@ -94,7 +97,7 @@ public final class NameResolver {
     return known == null ? answer : CompletableFuture.completedFuture(known);
   }
 
-  /** Waits for the first address of an answer, for callers that may block. */
+  /** Blocks until a DNS lookup completes, and returns its first address. */
   public static InetAddress await(CompletableFuture<List<InetAddress>> answer, long timeoutMillis)
       throws IOException {
     try {
@@ -129,7 +132,7 @@ public final class NameResolver {
             answer.orTimeout(LOOKUP_MILLIS_MAX, MILLISECONDS),
             answer.copy().orTimeout(slowMillis, MILLISECONDS));
     if (lookups.size() < LOOKUPS_MAX) {
-      // A virtual thread would block its carrier.
+      // Use a platform thread, because a DNS lookup on a virtual thread would block its carrier.
       Thread.ofPlatform().daemon().name("hydrion-dns").start(() -> run(host, answer));
       lookups.put(host, lookup);
     } else {
@@ -183,7 +186,7 @@ public final class NameResolver {
               String host, Promise<T> promise, Function<List<InetAddress>, T> choice) {
             resolveOrLastKnown(host)
                 .orTimeout(timeoutMillis, MILLISECONDS)
-                .whenCompleteAsync( // a loop that has shut down rejects this
+                .whenCompleteAsync( // an event loop that has shut down rejects this callback
                     (found, failure) -> {
                       if (failure == null) {
                         promise.trySuccess(choice.apply(found));

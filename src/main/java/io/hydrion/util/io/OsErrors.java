@@ -12,7 +12,7 @@ import java.util.concurrent.TimeoutException;
 public final class OsErrors {
   private OsErrors() {}
 
-  /** The message, preceded by the file's name if it is known. */
+  /** The operating system's error message, preceded by the file name if it is known. */
   public static String textWithFile(IOException e) {
     String file = e instanceof FileSystemException fault ? fault.getFile() : null;
     return file == null ? text(e) : file + ": " + text(e);
@@ -31,7 +31,7 @@ public final class OsErrors {
         .replaceAll("\\b(java|io|org)\\.[\\w.$]+Exception: ", "");
   }
 
-  /** The message alone. */
+  /** The operating system's error message, without the file name. */
   public static String text(IOException e) {
     if (e instanceof NoSuchFileException) {
       return "No such file or directory";

@@ -14,10 +14,13 @@ import java.time.Instant;
 public record PidFile(Path path) {
   private static final int LENGTH_MAX = 32;
 
-  /** The start time of a process is not known exactly. */
+  /**
+   * The tolerance for comparing a process's start time, which is not known exactly, with the PID
+   * file's timestamp.
+   */
   private static final long START_TOLERANCE_SECONDS = 2;
 
-  /** The ID in the file; -1 if there is none. */
+  /** Returns the process ID in the file, or -1 if there is none. */
   public long read() {
     if (!Files.isRegularFile(path)) {
       return -1;
@@ -43,7 +46,10 @@ public record PidFile(Path path) {
     Files.writeString(path, own + "\n");
   }
 
-  /** A process that is younger than the file has only inherited the ID. */
+  /**
+   * Whether the running process with this PID could have written the file. A process that started
+   * later has only reused the PID.
+   */
   private boolean wasWrittenBy(long pid) throws IOException {
     Instant latest =
         Files.getLastModifiedTime(path).toInstant().plusSeconds(START_TOLERANCE_SECONDS);

@@ -14,7 +14,10 @@ public final class ProcessStats {
   /** The number of ticks per second for CPU times in {@code /proc}; the same on every Linux. */
   private static final double TICKS_PER_SECOND = 100;
 
-  /** The positions of the times in a line of {@code stat}, after the process's name. */
+  /**
+   * The field indexes of the CPU times in a {@code /proc} stat line, counted after the process
+   * name.
+   */
   private static final int USER_TIME = 11;
 
   private static final int SYSTEM_TIME = 12;
@@ -98,7 +101,10 @@ public final class ProcessStats {
     }
   }
 
-  /** The number after a name at the start of a line; -1 when there is none. */
+  /**
+   * Reads the number that follows a field name in a {@code /proc} file. Returns -1 if there is
+   * none.
+   */
   private static long field(Path file, String name) {
     try {
       for (String line : Files.readAllLines(file)) {

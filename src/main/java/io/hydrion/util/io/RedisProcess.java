@@ -22,7 +22,7 @@ public record RedisProcess(long pid, List<String> words) {
   private static final Set<String> PROGRAMS =
       Set.of("redis-server", "valkey-server", "keydb-server");
 
-  /** All that this process can see, without Sentinels, which keep no data. */
+  /** Lists the Redis servers visible to this process, excluding Sentinels, which keep no data. */
   public static List<RedisProcess> all() {
     String[] entries = PROC.toFile().list();
     List<RedisProcess> found = new ArrayList<>();
@@ -49,7 +49,8 @@ public record RedisProcess(long pid, List<String> words) {
   private static void addFromProc(String pid, List<RedisProcess> to) {
     try {
       String name = read(pid, "comm").strip();
-      if (isProgram(name) || name.startsWith("ld-")) { // it may be started through the loader
+      // Redis may have been started through the dynamic loader (ld.so).
+      if (isProgram(name) || name.startsWith("ld-")) {
         String line = read(pid, "cmdline"); // empty once the process has ended
         if (isProgram(name)
             ? !line.isEmpty()
@@ -58,7 +59,7 @@ public record RedisProcess(long pid, List<String> words) {
         }
       }
     } catch (IOException e) {
-      // It has ended, or is hidden from this user.
+      // The process has exited, or is hidden from this user.
     }
   }
 
@@ -78,7 +79,10 @@ public record RedisProcess(long pid, List<String> words) {
     return words.contains("--sentinel") || words.contains("[sentinel]");
   }
 
-  /** A script with the name of Redis may have started this process. */
+  /**
+   * Whether this process is one of Hydrion's own ancestors, such as a start script named
+   * redis-server.
+   */
   private boolean isAncestor() {
     return Stream.iterate(
             ProcessHandle.current().parent(),
@@ -87,7 +91,10 @@ public record RedisProcess(long pid, List<String> words) {
         .anyMatch(each -> each.orElseThrow().pid() == pid);
   }
 
-  /** A link to its working directory, which is its {@code dir}; null if the system hides that. */
+  /**
+   * A link to the Redis process's working directory, which is its {@code dir}, or null if the
+   * operating system hides it.
+   */
   public @Nullable Path directory() {
     Path link = PROC.resolve(Long.toString(pid)).resolve("cwd");
     return Files.isDirectory(link) ? link : null;

@@ -29,7 +29,7 @@ public final class ReservedPorts implements AutoCloseable {
   private final InetAddress host;
   private final List<DatagramSocket> claims = new ArrayList<>();
 
-  /** For servers that listen on this address. */
+  /** Creates a set of port reservations for servers that listen on the given address. */
   public ReservedPorts(InetAddress host) {
     this.host = host;
   }
@@ -57,7 +57,7 @@ public final class ReservedPorts implements AutoCloseable {
   private DatagramSocket claim(int port) throws IOException {
     DatagramSocket claim = new DatagramSocket(port, host);
     try (ServerSocket probe = new ServerSocket()) {
-      probe.setReuseAddress(false); // or macOS would overlook a listener on all addresses
+      probe.setReuseAddress(false); // with SO_REUSEADDR, macOS would miss a wildcard listener
       probe.bind(new InetSocketAddress(host, port));
       return claim;
     } catch (IOException e) {

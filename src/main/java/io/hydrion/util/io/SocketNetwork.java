@@ -26,12 +26,12 @@ public final class SocketNetwork implements Network {
   private final @Nullable Handshake tls;
   private final boolean isServer;
 
-  /** Makes plain connections for a tool. */
+  /** Creates a network that opens unencrypted connections, for command-line tools. */
   public SocketNetwork() {
     this(null, false);
   }
 
-  /** Makes encrypted connections for a tool. */
+  /** Creates a network that opens TLS connections, for command-line tools. */
   public SocketNetwork(Handshake tls) {
     this(tls, false);
   }
@@ -42,9 +42,10 @@ public final class SocketNetwork implements Network {
   }
 
   /**
-   * Makes connections for a server. Unlike a tool, it bounds its name lookups in time and number.
+   * Creates a network for a server, which limits the duration and number of its DNS lookups, unlike
+   * the command-line tools.
    *
-   * @param tls null for plain connections
+   * @param tls null for unencrypted connections
    */
   public static SocketNetwork forServer(@Nullable Handshake tls) {
     return new SocketNetwork(tls, true);
@@ -52,7 +53,7 @@ public final class SocketNetwork implements Network {
 
   @Override
   public Link connect(String host, int port, int timeoutMillis) throws IOException {
-    if (host.isEmpty()) { // Java would take it for this machine
+    if (host.isEmpty()) { // Java would resolve an empty host name to localhost.
       throw new UnknownHostException("no host");
     }
     if (port < 0 || port > PORT_MAX) {
@@ -88,7 +89,10 @@ public final class SocketNetwork implements Network {
     private final int timeoutMillis;
     private final boolean isEncrypted;
 
-    /** Closes {@code socket}, never {@code data}: closing a TLS socket waits for a stuck write. */
+    /**
+     * The link closes only the raw {@code socket}, never the TLS socket {@code data}, whose close
+     * would wait for a stuck write.
+     */
     SocketLink(Socket socket, Socket data, int timeoutMillis) throws IOException {
       this.socket = socket;
       in = data.getInputStream();
@@ -149,7 +153,7 @@ public final class SocketNetwork implements Network {
       try {
         socket.close();
       } catch (IOException e) {
-        // It is closed anyway.
+        // The socket is closed despite the exception.
       }
     }
   }

@@ -12,13 +12,16 @@ import java.nio.file.Path;
 public final class UnixSockets {
   private UnixSockets() {}
 
-  /** Whether a process listens at a path, or this user may not find that out. */
+  /**
+   * Whether a process is listening on the Unix socket at this path. Also true if this user lacks
+   * permission to check.
+   */
   public static boolean isInUse(Path path) {
     if (!Files.exists(path) || Files.isRegularFile(path) || Files.isDirectory(path)) {
       return false;
     }
     try (SocketChannel probe = SocketChannel.open(StandardProtocolFamily.UNIX)) {
-      probe.configureBlocking(false); // the server's backlog may be full
+      probe.configureBlocking(false); // a blocking connect would hang if the listen backlog is full
       probe.connect(UnixDomainSocketAddress.of(path));
       return true;
     } catch (IOException e) {

@@ -4,8 +4,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Stands in for Log4j's {@code Logger}, with the same signatures. {@code BridgeLoggerTest} fails
- * when the server calls one that is missing here. As it is a {@link System.Logger} itself, the
- * platform does not take it for the source of a line.
+ * when the server calls a method that is missing here. As it is a {@link System.Logger} itself, the
+ * platform skips it when finding the caller of a log statement.
  */
 public interface BridgeLogger extends System.Logger {
   default boolean isDebugEnabled() {

@@ -1,6 +1,6 @@
 /**
- * What stands in for Log4j in the library: its build points our calls of {@code LogManager}, {@code
- * Logger} and {@code Level} at these classes, which pass them on to {@link
+ * Replacements for Log4j in the embeddable library, whose build points our calls of {@code
+ * LogManager}, {@code Logger} and {@code Level} at these classes, which pass them on to {@link
  * java.lang.System.Logger}. No source refers to them, and the server's own jar does not use them.
  * Thread-safe.
  */

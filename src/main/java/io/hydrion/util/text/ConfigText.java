@@ -61,12 +61,15 @@ public final class ConfigText {
     return out.toByteArray();
   }
 
-  /** The string with one character per byte: what clients send, and what lines are made of. */
+  /**
+   * Encodes text as a string with one character per byte, the form used for client arguments and
+   * configuration lines.
+   */
   public static String toByteString(String text) {
     return new String(encode(text), StandardCharsets.ISO_8859_1);
   }
 
-  /** The text of a string with one character per byte, such as the argument of a command. */
+  /** Decodes a string with one character per byte, such as a command argument, into text. */
   public static String fromByteString(String bytes) {
     return decode(bytes.getBytes(StandardCharsets.ISO_8859_1));
   }

@@ -121,7 +121,8 @@ public final class DecimalText {
       return 0;
     }
     if (count <= LONG_DIGITS) {
-      int exponent = (int) Math.floor(Math.getExponent(size) * LOG10_2); // or one more
+      // The true decimal exponent may be one higher.
+      int exponent = (int) Math.floor(Math.getExponent(size) * LOG10_2);
       long digits = scaled(size, count - 1 - exponent);
       if (digits >= POWERS[count]) {
         exponent++;
@@ -138,7 +139,10 @@ public final class DecimalText {
     return rounded.precision() - rounded.scale() - 1;
   }
 
-  /** A number times a power of ten, rounded; -1 when two words are not enough. */
+  /**
+   * Multiplies a number by a power of ten and rounds it. Returns -1 if 128-bit arithmetic is not
+   * enough.
+   */
   static long scaled(double size, int power) {
     if (power >= POWERS.length || power <= -POWERS.length) {
       return -1;
@@ -156,7 +160,7 @@ public final class DecimalText {
       return rounded(digits, Long.compare(rest, divisor >> 1), whole != size);
     }
     if (shift == BIAS) {
-      return 0; // zero, or nearly so
+      return 0; // the input is zero or subnormal
     }
     long mantissa = (bits & ((1L << FRACTION_BITS) - 1)) | (1L << FRACTION_BITS);
     long high = Math.multiplyHigh(mantissa, POWERS[power]);
@@ -182,15 +186,17 @@ public final class DecimalText {
   }
 
   /**
-   * @param half how the part that is cut off compares to a half
-   * @param more whether that part is slightly larger
+   * Rounds truncated digits half to even.
+   *
+   * @param half the result of comparing the discarded fraction with one half
+   * @param more whether further non-zero bits follow that fraction
    */
   private static long rounded(long digits, int half, boolean more) {
     boolean up = half > 0 || (half == 0 && (more || (digits & 1) != 0));
     return up ? digits + 1 : digits;
   }
 
-  /** Inserts a point after the first few digits of a range. */
+  /** Inserts a decimal point after the first {@code before} digits of a range. */
   private static int point(byte[] a, int at, int end, int before, boolean always) {
     int place = at + before;
     if (place >= end && !always) {

@@ -89,7 +89,9 @@ public final class DoubleText {
     return parse(a, off, off + len, true, true);
   }
 
-  /** The same without limits: what is too large is an infinity, what is too small is zero. */
+  /**
+   * Parses a double without range checks: an overflow gives infinity, and an underflow gives zero.
+   */
   public static double parseUnlimited(byte[] a, int off, int len) {
     return parse(a, off, off + len, true, false);
   }
@@ -214,7 +216,8 @@ public final class DoubleText {
   }
 
   /**
-   * As above, but whole numbers with many zeros at their end have an exponent too: {@code 1e+17}.
+   * Like {@link #put}, but also uses an exponent for integers with many trailing zeros, such as
+   * {@code 1e+17}.
    */
   public static int putWithExponent(byte[] a, int at, double value) {
     if (value == 0) {
@@ -243,7 +246,7 @@ public final class DoubleText {
     int i = scaleFor(exponent);
     long scale = SCALES[i];
     int places = -(exponent + SCALE_EXPONENTS[i] + Long.SIZE);
-    // The next lower number after a power of two is only half as far away.
+    // At a power of two, the next lower double is only half as far away as the next higher one.
     int below = mantissa == HIDDEN_BIT ? 2 : 1;
     long number = product(mantissa << shift, scale);
     long upper = product((mantissa << 1) + 1 << shift - 1, scale) - 1;
@@ -252,7 +255,10 @@ public final class DoubleText {
         a, at, upper, upper - number, upper - lower, places, -(SCALE_FIRST + i * SCALE_STEP));
   }
 
-  /** The index of the power of ten that leaves PLACES_MIN to PLACES_MAX binary places. */
+  /**
+   * The index of the cached power of ten that scales a number to between PLACES_MIN and PLACES_MAX
+   * fractional bits.
+   */
   private static int scaleFor(int exponent) {
     int power = (int) (-(exponent + SCALES.length) * LOG10_OF_2);
     int i = (power - SCALE_FIRST) / SCALE_STEP;
@@ -271,10 +277,10 @@ public final class DoubleText {
   }
 
   /**
-   * Writes the number that has the fewest digits and is at most {@code width} below {@code upper},
-   * and of these the one next to {@code distance} below it.
+   * Grisu2 digit generation: writes the shortest decimal in {@code [upper - width, upper]},
+   * choosing the one closest to {@code upper - distance}.
    *
-   * @param places how many bits of the first numbers stand behind the point
+   * @param places the number of fractional bits in these fixed-point arguments
    * @param scaled the power of ten by which the result is to be multiplied
    */
   private static int putBetween(
@@ -324,7 +330,8 @@ public final class DoubleText {
 
   /** Writes digits times a power of ten, with an exponent if there would be many zeros. */
   private static int layOut(byte[] a, int from, long digits, int power) {
-    int count = (Long.SIZE - Long.numberOfLeadingZeros(digits)) * 1233 >>> 12; // times log10(2)
+    // 1233 / 4096 approximates log10(2).
+    int count = (Long.SIZE - Long.numberOfLeadingZeros(digits)) * 1233 >>> 12;
     count += digits >= LONG_POWERS[count] ? 1 : 0;
     int exponent = power + count - 1;
     int at = from;
@@ -358,7 +365,10 @@ public final class DoubleText {
     return at + count;
   }
 
-  /** Writes digits with a point after the first few of them, if more follow. */
+  /**
+   * Writes digits with a decimal point after the first {@code before} of them, unless no digits
+   * follow.
+   */
   private static int putPoint(byte[] a, int at, long digits, int count, int before) {
     if (count == before) {
       return putDigits(a, at, digits, count);

@@ -4,7 +4,7 @@ import io.hydrion.util.Bytes;
 
 /** Doubles as text with a fixed number of decimals. */
 public final class FixedText {
-  /** The maximum length of the output of these methods. */
+  /** The maximum length of a formatted number, in bytes. */
   public static final int LENGTH_MAX = 40;
 
   private static final long FOUR = 10_000;

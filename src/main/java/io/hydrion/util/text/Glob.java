@@ -38,9 +38,9 @@ public final class Glob {
   }
 
   /**
-   * As above.
+   * Whether the whole text matches a glob pattern.
    *
-   * @param ignoresCase whether the case of ASCII letters makes no difference
+   * @param ignoresCase whether to ignore the case of ASCII letters
    */
   public static boolean matches(
       byte[] pattern,
@@ -101,8 +101,8 @@ public final class Glob {
   }
 
   /**
-   * The offset after the pattern's next element if it matches a character; otherwise the complement
-   * of the offset up to which it has been read.
+   * Matches the pattern's next element against a character. Returns the offset after the element on
+   * success, or else the bitwise complement of the offset reached.
    */
   private static int matchOne(byte[] pattern, int p, int end, byte c, boolean ignoresCase) {
     switch (pattern[p]) {
@@ -159,7 +159,7 @@ public final class Glob {
     return text.indexOf('*') >= 0 || text.indexOf('?') >= 0 || text.indexOf('[') >= 0;
   }
 
-  /** Whether all of a text matches, both in UTF-8. */
+  /** Whether the whole text matches a glob pattern, comparing their UTF-8 bytes. */
   public static boolean matches(String pattern, String text) {
     return matches(Bytes.utf8(pattern), Bytes.utf8(text));
   }

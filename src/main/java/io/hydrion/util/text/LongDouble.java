@@ -64,7 +64,9 @@ public record LongDouble(boolean negative, long mantissa, int exponent, boolean 
     return parseDigits(a, hex ? at + 2 : at, end, negative, hex ? 16 : 10);
   }
 
-  /** As above. */
+  /**
+   * Parses a long double from a range of a buffer. Returns null if it is invalid or out of range.
+   */
   public static @Nullable LongDouble parse(ByteBuffer a, int off, int len) {
     return len >= TEXT_MAX ? null : parse(Buffers.copy(a, off, len), 0, len);
   }
@@ -73,7 +75,7 @@ public record LongDouble(boolean negative, long mantissa, int exponent, boolean 
     return new LongDouble(value < 0, Math.abs(value), 0, true);
   }
 
-  /** The value of a finite number. */
+  /** Converts a finite double to a long double. */
   public static LongDouble of(double value) {
     BigDecimal exact = new BigDecimal(value);
     BigInteger digits = exact.unscaledValue();
@@ -184,7 +186,7 @@ public record LongDouble(boolean negative, long mantissa, int exponent, boolean 
     return new LongDouble(negative, rounded.longValue(), scale, true);
   }
 
-  /** A number without its last bits, rounded to the nearest, ties to even. */
+  /** Drops a number's lowest {@code drop} bits, rounding to nearest, ties to even. */
   private static BigInteger halfEven(BigInteger bits, int drop, boolean more) {
     BigInteger kept = bits.shiftRight(drop);
     boolean half = bits.testBit(drop - 1);
@@ -256,7 +258,7 @@ public record LongDouble(boolean negative, long mantissa, int exponent, boolean 
     return exponent < 0 ? bits.divide(power) : bits.multiply(power);
   }
 
-  /** The result of {@code %.17Lg}. */
+  /** Formats this number like C's {@code %.17Lg}. */
   public String toGeneral() {
     if (!finite) {
       return negative ? "-inf" : "inf";

@@ -4,7 +4,9 @@ import java.util.regex.Pattern;
 
 /** Keeps a peer's text from forging lines and fields in reports and logs. */
 public final class Printable {
-  /** A regular expression for what ends a line for some reader, or controls a terminal. */
+  /**
+   * A regular expression that matches line terminators and terminal control characters, except tab.
+   */
   public static final String CONTROL = "[\\p{Cc}\\p{Zl}\\p{Zp}&&[^\\t]]";
 
   private static final Pattern CONTROLS = Pattern.compile(CONTROL);
@@ -19,12 +21,12 @@ public final class Printable {
     return CONTROLS.matcher(text).replaceAll("?");
   }
 
-  /** An error without what it quotes, which may be a key, a value or a password. */
+  /** Redacts the quoted part of an error message, which may be a key, a value or a password. */
   public static String withoutQuotes(String error) {
     return QUOTED.matcher(error).replaceAll("'...'");
   }
 
-  /** A message for a client, with the names of files but not of their directories. */
+  /** Strips the directories from file paths in a message that is sent to a client. */
   public static String withoutDirectories(String message) {
     return DIRECTORY.matcher(message).replaceAll("");
   }
@@ -35,12 +37,14 @@ public final class Printable {
     return zero < 0 ? text : text.substring(0, zero);
   }
 
-  /** At most so many characters of a text, followed by three dots if it has more. */
+  /** Truncates a text to {@code lengthMax} characters, appending "..." if it was longer. */
   public static String abbreviate(String text, int lengthMax) {
     return text.length() <= lengthMax ? text : text.substring(0, lengthMax) + "...";
   }
 
-  /** A host name or IP address, with a question mark for each character that none has. */
+  /**
+   * Sanitizes a host name or IP address by replacing each invalid character with a question mark.
+   */
   public static String host(String text) {
     return NOT_OF_HOST.matcher(text).replaceAll("?");
   }

@@ -7,7 +7,7 @@ import java.util.Collection;
 public final class Spelling {
   private static final int EDITS_MAX = 3;
 
-  /** One edit is forgiven for each so many letters. */
+  /** A suggestion may differ from the typed word by one edit per this many letters. */
   private static final int LETTERS_PER_EDIT = 4;
 
   private Spelling() {}
@@ -15,7 +15,7 @@ public final class Spelling {
   /** A question to append to an error, such as {@code . Did you mean 'port'?}; or nothing. */
   public static String suggestion(String word, Collection<String> names) {
     if (word.length() <= 2) {
-      return ""; // one edit turns it into anything
+      return ""; // such a short word is one edit away from too many names
     }
     String typed = Bytes.lower(word);
     int fewest = Math.clamp(typed.length() / LETTERS_PER_EDIT, 1, EDITS_MAX) + 1;

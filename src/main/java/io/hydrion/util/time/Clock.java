@@ -19,8 +19,8 @@ public interface Clock {
   }
 
   /**
-   * Waits until so many nanoseconds have passed or the thread is unparked; may end early, as {@link
-   * LockSupport#parkNanos(long)} does.
+   * Waits until the given nanoseconds have passed or the thread is unparked; may end early, as
+   * {@link LockSupport#parkNanos(long)} does.
    */
   default void park(long nanos) {
     LockSupport.parkNanos(nanos);

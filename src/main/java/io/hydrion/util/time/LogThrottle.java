@@ -2,7 +2,9 @@ package io.hydrion.util.time;
 
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Admits a line once a minute, so that peers cannot fill the log with it. Thread-safe. */
+/**
+ * Limits a log message to once a minute, so that peers cannot flood the server log. Thread-safe.
+ */
 public final class LogThrottle {
   private static final long PERIOD_MILLIS = 60_000;
 

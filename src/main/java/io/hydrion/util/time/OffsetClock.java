@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** The system's clock, with a wall time that can be ahead of it. Thread-safe. */
+/** The system clock plus an adjustable offset that moves the wall time ahead. Thread-safe. */
 public final class OffsetClock implements Clock {
   private final AtomicLong offsetMicros = new AtomicLong();
 

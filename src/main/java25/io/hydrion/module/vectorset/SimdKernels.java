@@ -12,12 +12,15 @@ import jdk.incubator.vector.VectorOperators;
 import jdk.incubator.vector.VectorShuffle;
 import jdk.incubator.vector.VectorSpecies;
 
-/** The kernels with the Vector API, on registers of 256 bits, or else of 128. */
+/**
+ * Distance kernels implemented with the Vector API, using 256-bit registers if available and
+ * 128-bit ones otherwise.
+ */
 final class SimdKernels extends DistanceKernels {
   /*
-   * No method of ours takes or returns a register: where the compiler does not inline one, each
-   * register becomes an object. Floats are added in the order of the plain kernels, so not by
-   * reduceLanes; narrow registers take the eight lanes in two parts.
+   * No method here takes or returns a Vector, which would be boxed if the JIT compiler did not
+   * inline the method. Floats are summed in the same order as in the scalar kernels, so reduceLanes
+   * is not used for them. 128-bit registers process the eight lanes in two parts.
    */
   private static final int LANES_BYTES = 32;
   private static final VectorSpecies<Byte> BYTES =
@@ -30,7 +33,10 @@ final class SimdKernels extends DistanceKernels {
   private static final VectorShuffle<Float> SWAP_1 = VectorShuffle.fromOp(FLOATS, i -> i ^ 1);
   private static final VectorShuffle<Float> SWAP_2 = VectorShuffle.fromOp(FLOATS, i -> i ^ 2);
 
-  /** Makes the sum of two products of bytes, which is at least -32,512, an unsigned short. */
+  /**
+   * Added to the sum of two signed byte products, which is at least -32,512, so that it fits an
+   * unsigned short.
+   */
   private static final short BIAS = 32_512;
 
   @Override
@@ -63,10 +69,13 @@ final class SimdKernels extends DistanceKernels {
     return STEP == LANES_BYTES ? sums.lane(0) + sums.lane(4) : sums.lane(0);
   }
 
-  /** A lane has two finite FLOAT16 or BFLOAT16. At its top, each of them can become a float. */
+  /**
+   * The kernel for finite FLOAT16 or BFLOAT16 components. Each 32-bit lane holds two, and each is
+   * converted to a float by moving it to the lane's upper bits.
+   */
   private static float sumOfHalves(
       boolean ofGaps, boolean isIeee, byte[] a, byte[] b, int from, int to) {
-    int shift = isIeee ? 3 : 0; // a float's exponent has this many more bits
+    int shift = isIeee ? 3 : 0; // a float has 3 more exponent bits than a FLOAT16
     int mask = isIeee ? 0x8fffe000 : 0xffff0000;
     float bias = isIeee ? 0x1p112f : 1;
     FloatVector sums = FloatVector.zero(FLOATS);
@@ -90,13 +99,17 @@ final class SimdKernels extends DistanceKernels {
     return STEP == LANES_BYTES ? sums.lane(0) + sums.lane(4) : sums.lane(0);
   }
 
-  /** The upper byte of a short keeps its sign in a shift. Loads one byte later get the others. */
+  /**
+   * Computes the dot product of signed bytes. An arithmetic shift sign-extends the upper byte of
+   * each short, and a second load, offset by one byte, covers the remaining bytes.
+   */
   @Override
   int dotOfBytes(byte[] a, byte[] b, int from, int to) {
     IntVector both = IntVector.zero(INTS);
     IntVector upper = both;
     int at = from;
-    for (; at <= to - STEP; at += STEP) { // it covers the bytes from at + 1 to at + STEP
+    // Each iteration covers the bytes from at + 1 to at + STEP.
+    for (; at <= to - STEP; at += STEP) {
       ShortVector x0 = ByteVector.fromArray(BYTES, a, at).reinterpretAsShorts();
       ShortVector y0 = ByteVector.fromArray(BYTES, b, at).reinterpretAsShorts();
       ShortVector x1 = ByteVector.fromArray(BYTES, a, at + 1).reinterpretAsShorts();
@@ -108,7 +121,8 @@ final class SimdKernels extends DistanceKernels {
       upper = upper.add(pairs.lanewise(LSHR, 16));
     }
     int sum = both.sub(upper.lanewise(LSHL, 16)).add(upper).reduceLanes(VectorOperators.ADD);
-    sum += a[from] * b[from] - a[at] * b[at]; // a vector goes on after its components
+    // In bounds: the array continues past the vector's components.
+    sum += a[from] * b[from] - a[at] * b[at];
     return sum - (at - from) / 2 * BIAS + super.dotOfBytes(a, b, at, to);
   }
 }

@@ -14,12 +14,15 @@ public final class AppendErrors {
   private static final String REASON = "event-error";
   private static final String CURRENT_VERSION = "current-version";
 
-  /** The reason for an invalid request. */
+  /** The reason code sent for an invalid request. */
   public static final String INVALID = "INVALID";
 
   private AppendErrors() {}
 
-  /** Adds a reason to the headers. */
+  /**
+   * Adds the reason for a failed append, and the event stream's current version, to response
+   * headers.
+   */
   public static void put(MultiMap headers, Reason reason, long currentVersion) {
     headers.set(REASON, reason.name()).set(CURRENT_VERSION, Long.toString(currentVersion));
   }
@@ -39,7 +42,7 @@ public final class AppendErrors {
     return isWrong ? new IllegalArgumentException(message) : new IOException(message);
   }
 
-  /** The same for a reason that has come in a result. */
+  /** Converts the failure reason in an append result to an exception for the application. */
   static Exception read(String reason, String currentVersion, String message) {
     if (reason.equals(INVALID)) {
       return new IllegalArgumentException(message);
@@ -47,7 +50,8 @@ public final class AppendErrors {
     try {
       return new AppendException(Reason.valueOf(reason), message, Long.parseLong(currentVersion));
     } catch (IllegalArgumentException e) {
-      return new IOException(message + " (" + reason + ")", e); // from a newer server
+      // An unknown reason code from a newer server.
+      return new IOException(message + " (" + reason + ")", e);
     }
   }
 }

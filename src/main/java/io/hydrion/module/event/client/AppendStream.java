@@ -26,7 +26,9 @@ import org.jspecify.annotations.Nullable;
  * event loop.
  */
 final class AppendStream {
-  /** A message ends with the event that brings it to this size. */
+  /**
+   * The target size of a gRPC message. A batch is closed by the event that brings it to this size.
+   */
   private static final int BATCH_BYTES = 128 * 1024;
 
   private final Vertx vertx;
@@ -66,7 +68,7 @@ final class AppendStream {
   }
 
   /**
-   * @param opener begins the call
+   * @param opener opens the streaming gRPC call
    */
   AppendStream(Vertx vertx, Supplier<Future<GrpcClientRequest<Buffer, Buffer>>> opener) {
     this.vertx = vertx;
@@ -81,7 +83,7 @@ final class AppendStream {
     }
     Proto.AppendRequest append = EventMessages.of(stream, all, expectedVersion);
     int size = append.getSerializedSize();
-    if (size > EventMessages.MESSAGE_MAX - 2 * BATCH_BYTES) { // would end the call for all others
+    if (size > EventMessages.MESSAGE_MAX - 2 * BATCH_BYTES) { // it would fail the shared gRPC call
       throw new IllegalArgumentException("an event of more than " + Event.DATA_MAX + " bytes");
     }
     if (count + all.size() > EventMessages.EVENTS_MAX) {
@@ -124,7 +126,7 @@ final class AppendStream {
     open.send();
   }
 
-  /** A call, from the attempt to begin it to its end. */
+  /** One streaming gRPC call, from opening to completion. */
   private final class Call {
     private final Deque<Batch> sent = new ArrayDeque<>();
     private @Nullable GrpcClientRequest<Buffer, Buffer> request;

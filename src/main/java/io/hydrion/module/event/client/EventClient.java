@@ -44,7 +44,10 @@ import org.jspecify.annotations.Nullable;
  */
 public abstract sealed class EventClient implements AutoCloseable
     permits HttpEventClient, GrpcEventClient {
-  /** Requests beyond this limit would wait too long to be useful. */
+  /**
+   * The maximum number of pending requests. Further ones are refused, since they would wait too
+   * long.
+   */
   static final int PENDING_MAX = 10_000;
 
   /** How long a server may stay silent while it owes a response. */
@@ -99,7 +102,7 @@ public abstract sealed class EventClient implements AutoCloseable
   }
 
   /**
-   * As above, for a server that wants a certificate or has a private authority.
+   * Creates a client for a server that requires a client certificate or uses a private CA.
    *
    * @param keys the certificate to present; null: none
    * @param trust the authorities to accept; null: those of the JDK
@@ -143,7 +146,7 @@ public abstract sealed class EventClient implements AutoCloseable
     return server.getPort() > 0 ? server.getPort() : isEncrypted() ? 443 : 9080;
   }
 
-  // ---- the store
+  // ---- event store operations
 
   /**
    * Appends an event to a stream.
@@ -240,13 +243,13 @@ public abstract sealed class EventClient implements AutoCloseable
     return call(() -> sendSnapshot(name, version, data));
   }
 
-  /** Loads a stream's latest snapshot; null if there is none or it was deleted. */
+  /** Loads an event stream's latest snapshot; null if there is none or it was deleted. */
   public final CompletableFuture<@Nullable StoredSnapshot> loadSnapshot(String stream) {
     String name = named(stream);
     return call(() -> fetchSnapshot(name));
   }
 
-  /** Deletes a stream's snapshot, if there is one. */
+  /** Deletes an event stream's snapshot, if there is one. */
   public final CompletableFuture<?> deleteSnapshot(String stream) {
     String name = named(stream);
     return call(() -> removeSnapshot(name));
@@ -312,8 +315,9 @@ public abstract sealed class EventClient implements AutoCloseable
   abstract Future<Void> sendSnapshot(String stream, long version, byte[] data);
 
   /**
-   * Completes with null if there is none. With a type annotation beside a type of Vert.x, javac
-   * could not read this class in an application that lacks the part for HTTP.
+   * Fetches an event stream's snapshot, and completes with null if there is none. The result is not
+   * annotated as nullable, because javac could then not read this class in an application without
+   * Vert.x.
    */
   abstract Future<StoredSnapshot> fetchSnapshot(String stream);
 

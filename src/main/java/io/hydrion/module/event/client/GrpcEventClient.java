@@ -32,10 +32,13 @@ import org.jspecify.annotations.Nullable;
 
 /** The gRPC client for the event store. */
 final class GrpcEventClient extends EventClient {
-  /** How much the server may send before it is read. */
+  /**
+   * The HTTP/2 flow-control window: how many bytes the server may send before the client reads
+   * them.
+   */
   private static final int WINDOW = 1 << 20;
 
-  /** Each has one connection; requests use them round-robin. */
+  /** The gRPC clients, each with one connection. Requests use them round-robin. */
   private final GrpcClient[] connections;
 
   private final AtomicInteger turn = new AtomicInteger();
@@ -113,7 +116,7 @@ final class GrpcEventClient extends EventClient {
                     : Future.failedFuture(reply.refusal));
   }
 
-  /** As above, but returns no messages if the item does not exist. */
+  /** Calls a gRPC method, and returns an empty list instead of failing on NOT_FOUND. */
   private <T extends Message> Future<List<T>> find(String name, Message message, T responseType) {
     return exchange(name, message, responseType)
         .compose(
@@ -136,7 +139,8 @@ final class GrpcEventClient extends EventClient {
             response -> {
               List<T> messages = new ArrayList<>();
               response.handler(messages::add);
-              // The end is a failure for each status but OK.
+              // Vert.x fails end() for every gRPC status except OK. Treat it as a transport error
+              // only if there is no status.
               return response
                   .end()
                   .transform(
@@ -156,14 +160,14 @@ final class GrpcEventClient extends EventClient {
     }
     boolean isWrong = status == GrpcStatus.INVALID_ARGUMENT;
     String late = response.trailers() == null ? null : response.trailers().get("grpc-message");
-    String text = // Vert.x looks only at the headers
+    String text = // Vert.x ignores a status message in the trailers
         late == null
             ? response.statusMessage()
             : URLDecoder.decode(late.replace("+", "%2B"), StandardCharsets.UTF_8);
     return AppendErrors.read(response.headers(), isWrong, isWrong ? text : status + " " + text);
   }
 
-  // ---- the store
+  // ---- event store operations
 
   @Override
   Future<AppendResult> send(String stream, List<NewEvent> events, long expectedVersion) {

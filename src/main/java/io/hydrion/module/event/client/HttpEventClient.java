@@ -34,7 +34,10 @@ import org.jspecify.annotations.Nullable;
 
 /** The event store client for JSON over HTTP/1.1. */
 final class HttpEventClient extends EventClient {
-  /** Fits an event with the largest data, in Base64, and its names. */
+  /**
+   * The maximum length of a JSON line: enough for the largest event data in Base64, plus its text
+   * fields.
+   */
   private static final int LINE_MAX = Event.DATA_MAX / 3 * 4 + (2 << 20);
 
   private static final ObjectMapper JSON =
@@ -99,7 +102,7 @@ final class HttpEventClient extends EventClient {
     try {
       text = JSON.readTree(body.getBytes()).path("error").asText();
     } catch (IOException e) {
-      text = ""; // from a proxy
+      text = ""; // not JSON, e.g. a proxy's error page
     }
     boolean isWrong = response.statusCode() == 400;
     return AppendErrors.read(
@@ -194,7 +197,10 @@ final class HttpEventClient extends EventClient {
     return events;
   }
 
-  /** The event in a line of a response with server-sent events; null also for an error. */
+  /**
+   * Parses an event from one line of a server-sent events response. Returns null for errors and for
+   * lines without data.
+   */
   private static @Nullable Event sent(Buffer line, Consumer<Exception> onFinalError) {
     int start = DATA.length();
     if (line.length() <= start || !line.getString(0, start).equals(DATA)) {
@@ -207,7 +213,7 @@ final class HttpEventClient extends EventClient {
     return json.has("error") ? null : event(json);
   }
 
-  // ---- the store
+  // ---- event store operations
 
   @Override
   Future<AppendResult> send(String stream, List<NewEvent> events, long expectedVersion) {

@@ -139,7 +139,10 @@ final class RemoteSubscription implements Flow.Subscription {
     ask();
   }
 
-  /** A subscription to a stream that resumes at a deletion gets it again. */
+  /**
+   * Whether this deletion notice has already been delivered. The server resends it when a
+   * subscription resumes at that version.
+   */
   private boolean isRepeated(Event event) {
     return wasDeletion
         && next.stream() != null
@@ -147,7 +150,7 @@ final class RemoteSubscription implements Flow.Subscription {
         && event.version() == next.from();
   }
 
-  // ---- the end
+  // ---- termination
 
   /** Ends the subscription; returns whether it was still active. */
   private boolean stop() {

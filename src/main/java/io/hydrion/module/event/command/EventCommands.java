@@ -43,7 +43,10 @@ import org.jspecify.annotations.Nullable;
 public final class EventCommands {
   private static final String SINCE = "0.1.0";
 
-  /** They wait for the disk, so a transaction or a script can't have them. */
+  /**
+   * Flags that forbid event commands in transactions and scripts, because the commands wait for the
+   * disk.
+   */
   private static final int ALONE = NOSCRIPT | NO_MULTI;
 
   private static final String FIELDS = "[ID id] [TYPE type] [METADATA metadata]";
@@ -58,7 +61,7 @@ public final class EventCommands {
     this.events = events;
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the EVENT.* commands. */
   public List<CommandDefinition> table() {
     return List.of(
         row("EVENT.APPEND", -3, WRITE | ALONE)
@@ -176,7 +179,7 @@ public final class EventCommands {
 
   // ---- waiting for the store
 
-  /** Finishes the command with what came of it. */
+  /** Finishes a command with the result of its event store operation. */
   @FunctionalInterface
   private interface Finish<T> {
     void run(Request request, RespWriter out, T result);
@@ -187,12 +190,15 @@ public final class EventCommands {
     Held<T> run(StoreReads reads) throws IOException;
   }
 
-  /** Lets the client wait until the store has done something. */
+  /** Suspends the client while an event store operation runs in the background. */
   private <T> void await(Request request, Operation<T> operation, Finish<T> finish) {
     await(request, operation, finish, result -> {});
   }
 
-  /** As above; {@code release} gets the result when the reply has been made of it, or has not. */
+  /**
+   * Suspends the client during an event store operation. {@code release} receives the result
+   * afterwards, whether or not a reply was written.
+   */
   private <T> void await(
       Request request, Operation<T> operation, Finish<T> finish, Consumer<T> release) {
     request.memory().reserveToWait();
@@ -224,7 +230,7 @@ public final class EventCommands {
             });
   }
 
-  /** The same for a command that replies events or a snapshot. */
+  /** Reads events or a snapshot in the background, and replies with the result. */
   private <T> void replyRead(Request request, Read<T> read, BiConsumer<RespWriter, T> reply) {
     Session session = request.session();
     Reader reader = new Reader(session.flow(), () -> !session.isClosing());
@@ -235,7 +241,7 @@ public final class EventCommands {
         Held::close);
   }
 
-  /** The same for a command that only replies. */
+  /** Runs an event store operation in the background, and replies with its result. */
   private <T> void reply(Request request, Operation<T> operation, BiConsumer<RespWriter, T> reply) {
     await(request, operation, (again, out, result) -> reply.accept(out, result));
   }
@@ -261,7 +267,7 @@ public final class EventCommands {
         request, store -> store.append(stream, all, options.expected).join(), EventCommands::place);
   }
 
-  /** Replies where something was appended. */
+  /** Replies with the global position and the stream version of an appended record. */
   private static void place(RespWriter out, AppendResult where) {
     out.array(2);
     out.integer(where.position());

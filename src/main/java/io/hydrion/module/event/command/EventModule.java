@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The event store, with its commands, REST routes and gRPC service. */
 public final class EventModule implements ServerModule {
-  /** How often a store that has shown a fault is opened again. */
+  /** The interval between attempts to open an event store that has reported a fault. */
   private static final long RETRY_MILLIS = 5000;
 
   /** How often subscribers look for events on other nodes. */

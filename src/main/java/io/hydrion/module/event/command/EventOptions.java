@@ -12,7 +12,7 @@ import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** The options of EVENT.* commands, as they are unless they are given. */
+/** The parsed options of an EVENT.* command. Options that are not given keep their defaults. */
 public final class EventOptions {
   static final List<String> CONDITION = List.of("nx", "xx", "version");
   static final List<String> APPEND =
@@ -26,7 +26,7 @@ public final class EventOptions {
 
   private static final int COUNT = 1000;
 
-  /** The events before the one that is being read. */
+  /** The events of an EVENT.APPEND that have been parsed so far. */
   private final List<NewEvent> events = new ArrayList<>();
 
   private int dataAt;
@@ -74,12 +74,15 @@ public final class EventOptions {
     return options;
   }
 
-  /** Whether a subscription is only for what will be appended. */
+  /** Whether a subscription asks only for new events (FROM $). */
   boolean isNewOnly(Request request) {
     return fromAt > 0 && request.is(fromAt, "$");
   }
 
-  /** What a read or a subscription selects of a stream, or of all (null). */
+  /**
+   * Builds the selection for a read or subscription of one event stream, or of all if {@code
+   * stream} is null.
+   */
   Selection selection(Request request, @Nullable String stream, boolean isLive) {
     long from = isBackward ? Selection.END : 0;
     String clusterFrom = null;
@@ -99,7 +102,7 @@ public final class EventOptions {
     }
   }
 
-  /** Ends the event of an append that is being read, and returns all so far. */
+  /** Completes the event that is being parsed, and returns all events of the append so far. */
   List<NewEvent> endEvent(Request request) {
     events.add(
         new NewEvent(id, types.isEmpty() ? "" : types.getLast(), request.copy(dataAt), metadata));
@@ -109,7 +112,10 @@ public final class EventOptions {
     return events;
   }
 
-  /** Takes an option whose operand is at a position; returns what is wrong with it. */
+  /**
+   * Applies an option whose value is at argument {@code i}. Returns an error message, or null if it
+   * is valid.
+   */
   private @Nullable String set(Request request, String name, int i) {
     switch (name) {
       case "nx", "xx", "version" -> {
@@ -162,6 +168,9 @@ public final class EventOptions {
     return null;
   }
 
-  /** Texts are the same for all who use the store, by whichever protocol. */
+  /**
+   * The error for text that is not UTF-8. RESP clients must use UTF-8 too, since HTTP and gRPC
+   * clients see the same events.
+   */
   static final String NOT_UTF_8 = "ERR names of streams, IDs, types and metadata must be UTF-8";
 }

@@ -31,7 +31,7 @@ final class AppendCall {
   /** About how much memory the result of an event takes. */
   private static final int RESULT_BYTES = 128;
 
-  /** The results of a batch's events, and how many of them are missing. */
+  /** The results of a batch of appends, and how many are still outstanding. */
   private record Batch(List<Proto.AppendResult> results, AtomicInteger missing) {}
 
   private final GrpcCall call;
@@ -69,7 +69,8 @@ final class AppendCall {
     submitted =
         opened.whenCompleteAsync(
             (store, failure) -> {
-              call.exchange.holdInput(-messageBytes); // the store counts what waits there
+              // The event store accounts for it from here on.
+              call.exchange.holdInput(-messageBytes);
               if (failure == null) {
                 submit(store, appends, batch);
               } else {

@@ -26,13 +26,16 @@ import org.jspecify.annotations.Nullable;
  * client's memory, and shows Vert.x only whole ones. Belongs to an event loop.
  */
 final class CountedRequest extends HttpServerRequestWrapper implements BodySink {
-  /** Bounds a request for reflection, and is more than its one response takes. */
+  /**
+   * The maximum size of a gRPC reflection request. It also covers the memory of the single
+   * response.
+   */
   private static final int REFLECTION_BYTES_MAX = 32 * 1024;
 
-  /** A message's flag and length. */
+  /** The size of a gRPC message prefix: the compression flag and the length. */
   static final int PREFIX_BYTES = 5;
 
-  /** What a message takes besides its bytes while it waits. */
+  /** The memory overhead of a queued message, excluding its content. */
   private static final int MESSAGE_BYTES = 256;
 
   final Exchange exchange;
@@ -47,7 +50,10 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
   /** The incomplete message, with its prefix. */
   private OutputBuffer message = new OutputBuffer(0);
 
-  /** Its whole length, as far as that is known. */
+  /**
+   * The total length of the message being received, or just the prefix length until the prefix has
+   * arrived.
+   */
   private int declared = PREFIX_BYTES;
 
   private long arrivedBytes;
@@ -67,7 +73,10 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
     return this;
   }
 
-  /** Reflection ends its call with the first response, and so never if nothing is asked. */
+  /**
+   * Also cancels a reflection call whose request ends without a message. The reflection service
+   * ends a call only when it responds.
+   */
   @Override
   public HttpServerRequest endHandler(@Nullable Handler<Void> handler) {
     delegate.endHandler(
@@ -82,12 +91,13 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
     return this;
   }
 
-  // Vert.x controls the flow of messages also after the end, where its own request would throw.
+  // Vert.x's gRPC layer also pauses and resumes after the request has ended, when the underlying
+  // request would throw.
 
   @Override
   public HttpServerRequest pause() {
     isPaused = true;
-    exchange.endAdmission(); // the client has not stalled; it asks again with its next bytes
+    exchange.endAdmission(); // not a stall: its next bytes request memory again
     return isEnded() ? this : super.pause();
   }
 
@@ -113,7 +123,8 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
     }
     arrivedBytes += count;
     try {
-      // Reflection would log an error for each message after the first, which ends its call.
+      // Pass only the first message to the reflection service. It ends the call after one, and
+      // would log an error for each further message.
       while (chunk.isReadable() && !isOver() && (!isReflection || passed.isEmpty())) {
         append(chunk.readSlice(Math.min(chunk.readableBytes(), declared - message.length())));
         if (message.length() == PREFIX_BYTES) {
@@ -125,12 +136,12 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
       }
     } catch (HttpException | OutOfMemoryError noSpace) {
       refuse(Http2Error.ENHANCE_YOUR_CALM);
-    } catch (RuntimeException e) { // a message with a gap must not be stored
+    } catch (RuntimeException e) { // never store a message with missing bytes
       refuse(Http2Error.INTERNAL_ERROR);
       throw e;
     }
     if (isPaused) {
-      exchange.endAdmission(); // the rest of the chunk may have asked for another
+      exchange.endAdmission(); // the rest of the chunk may have requested memory again
     }
   }
 
@@ -138,7 +149,8 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
     int count = part.readableBytes();
     int needed = message.length() + count;
     int before = message.array().length;
-    // A prefix alone gets no turn.
+    // Request memory for the declared length only after some data has arrived, so that a length
+    // prefix alone cannot reserve any.
     int expected = needed < WorkMemory.LARGE_BYTES / 4 ? needed : declared;
     boolean isAdmitted = exchange.isAdmitted(passedBytes + expected);
     if (needed > before) {
@@ -152,13 +164,16 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
         exchange.holdWithRequest(message.array().length - before);
       }
     }
-    if (!isOver()) { // each of these steps may have closed the client
+    if (!isOver()) { // the memory accounting may have closed the client
       message.add(part);
       exchange.progress(count);
     }
   }
 
-  /** Of a message that is too long, Vert.x gets only the prefix, and ends the call. */
+  /**
+   * Reads a gRPC message's length prefix. If the message is too long, only the prefix is passed to
+   * Vert.x, which then ends the call.
+   */
   private void readPrefix() {
     long length = Integer.toUnsignedLong(ByteBuffer.wrap(message.array()).getInt(1));
     if (isReflection && PREFIX_BYTES + length >= REFLECTION_BYTES_MAX) {
@@ -178,7 +193,10 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
     decode(requireNonNull(decoder), whole.toBuffer());
   }
 
-  /** Vert.x throws at malformed framing, and leaves the call open. */
+  /**
+   * Runs Vert.x's decoder and resets the call on malformed framing, where Vert.x would throw but
+   * leave the call open.
+   */
   private <T> void decode(Handler<T> decoder, T input) {
     try {
       decoder.handle(input);
@@ -197,7 +215,7 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
   }
 
   /**
-   * Stops counting the oldest message that Vert.x has got.
+   * Removes the oldest message passed to Vert.x from the client's memory accounting.
    *
    * @return its buffer, for the caller to release once nothing reads the message any more
    */

@@ -6,20 +6,24 @@ import java.util.SequencedSet;
 import java.util.function.LongSupplier;
 
 /**
- * Queues calls with compressed messages, and pauses between them for the other clients: one read
- * from a socket can hold seconds of such work. Belongs to an event loop.
+ * Queues gRPC calls that have compressed messages, and decompresses them in time slices so that
+ * other clients are served. One socket read can contain seconds of decompression work. Belongs to
+ * an event loop.
  */
 final class DecompressionQueue {
   /** The loop serves its sockets once it has decompressed this much, or one larger message. */
   private static final int QUANTUM_BYTES = 256 * 1024;
 
-  /** Nothing is decompressed while more waits to be written: the store would soon refuse it. */
+  /**
+   * Decompression pauses while more than this many bytes wait to be written, since the event store
+   * would soon refuse further appends.
+   */
   private static final long BACKLOG_BYTES_MAX = 16 << 20;
 
   private final Vertx vertx;
   private final LongSupplier backlogBytes;
 
-  /** At most one entry for each open call. */
+  /** The calls that are waiting for decompression, each at most once. */
   private final SequencedSet<GrpcCall> calls = new LinkedHashSet<>();
 
   private long spentBytes;
@@ -30,7 +34,10 @@ final class DecompressionQueue {
     this.vertx = vertx;
   }
 
-  /** Gives a call one turn: now, if the quantum is not used up. */
+  /**
+   * Queues a call to have its next message decompressed. That happens immediately if the current
+   * time slice is not used up.
+   */
   void add(GrpcCall call) {
     calls.add(call);
     run();

@@ -60,13 +60,14 @@ record EventFailure(
       return new EventFailure(404, GrpcStatus.NOT_FOUND, text, null);
     }
     if (why instanceof IOException failure && DiskHealth.isDamage(failure)) {
-      return new EventFailure(503, GrpcStatus.DATA_LOSS, text, null); // its node has logged it
+      // Already logged by the node that found the damage.
+      return new EventFailure(503, GrpcStatus.DATA_LOSS, text, null);
     }
     LOG.error("The event store has failed", why);
     return new EventFailure(503, GrpcStatus.UNAVAILABLE, text, null);
   }
 
-  /** The version to expect next time; -1 if not applicable. */
+  /** Returns the event stream's current version after a conflict, or -1 for other failures. */
   private long currentVersion() {
     return httpStatus == 409 && refusal != null ? refusal.currentVersion() : -1;
   }
@@ -92,7 +93,10 @@ record EventFailure(
         .end(body.add('}').toBuffer());
   }
 
-  /** Ends server-sent events with one that says why, and whether to give up. */
+  /**
+   * Ends a server-sent events response with an error event, which gives the reason and says whether
+   * the client should stop retrying.
+   */
   void sendAsEvent(HttpServerResponse response) {
     if (!response.ended() && !response.closed()) {
       boolean isFinal = httpStatus < 429 || grpcStatus == GrpcStatus.DATA_LOSS;

@@ -75,7 +75,8 @@ public final class EventGrpc implements Routes {
     }
     boolean isOurs = context.request().path().startsWith("/eventstore.EventStore/");
     String encoding = context.request().getHeader("grpc-encoding");
-    // The services of Vert.x would decompress without a limit.
+    // Accept gzip only for our own service. Vert.x's built-in services would decompress without a
+    // size limit.
     if (encoding != null && !encoding.equals("identity") && !(isOurs && encoding.equals("gzip"))) {
       context.response().putHeader("grpc-accept-encoding", isOurs ? "gzip" : "identity");
       throw new HttpException(404, "ERR this service does not support that compression");
@@ -195,7 +196,7 @@ public final class EventGrpc implements Routes {
                 }));
   }
 
-  /** The name of a stream, if the client may access it. */
+  /** The name of an event stream, if the client may access it. */
   private static String allowed(GrpcCall call, EventPermission right, String stream) {
     right.check(call.exchange, stream);
     return stream;

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Permission for one kind of event store operation. An HTTP or gRPC request is allowed if the
- * corresponding command has its usual name, and the user's ACL rules and the server's state would
+ * corresponding command has not been renamed, and the user's ACL rules and the server's state would
  * allow it.
  */
 enum EventPermission {
@@ -44,7 +44,10 @@ enum EventPermission {
     this.subcommand = subcommand;
   }
 
-  /** The right to read a stream, or all of them (null). */
+  /**
+   * Returns the permission needed to read or subscribe to an event stream, or to all if {@code
+   * stream} is null.
+   */
   static EventPermission toRead(@Nullable String stream, boolean isLive) {
     if (stream == null) {
       return isLive ? SUBSCRIBE_ALL : READ_ALL;
@@ -53,12 +56,13 @@ enum EventPermission {
   }
 
   /**
-   * Checks a request for a stream, or for all of them (null).
+   * Checks that a request may access an event stream, or all if {@code stream} is null.
    *
    * @throws HttpException when it is refused
    */
   void check(Exchange exchange, @Nullable String stream) {
-    if (stream != null && stream.length() > EventRecord.TEXT_MAX) { // before it is copied
+    // Check the length before copying the name.
+    if (stream != null && stream.length() > EventRecord.TEXT_MAX) {
       throw new IllegalArgumentException("longer than " + EventRecord.TEXT_MAX + " bytes");
     }
     checkUser(exchange, stream);

@@ -38,8 +38,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The event store: appending, deleting, reading as lines of JSON, and subscribing by server-sent
- * events, whose ids indicate where to resume after an interruption.
+ * The REST routes of the event store: appending, deleting, reading as lines of JSON, and
+ * subscribing by server-sent events, whose ids indicate where to resume after an interruption.
  */
 public final class EventRoutes implements Routes {
   private static final List<String> EVENT_FIELDS =
@@ -66,7 +66,8 @@ public final class EventRoutes implements Routes {
     router.put("/streams/:id/snapshot").handler(this::saveSnapshot);
     router.get("/streams/:id/snapshot").handler(this::loadSnapshot);
     router.delete("/streams/:id/snapshot").handler(this::deleteSnapshot);
-    // By GET, as browsers do it; Upstash's clients subscribe to channels by POST.
+    // Event subscriptions use GET, as browsers do. POST on /subscribe is left to Upstash clients,
+    // which use it for pub/sub channels.
     router.get("/subscribe/all").handler(context -> subscribe(context, null));
     router.get("/subscribe/streams/:id").handler(context -> subscribe(context, stream(context)));
   }
@@ -108,7 +109,10 @@ public final class EventRoutes implements Routes {
             });
   }
 
-  /** The events of an append: those in its field "events", or the one that it is. */
+  /**
+   * Parses the events of an append: the "events" array if there is one, or else the body itself as
+   * a single event.
+   */
   private static List<NewEvent> events(JsonNode json) {
     if (!json.hasNonNull("events")) {
       return List.of(event(json));
@@ -384,7 +388,7 @@ public final class EventRoutes implements Routes {
   private void subscribe(RoutingContext context, @Nullable String stream) {
     String last = context.request().getHeader("last-event-id");
     String first = context.request().getParam("from", "0");
-    boolean isOfCluster = flag(context, "cluster"); // its first message is a checkpoint
+    boolean isOfCluster = flag(context, "cluster"); // such a subscription starts with a checkpoint
     boolean isNewOnly = !isOfCluster && last == null && first.equals("$");
     long from =
         isOfCluster || isNewOnly ? 0 : last != null ? after(last) : number(context, "from", 0);
@@ -397,7 +401,7 @@ public final class EventRoutes implements Routes {
         events.call(store -> Map.entry(store, StoreReads.start(store, which, isNewOnly))),
         start -> {
           ServerSentEvents.begin(context, gateway, () -> !context.response().closed());
-          if (isNewOnly) { // so that a client that reconnects does not start anew
+          if (isNewOnly) { // send an ID now, so that a reconnect resumes from here
             context.response().write("id: " + (start.getValue().which().from() - 1) + "\n\n");
           }
           response.sendAll(start.getKey(), start.getValue(), true);
@@ -413,7 +417,7 @@ public final class EventRoutes implements Routes {
   }
 
   /**
-   * @param isLive whether to write server-sent events; else lines
+   * @param isLive true to write server-sent events, false to write JSON lines
    */
   private EventStream response(RoutingContext context, Selection which, boolean isLive) {
     HttpServerResponse response = context.response();
@@ -441,7 +445,7 @@ public final class EventRoutes implements Routes {
         } else {
           EventFailure.of(failure).send(response);
         }
-        if (!response.ended()) { // too late for a status: the client sees that it is cut off
+        if (!response.ended()) { // headers are already sent, so signal the error by a reset
           response.reset();
         }
       }

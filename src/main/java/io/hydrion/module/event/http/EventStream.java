@@ -33,8 +33,8 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
   private volatile boolean isOver;
 
   /**
-   * @param stream null for all streams
-   * @throws HttpException when the client may not read it
+   * @param stream the event stream to send, or null for all
+   * @throws HttpException if the client may not read it
    */
   EventStream(EventService events, Exchange exchange, @Nullable String stream, boolean isLive) {
     this.events = events;
@@ -59,7 +59,7 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
   /** Encodes a page, on the thread that has read it. */
   abstract OutputBuffer encode(List<Event> page);
 
-  /** Sends a page; succeeds when it has been sent. */
+  /** Sends an encoded page of events. The future succeeds when it has been written. */
   abstract Future<Void> write(Buffer page);
 
   /** Ends the response: there are no more events, or reading them has failed. */
@@ -70,12 +70,12 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
     return new StoreReads(store, events.readMemory(), reader);
   }
 
-  /** Sends all pages. */
+  /** Sends all selected events, page by page. */
   void sendAll(EventStore store, StoreReads.Start start, boolean isLive) {
     reads(store).pages(start, isLive).subscribe(this);
   }
 
-  /** Sends one page only. */
+  /** Sends a single page of up to {@code count} events. */
   void sendPage(Selection which, int count) {
     events
         .call(
@@ -83,7 +83,7 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
               try (Held<List<Event>> page = reads(store).read(which, count)) {
                 onNext(page.value());
               }
-              onComplete(); // from this thread, so that it follows the page
+              onComplete(); // on this thread, so that completion follows the page
               return store;
             })
         .whenComplete(
@@ -94,7 +94,7 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
             });
   }
 
-  /** The client has gone. */
+  /** Cancels the subscription when the client has disconnected. */
   private void cancel() {
     isOver = true;
     if (subscription != null) {

@@ -39,7 +39,10 @@ final class GrpcCall {
     void take(ByteString message) throws IOException;
   }
 
-  /** Vert.x keeps the last message for as long as its call is open, where nothing counts it. */
+  /**
+   * A handle for clearing Vert.x's reference to the last message, which would otherwise stay in
+   * memory, unaccounted, while the call is open.
+   */
   private static final VarHandle LAST_MESSAGE = lastMessage();
 
   final Exchange exchange;
@@ -49,12 +52,15 @@ final class GrpcCall {
   private final long messageMax;
   private final DecompressionQueue decompression;
 
-  /** Compressed messages, and those behind them. They still count as part of the request. */
+  /**
+   * Messages waiting for decompression, and those that arrived after them. They still count as the
+   * request's memory.
+   */
   private final Deque<GrpcMessage> waiting = new ArrayDeque<>();
 
   private Receiver receiver = message -> {};
 
-  /** What is to be done at the request's end, which came while messages were waiting. */
+  /** The end-of-request handler, deferred until the queued messages have been delivered. */
   private @Nullable Runnable afterWaiting;
 
   private @Nullable GrpcMessage only;
@@ -163,7 +169,10 @@ final class GrpcCall {
     return bytes;
   }
 
-  /** Returns the length that was admitted. Nothing is copied before it has been counted. */
+  /**
+   * Delivers a message to the receiver, and returns its decompressed length. Its memory is
+   * accounted for before anything is copied.
+   */
   private long deliver(GrpcMessage message) {
     OutputBuffer buffer = input.taken();
     long length = deliver(message.payload(), isCompressed(message));
@@ -184,7 +193,7 @@ final class GrpcCall {
       }
       length = stated;
       exchange.holdInput(length);
-      exchange.reserve(length).close(); // the store counts its own copy once it has one
+      exchange.reserve(length).close(); // only a check: the event store accounts for its own copy
       ByteString bytes =
           UnsafeByteOperations.unsafeWrap(((BufferInternal) payload).getByteBuf().nioBuffer());
       receiver.take(isCompressed ? GzipMessage.decompress(bytes, (int) length) : bytes);
@@ -234,7 +243,7 @@ final class GrpcCall {
             framed.asStream(), Math.min(length, CodedOutputStream.DEFAULT_BUFFER_SIZE));
     try {
       for (MessageLite message : messages) {
-        out.writeRawByte(0); // not compressed
+        out.writeRawByte(0); // compression flag: uncompressed
         out.writeFixed32NoTag(Integer.reverseBytes(message.getSerializedSize()));
         message.writeTo(out);
       }
@@ -245,7 +254,7 @@ final class GrpcCall {
     return framed;
   }
 
-  /** Sends what {@link #frame} has made; succeeds when it has been sent. */
+  /** Sends messages encoded by {@link #frame}. The future succeeds when they have been written. */
   Future<Void> writeFramed(Buffer messages) {
     if (isOver) {
       return Future.failedFuture("the call has ended");
@@ -263,7 +272,7 @@ final class GrpcCall {
     }
   }
 
-  /** Ends the call with what {@link #frame} has made. */
+  /** Sends messages encoded by {@link #frame}, and ends the call. */
   void end(OutputBuffer messages) {
     exchange.send(
         messages,
@@ -289,7 +298,7 @@ final class GrpcCall {
     if (!isOver) {
       isOver = true;
       failure.send(response, hasSentHeaders);
-      request.resume(); // drops the rest, which would use up the connection's window
+      request.resume(); // discard remaining input to free the flow-control window
     }
   }
 }

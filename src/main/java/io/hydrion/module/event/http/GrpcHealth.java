@@ -17,14 +17,14 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * gRPC's usual health service. The one of Vert.x keeps the names that clients have watched after
- * they have gone; here nothing is kept, so a watch gets only the status at its start.
+ * The standard gRPC health service. Vert.x's implementation leaks the service names that clients
+ * have watched. This one keeps no state, so a Watch call gets only the initial status.
  */
 final class GrpcHealth {
   static final ServiceDescriptor SERVICE =
       HealthCheckRequest.getDescriptor().getFile().findServiceByName("Health");
 
-  /** The empty name stands for the whole server. */
+  /** The service names that health checks know. The empty name stands for the whole server. */
   private static final List<String> SERVING =
       List.of(
           "",

@@ -42,7 +42,10 @@ final class GzipMessage extends GZIPInputStream {
     }
   }
 
-  /** The JDK calls this again for each further member, until the stack overflows. */
+  /**
+   * Rejects input with several gzip members. The JDK calls this method recursively for each member,
+   * which could overflow the stack.
+   */
   @Override
   public int read(byte[] into, int off, int len) throws IOException {
     if (isReading) {

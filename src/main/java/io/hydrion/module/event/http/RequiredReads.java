@@ -33,8 +33,8 @@ final class RequiredReads {
   }
 
   /**
-   * Reads and encodes a snapshot, and passes it to {@code send} on the client's event loop. It
-   * counts as the client's memory on its way there.
+   * Reads and encodes a snapshot, and passes it to {@code send} on the client's event loop. The
+   * encoded snapshot counts as the client's memory during the handoff.
    */
   static CompletableFuture<?> snapshot(
       EventService events,

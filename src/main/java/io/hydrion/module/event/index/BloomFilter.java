@@ -30,7 +30,10 @@ final class BloomFilter {
     }
   }
 
-  /** Does not branch on single bits, so that the cache misses of several filters overlap. */
+  /**
+   * Tests whether the filter may contain a hash. It is branch-free, so that the cache misses of
+   * several filters overlap.
+   */
   boolean mayContain(long hash) {
     int block = block(hash);
     long bits = bits(hash);
@@ -45,7 +48,10 @@ final class BloomFilter {
     return (int) (((hash >>> 32) * (words.length / BLOCK_WORDS)) >>> 32) * BLOCK_WORDS;
   }
 
-  /** Nine bits per probe. Unlike the block, no probe depends only on the upper half of the hash. */
+  /**
+   * Remixes a hash into the Bloom filter's bit positions, nine bits per probe. No probe depends
+   * only on the upper half of the hash, which selects the block.
+   */
   private static long bits(long hash) {
     return (hash * 0xbf58476d1ce4e5b9L) >>> 10;
   }

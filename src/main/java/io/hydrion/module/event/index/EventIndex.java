@@ -20,8 +20,7 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the events of a stream, and the event with an id. One thread adds events, any thread looks
- * streams up.
+ * Indexes events by event stream and by ID. One thread adds events; any thread may look up streams.
  */
 public final class EventIndex {
   /*
@@ -46,7 +45,7 @@ public final class EventIndex {
   /** How many parts may await flushing before appends stall. */
   private static final int WAITING_MAX = 3;
 
-  /** The estimated size of a stream's entry in a map. */
+  /** The estimated size of an event stream's entry in the in-memory index, in bytes. */
   static final int STREAM_BYTES = 128;
 
   private static final String SUFFIX = ".index";
@@ -59,23 +58,27 @@ public final class EventIndex {
   private final LongSupplier recentBytesMax;
   private final Digest seed;
 
-  /** Held while a file is made. */
+  /** Held while an index file is written or merged. */
   private final ReentrantLock fileLock = new ReentrantLock();
 
   private final ReentrantLock partsLock = new ReentrantLock();
 
-  /** In order; the last is the one in memory that is added to. Changed under partsLock. */
+  /**
+   * The index parts in position order. The last is the in-memory part that receives new events.
+   * Changed under partsLock.
+   */
   private volatile List<IndexPart> parts;
 
-  /** The last part; accessed only by the thread that adds events. */
+  /** The newest, in-memory part of the index. Accessed only by the thread that adds events. */
   private MemoryIndex recent;
 
   private volatile boolean hasTombstones;
 
   /**
-   * Opens the existing files.
+   * Opens the existing index files.
    *
-   * @param logEnd the position after the last event; a file that extends beyond it is deleted
+   * @param logEnd the position after the last event; an index file that extends beyond it is
+   *     reported as damage
    * @param recentMax how many events there may be in memory
    * @param recentBytesMax how much memory they may take
    */
@@ -99,7 +102,8 @@ public final class EventIndex {
     for (String name : names()) {
       Path path = directory.resolve(name);
       IndexFile file = open(path);
-      if (file != null && file.end() > logEnd) { // events are synced before their index
+      // Data loss, since events are synced before their index.
+      if (file != null && file.end() > logEnd) {
         throw new LogDamageException(
             name,
             -1,
@@ -124,7 +128,10 @@ public final class EventIndex {
     parts = List.copyOf(found);
   }
 
-  /** The files by their first positions, the longest first. */
+  /**
+   * Returns the index file names sorted by first position and, for equal starts, longest range
+   * first.
+   */
   private List<String> names() throws IOException {
     return disk.list(directory).stream()
         .filter(name -> name.endsWith(SUFFIX))
@@ -169,17 +176,20 @@ public final class EventIndex {
     return 0;
   }
 
-  /** The first version of a stream that is not deleted. */
+  /** The first version of an event stream that is not deleted. */
   public long deletedBefore(Digest stream) throws IOException {
     return hasTombstones ? OpenFiles.read(() -> nextVersion(stream.ofTombstone())) : 0;
   }
 
-  /** The position from which the records of a stream count: 0, or that after its last reset. */
+  /**
+   * Returns the position at which an event stream's current generation begins: just after its last
+   * reset, or 0.
+   */
   public long generation(Digest name) throws IOException {
     return deletedBefore(name.ofGenerations());
   }
 
-  /** The digest under which a stream is indexed now, given that of its name. */
+  /** Maps the digest of an event stream's name to the index key of its current generation. */
   public Digest current(Digest name) throws IOException {
     return name.ofGeneration(generation(name));
   }
@@ -252,7 +262,10 @@ public final class EventIndex {
 
   // ---- adding events
 
-  /** The part that events are added to. For the thread that adds them. */
+  /**
+   * Returns the in-memory index part that receives new events. Only the thread that adds events may
+   * call this.
+   */
   public MemoryIndex recent() {
     return recent;
   }
@@ -292,7 +305,7 @@ public final class EventIndex {
     return true;
   }
 
-  /** Whether appends should wait until parts have become files. */
+  /** Whether appends should wait for in-memory index parts to be flushed to files. */
   public boolean isBehind() {
     List<IndexPart> all = parts;
     return all.size() > WAITING_MAX && all.get(all.size() - 1 - WAITING_MAX) instanceof MemoryIndex;
@@ -335,7 +348,10 @@ public final class EventIndex {
     }
   }
 
-  /** Files on the same level have roughly the same number of events. */
+  /**
+   * Returns a part's level in the LSM tree. Files on the same level have roughly the same number of
+   * events.
+   */
   private int level(IndexPart part) {
     int level = 0;
     for (long n = part.end() - part.first(); n > recentMax; n /= MERGED) {

@@ -12,7 +12,10 @@ final class FencePointers {
   private long[] addresses = new long[16];
   private int count;
 
-  /** Called for each entry, in order. */
+  /**
+   * Records a fence pointer if this entry is the first on its page. Must be called for each entry,
+   * in order.
+   */
   void entry(long hash, long address) {
     if (count == 0
         || address / PageWriter.PAGE_INTS > addresses[count - 1] / PageWriter.PAGE_INTS) {

@@ -19,7 +19,7 @@ final class IdTable {
   private long[] entries;
   private int mask;
 
-  /** How many entries are not free. */
+  /** The number of occupied hash table entries, including those marked as removed. */
   private int used;
 
   private int size;

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *   streams     digest 2 × u64, first version u64, count u32, count × position u32
  *   ids         {@link Digest#idHash} u64, position u32
- *   tombstones  u32: whether any of the streams is one
+ *   tombstones  u32: whether any stream entry is a tombstone
  *   fences      of the streams, of the ids: count u32; hash u64, address u64
  *   filter      words u32; u64 each
  *   last page   {@link Footer}
@@ -38,10 +38,13 @@ final class IndexFile implements IndexPart {
    * @param idsEnd the address after them, where the rest begins
    */
   record Footer(long first, long end, Digest seed, long ids, long idsEnd) {
-    private static final long MAGIC = 0x3258444e49445948L; // HYDINDX2
+    private static final long MAGIC = 0x3258444e49445948L; // "HYDINDX2" in ASCII
     private static final byte[] PROBE = Bytes.of("Hydrion: long enough for every step of the hash");
 
-    /** Tells whether hashes are still computed as when the file was written. */
+    /**
+     * Hashes a fixed string, to detect whether the hash function has changed since the file was
+     * written.
+     */
     private long probe() {
       return SeededHash.of(PROBE, 0, PROBE.length, seed.high());
     }
@@ -106,7 +109,9 @@ final class IndexFile implements IndexPart {
     return footer == null ? null : new IndexFile(files, path, footer, in);
   }
 
-  /** Its approximate memory use in bytes. */
+  /**
+   * Returns the approximate memory used by this file's Bloom filter and fence pointers, in bytes.
+   */
   @Override
   public long memory() {
     return 8L * filter.words.length + streamFences.memory() + idFences.memory();
@@ -199,7 +204,7 @@ final class IndexFile implements IndexPart {
     return -1;
   }
 
-  // ---- reading all of it
+  // ---- full scans
 
   private final class Streams implements StreamCursor {
     private final PageReader in;

@@ -6,10 +6,10 @@ import org.jspecify.annotations.Nullable;
 
 /** The index for the events in a range of positions. */
 interface IndexPart {
-  /** The first position. */
+  /** Returns the first event position that this index part covers. */
   long first();
 
-  /** The position after the last. */
+  /** Returns the exclusive end of the event positions that this index part covers. */
   long end();
 
   /** The estimated size in memory, in bytes; for any thread. */
@@ -18,18 +18,18 @@ interface IndexPart {
   /** A stream's events in the range; null when there are none. */
   @Nullable Versions find(Digest stream) throws IOException;
 
-  /** All streams, by their digests in order. */
+  /** Returns a cursor over all event streams, sorted by digest. */
   StreamCursor streams() throws IOException;
 
-  /** All ids, by their hashes in order. */
+  /** Returns a cursor over all event IDs, sorted by hash. */
   IdCursor ids() throws IOException;
 
-  /** Whether a stream was deleted in the range. */
+  /** Whether an event stream was deleted in the range. */
   boolean hasTombstones();
 
   /** The positions of a stream's events, whose versions are contiguous. */
   interface Versions {
-    /** The version of the first. */
+    /** Returns the version of the event stream's first event in this index part. */
     long first();
 
     int count();
@@ -48,7 +48,9 @@ interface IndexPart {
 
     int count();
 
-    /** To be called as often as {@link #count} says. */
+    /**
+     * Returns the position of the current event stream's next event. Call it {@link #count} times.
+     */
     long nextPosition() throws IOException;
   }
 
@@ -56,7 +58,7 @@ interface IndexPart {
   interface IdCursor {
     boolean next() throws IOException;
 
-    /** See {@link Digest#idHash}. */
+    /** Returns the current event ID's {@link Digest#idHash}. */
     long hash();
 
     long position();

@@ -40,7 +40,7 @@ final class IndexWriter {
     try (PageWriter out = new PageWriter(disk.create(path))) {
       new IndexWriter(parts, seed, out, BloomFilter.forHashes(hashes)).write();
     } catch (IOException e) {
-      disk.delete(path); // it may have taken the last space
+      disk.delete(path); // the partial file may have filled the disk
       throw e;
     }
   }

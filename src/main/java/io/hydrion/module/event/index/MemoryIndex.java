@@ -13,7 +13,9 @@ import org.jspecify.annotations.Nullable;
  * streams' positions; ids are read by others only when nobody changes it any more.
  */
 public final class MemoryIndex implements IndexPart {
-  /** A position and an ID, with the free space of their tables. */
+  /**
+   * The estimated memory per indexed event: a position and an ID, including unused table capacity.
+   */
   private static final int EVENT_BYTES = 48;
 
   private final long first;
@@ -22,7 +24,10 @@ public final class MemoryIndex implements IndexPart {
   private final IdTable ids;
   private volatile boolean hasTombstones;
 
-  /** A stream's events. The array grows before the count is increased. */
+  /**
+   * The positions of one event stream's events. The array grows before the count increases, so
+   * concurrent readers stay in bounds.
+   */
   private static final class Positions implements Versions {
     private final long firstVersion;
     private volatile long[] positions = new long[2];
@@ -92,7 +97,7 @@ public final class MemoryIndex implements IndexPart {
     return ids.get(id);
   }
 
-  // ---- changing it
+  // ---- updates
 
   public void add(Digest stream, long version, long position) {
     Positions positions = streams.get(stream);
@@ -135,7 +140,7 @@ public final class MemoryIndex implements IndexPart {
     end = position;
   }
 
-  // ---- reading all of it
+  // ---- full scans
 
   @Override
   public boolean hasTombstones() {

@@ -19,7 +19,7 @@ final class PageReader {
   private int start;
 
   /**
-   * @param pagesAtOnce how many to read when one is needed
+   * @param pagesAtOnce the number of pages to fetch with each file read
    */
   PageReader(OpenFiles files, Path file, int pagesAtOnce) {
     this.files = files;
@@ -27,7 +27,7 @@ final class PageReader {
     buffer = new byte[pagesAtOnce * PageWriter.PAGE];
   }
 
-  /** The address of the next number. */
+  /** Returns the current read address, in 32-bit words. */
   long address() {
     return page * PageWriter.PAGE_INTS + (at - WalDirectory.RECORD_HEAD) / Integer.BYTES;
   }

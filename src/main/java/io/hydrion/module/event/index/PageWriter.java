@@ -10,7 +10,7 @@ import java.io.IOException;
 final class PageWriter implements Closeable {
   static final int PAGE = 4096;
 
-  /** How many numbers are in a page. */
+  /** The number of 32-bit words in a page's payload. */
   static final int PAGE_INTS = (PAGE - WalDirectory.RECORD_HEAD) / Integer.BYTES;
 
   private static final int PAGES_AT_ONCE = 16;
@@ -25,7 +25,7 @@ final class PageWriter implements Closeable {
     this.out = out;
   }
 
-  /** How many numbers there are so far. */
+  /** Returns the number of 32-bit words written so far. */
   long address() {
     return address;
   }
@@ -44,7 +44,7 @@ final class PageWriter implements Closeable {
     putInt((int) (number >>> 32));
   }
 
-  /** Aligns the next number to the start of a page. */
+  /** Pads the current page with zeros, so that the next word starts a new page. */
   void align() throws IOException {
     while (at != WalDirectory.RECORD_HEAD) {
       putInt(0);

@@ -26,10 +26,13 @@ import java.util.concurrent.CompletableFuture;
  * Converts between the messages of the gRPC service {@code eventstore.EventStore} and our types.
  */
 public final class EventMessages {
-  /** Fits an event with the largest data, and its names. */
+  /** The maximum gRPC message size: enough for the largest event data plus its text fields. */
   public static final long MESSAGE_MAX = Event.DATA_MAX + (1 << 20);
 
-  /** Fits the longest name of a stream, and some numbers. */
+  /**
+   * The maximum size of a request without event data: the longest event stream name plus a few
+   * numeric fields.
+   */
   private static final long WITHOUT_DATA_MAX = EventRecord.TEXT_MAX + 1024;
 
   /** How many events a batch may have. */
@@ -61,7 +64,10 @@ public final class EventMessages {
     return parsed;
   }
 
-  /** Parses a batch. Its events are counted first: two bytes are enough for one. */
+  /**
+   * Parses a batch of appends. The event count is checked first, because an event can take as
+   * little as two bytes on the wire.
+   */
   public static List<Append> batch(ByteString message) throws IOException {
     CodedInputStream in = message.newCodedInput();
     int events = 0;
@@ -79,7 +85,7 @@ public final class EventMessages {
         .toList();
   }
 
-  /** Parses an append, whose events are counted first too. */
+  /** Parses an append request, after checking that it does not have too many events. */
   public static Append append(ByteString message) throws IOException {
     checked(countEvents(message.newCodedInput()));
     return Append.of(parse(Proto.AppendRequest.parser(), message));
@@ -129,9 +135,9 @@ public final class EventMessages {
   }
 
   /**
-   * An append that no longer refers to its message.
+   * An append request copied out of its gRPC message.
    *
-   * @param events none if the message has both one event and a list of them
+   * @param events empty if the message is invalid because it has both a single event and a list
    */
   public record Append(String stream, List<NewEvent> events, long expectedVersion) {
     private static Append of(Proto.AppendRequest request) {

@@ -30,7 +30,10 @@ public record Digest(long high, long low) implements Comparable<Digest> {
     return new Digest(high ^ TOMBSTONE, low);
   }
 
-  /** The digest whose tombstone says where this stream's current generation begins. */
+  /**
+   * Returns the index key of the entry that records where this event stream's current generation
+   * begins.
+   */
   public Digest ofGenerations() {
     return new Digest(high ^ GENERATION, low);
   }
@@ -40,7 +43,7 @@ public record Digest(long high, long low) implements Comparable<Digest> {
     return first == 0 ? this : new Digest(high ^ first * GENERATION, low ^ first);
   }
 
-  /** The digest whose tombstone holds one of the numbers of this stream's retention. */
+  /** Returns the index key under which one field of this event stream's retention is stored. */
   public Digest ofRetention(int field) {
     return new Digest(high ^ (field + 1) * RETENTION, low);
   }

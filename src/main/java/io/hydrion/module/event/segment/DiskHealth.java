@@ -10,7 +10,10 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
-/** What is wrong with the files of a store. Logs each change. Thread-safe. */
+/**
+ * Tracks corruption and write failures in an event store's files, and logs each change of state.
+ * Thread-safe.
+ */
 public final class DiskHealth {
   private static final Logger LOG = LogManager.getLogger(DiskHealth.class);
 
@@ -32,7 +35,7 @@ public final class DiskHealth {
     probe = directory.resolve("probe.temp");
   }
 
-  /** Whether a failure means that the bytes of a file are wrong. */
+  /** Whether an exception indicates a corrupt file. */
   public static boolean isDamage(IOException failure) {
     return failure instanceof LogDamageException || failure instanceof EncryptionException;
   }
@@ -56,12 +59,12 @@ public final class DiskHealth {
     return isWritable;
   }
 
-  /** Keeps damage out of the log, for a tool that reports it itself. */
+  /** Suppresses log messages about corruption, for a tool that reports it itself. */
   void expectDamage() {
     isDamaged = true;
   }
 
-  /** Takes note of a failed read, if damage has caused it. */
+  /** Marks the store as damaged if a read failed because of corruption. */
   public synchronized void readFailed(IOException failure) {
     if (!isDamaged && isDamage(failure)) {
       isDamaged = true;
@@ -76,7 +79,10 @@ public final class DiskHealth {
     }
   }
 
-  /** Finds out whether there is space: a server that is not ready may get no appends. */
+  /**
+   * Writes a test file to check for free disk space. A server that reports not ready may get no
+   * appends that would reveal its recovery.
+   */
   public void probe() {
     try {
       disk.delete(probe);

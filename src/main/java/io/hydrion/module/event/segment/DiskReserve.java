@@ -7,13 +7,13 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A file that keeps space for getting out of a full disk: for deletions, and for rewriting the
- * largest segment. Thread-safe.
+ * A ballast file that reserves the disk space needed to recover from a full disk: for writing
+ * deletions, and for rewriting the largest segment. Thread-safe.
  */
 public final class DiskReserve implements Closeable {
   private static final int CHUNK = 64 * 1024;
 
-  /** The space for deletions and retentions. */
+  /** The disk space reserved for writing deletion and retention records. */
   private static final int SPARE = 1 << 20;
 
   private final EventSegments segments;
@@ -22,10 +22,13 @@ public final class DiskReserve implements Closeable {
   private Disk.@Nullable Output out;
   private long largest;
 
-  /** How many tasks are using the space. */
+  /** The number of tasks that are currently using the reserved disk space. */
   private int borrowers;
 
-  /** Begins empty: the space that an earlier process has kept is free until {@link #fill}. */
+  /**
+   * Deletes any reserve file left by an earlier process. No disk space is reserved until {@link
+   * #fill}.
+   */
   public DiskReserve(EventSegments segments, long segmentBytes) throws IOException {
     this.segments = segments;
     file = segments.directory().resolve("reserve");
@@ -37,10 +40,10 @@ public final class DiskReserve implements Closeable {
   }
 
   /**
-   * Takes all space that it needs, or as much as there is.
+   * Grows the reserve file to its required size, or as far as the disk allows.
    *
-   * @param activeBytes the size of the segment that is written to
-   * @return why it is not whole; null if it is
+   * @param activeBytes the size of the active segment
+   * @return why the reserve is incomplete, or null if it is complete
    */
   public synchronized @Nullable IOException fill(long activeBytes) {
     largest = Math.max(largest, activeBytes);
@@ -79,11 +82,11 @@ public final class DiskReserve implements Closeable {
     try {
       to.truncate(size);
     } catch (IOException e) {
-      close(); // the next attempt begins anew
+      close(); // the next attempt recreates the file
     }
   }
 
-  /** Zeros would take no space on a file system that compresses. */
+  /** Returns pseudo-random filler, since zeros would take no space on a compressing file system. */
   private static byte[] noise(int length) {
     byte[] bytes = new byte[length];
     long state = 1;
@@ -100,7 +103,7 @@ public final class DiskReserve implements Closeable {
     T run() throws IOException;
   }
 
-  /** Runs a task, and if that fails, once more with the space of the reserve. */
+  /** Runs a task. If it fails, frees the reserved disk space and runs it once more. */
   public <T> T lendTo(Task<T> task) throws IOException {
     try {
       return task.run();
@@ -128,7 +131,10 @@ public final class DiskReserve implements Closeable {
     fill(0);
   }
 
-  /** Leaves the file, so that nobody takes its space before the next start. */
+  /**
+   * Closes the reserve file without deleting it, so that its disk space stays reserved until the
+   * next start.
+   */
   @Override
   public synchronized void close() throws IOException {
     Disk.Output open = out;

@@ -7,7 +7,7 @@ import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.util.Arrays;
 
-/** Copies of events, which may be too large for what is left of the heap (decision 161). */
+/** Copies event data after checking that the heap has space for it (decision 161). */
 public final class EventCopies {
 
   private EventCopies() {}
@@ -25,7 +25,10 @@ public final class EventCopies {
     return copy;
   }
 
-  /** As {@link #of}, for the first bytes, in an array from the pool of at least this length. */
+  /**
+   * Copies the first {@code count} bytes into a pooled array of at least {@code length} bytes.
+   * Fails like {@link #of}.
+   */
   public static byte[] pooled(byte[] a, int count, int length) {
     byte[] copy = BufferPool.tryTake(length);
     if (copy == null) {
@@ -35,12 +38,12 @@ public final class EventCopies {
     return copy;
   }
 
-  /** As {@link #of}, for zeroes. */
+  /** Allocates a zeroed array. Fails like {@link #of} if there is no memory. */
   public static byte[] newBytes(int length) {
     return of(Bytes.EMPTY, 0, length);
   }
 
-  /** As {@link #of}, for those who read and write files. */
+  /** Returns a resized copy of an array, and reports a lack of memory as an {@link IOException}. */
   public static byte[] resized(byte[] a, int length) throws IOException {
     try {
       return of(a, 0, length);

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * <p>An instance is a reusable view of one record at a time. Not thread-safe.
  */
 public final class EventRecord {
-  /** The longest id, type, metadata or name of a stream, in bytes. */
+  /** The maximum length of an event's ID, type, metadata or stream name, in bytes. */
   public static final int TEXT_MAX = 0xffff;
 
   private static final int HEAD = 32;
@@ -49,17 +49,22 @@ public final class EventRecord {
     EVENT(1),
     /** An event of a deleted stream that was scavenged: its id is still taken. */
     ERASED(2),
-    /** A stream was deleted; the record's version is the stream's next version. */
+    /** An event stream was deleted; the record's version is the stream's next version. */
     DELETION(3),
     SNAPSHOT(4),
-    /** A stream's snapshot was deleted. */
+    /** An event stream's snapshot was deleted. */
     NO_SNAPSHOT(5),
-    /** The earlier records of a stream no longer count: it begins again at version 0. */
+    /** The earlier records of an event stream no longer count: it begins again at version 0. */
     RESET(8),
-    /** The data says which events a stream keeps; those before the record's version are gone. */
+    /**
+     * Sets an event stream's retention limits. Events before this record's version are permanently
+     * expired.
+     */
     RETENTION(9);
 
-    /** By code; 6 and 7 belong to {@link EventSegments}. */
+    /**
+     * The record kinds, indexed by on-disk code. Codes 6 and 7 are used by {@link EventSegments}.
+     */
     private static final @Nullable Kind[] BY_CODE = new Kind[RETENTION.code + 1];
 
     static {
@@ -84,7 +89,10 @@ public final class EventRecord {
   private int at;
   private int length;
 
-  /** Whether a payload is that of an event, and not one of the log's own. */
+  /**
+   * Whether a payload is an event record, rather than an internal one such as a sync mark or
+   * segment trailer.
+   */
   static boolean isEvent(byte[] a, int at, int length) {
     return length >= HEAD
         && a[at] > 0
@@ -94,7 +102,10 @@ public final class EventRecord {
 
   /** The parts of a record that vary in length. */
   public record Content(byte[] stream, byte[] id, byte[] type, byte[] metadata, byte[] data) {
-    /** That of a record about a whole stream. */
+    /**
+     * Creates the content of a record that applies to a whole event stream, without ID, type or
+     * metadata.
+     */
     public Content(byte[] stream, byte[] data) {
       this(stream, Bytes.EMPTY, Bytes.EMPTY, Bytes.EMPTY, data);
     }
@@ -199,7 +210,7 @@ public final class EventRecord {
     return (a[at + 1] & CONTINUED) != 0;
   }
 
-  /** Whether it was copied from a store with other positions. */
+  /** Whether this record was copied from another event store, where it had a different position. */
   public boolean isMoved() {
     return (a[at + 1] & MOVED) != 0;
   }

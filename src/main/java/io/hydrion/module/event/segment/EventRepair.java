@@ -19,17 +19,20 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /**
- * Checks the files of a store that is not open, and rewrites the damaged ones with all their whole
- * records. A lost event that a later record of its stream reveals is replaced by an erased one, so
- * that versions have no holes.
+ * Checks the files of a closed event store, and rewrites damaged ones with their intact records. If
+ * a later record shows that an event was lost, an erased placeholder is inserted, so that stream
+ * versions have no gaps.
  */
 public final class EventRepair implements Closeable {
-  /** The stream of a record that only keeps lost positions at the end from being used again. */
+  /**
+   * The event stream name of a filler record, which prevents lost positions at the end of the event
+   * log from being reused.
+   */
   private static final byte[] FILLER = Bytes.of("$repair");
 
   private static final int COPY_BYTES = 64 * 1024;
 
-  /** What a stream has had so far. */
+  /** An event stream's next version and last position, as of the records scanned so far. */
   private record Progress(long nextVersion, long lastPosition) {}
 
   private final Disk disk;
@@ -38,15 +41,18 @@ public final class EventRepair implements Closeable {
   private final Consumer<String> report;
   private final List<EventSegment> damaged = new ArrayList<>();
 
-  /** The first position of each range that is lost and not replaced, by the one after it. */
+  /**
+   * The ranges of lost positions that have no replacement records, as a map from exclusive end to
+   * start.
+   */
   private final NavigableMap<Long, Long> lost = new TreeMap<>();
 
   private final NavigableMap<Long, EventRecord> replacements = new TreeMap<>();
   private long end;
 
   /**
-   * @param disk on which a torn end is cut off, as when the store is opened
-   * @param report gets lines for the administrator
+   * @param disk the disk to use; a torn final write is truncated, as when the store is opened
+   * @param report receives messages for the administrator
    */
   public EventRepair(Disk disk, Path directory, Consumer<String> report) {
     this.disk = disk;
@@ -106,7 +112,10 @@ public final class EventRepair implements Closeable {
     }
   }
 
-  /** Replaces the events that a record shows to be missing in its stream. */
+  /**
+   * Creates placeholders for events that this record's version shows to be missing from its event
+   * stream.
+   */
   private void follow(EventRecord record, Map<String, Progress> streams) throws IOException {
     String name = record.streamName();
     Progress known = streams.getOrDefault(name, new Progress(0, -1));
@@ -152,7 +161,7 @@ public final class EventRepair implements Closeable {
   /** Rewrites the files that {@link #check} has found damaged, and keeps copies of them. */
   public void repair() throws IOException {
     for (String name : disk.list(segments.directory())) {
-      if (name.endsWith(".index")) { // they know the lost events
+      if (name.endsWith(".index")) { // index files still refer to the lost events
         disk.delete(segments.directory().resolve(name));
       }
     }

@@ -28,7 +28,7 @@ public record EventSegment(long first, int generation, Path file, OffsetIndex of
     return of(directory, first, Integer.parseInt(name.substring(DIGITS + 1, end)));
   }
 
-  /** Whether another one is the same file. */
+  /** Whether the other segment refers to the same file. */
   boolean isSame(@Nullable EventSegment other) {
     return other != null && offsets == other.offsets;
   }

@@ -36,7 +36,7 @@ public final class EventSegments {
   private static final int PEEK_BYTES = 64 * 1024;
   private static final int TRAILER_SIZE = WalDirectory.RECORD_HEAD + 16;
 
-  /** Added to a segment's name, for an empty file that says it was found damaged. */
+  /** The suffix of an empty marker file which records that a segment was found damaged. */
   private static final String MARK = ".bad";
 
   private final Disk disk;
@@ -71,7 +71,10 @@ public final class EventSegments {
     return health;
   }
 
-  /** The damage that {@link #open} has found in the last segment, after which nothing may go. */
+  /**
+   * Returns the corruption that {@link #open} found in the last segment, or null. Nothing may be
+   * appended to that segment after it.
+   */
   public @Nullable LogDamageException damageAtEnd() {
     return damageAtEnd;
   }
@@ -135,7 +138,7 @@ public final class EventSegments {
         disk.syncDirectory(directory);
       }
     } catch (IOException e) {
-      // The next read of the damage tries again.
+      // Ignore: the next read that hits the damage tries again to create the marker file.
     }
   }
 
@@ -154,13 +157,16 @@ public final class EventSegments {
     try (Disk.Input in = disk.open(segment.file())) {
       WalReader reader = new WalReader(in, segment.first());
       while (reader.next()) {
-        // to its end
+        // read to the end of the segment
       }
       return isDamaged(reader, after(segment) == null) ? reader.valid() : -1;
     }
   }
 
-  /** Reports a marked segment again, unless a sound copy has taken its place. */
+  /**
+   * Rechecks a segment that is marked as damaged. Reports the damage again, or removes the marker
+   * if the file is now intact.
+   */
   private void checkMarked(EventSegment segment) throws IOException {
     try {
       long offset = findDamage(segment);
@@ -175,8 +181,8 @@ public final class EventSegments {
   }
 
   /**
-   * Reads a number from the record at a position; 0 if there is none, or it is damaged. Large
-   * records are read one at a time, so the caller need not reserve memory.
+   * Extracts a numeric field from the record at a position; 0 if there is none, or it is damaged.
+   * Large records are read one at a time, so the caller need not reserve memory.
    */
   public long peek(long position, ToLongFunction<EventRecord> number) throws IOException {
     try {
@@ -198,12 +204,12 @@ public final class EventSegments {
           try (RecordCursor cursor = new RecordCursor(this, position + 1, bytesMax)) {
             return cursor.moveToRecord(position) ? number.applyAsLong(cursor.record()) : 0L;
           } catch (LogDamageException e) {
-            return 0L; // it is reported, and stops only those who need the record itself
+            return 0L; // already reported; only full reads of the record fail
           }
         });
   }
 
-  // ---- changing the list
+  // ---- changing the segment list
 
   /** Adds the segment that follows the last one. */
   synchronized void add(EventSegment last) {
@@ -304,7 +310,7 @@ public final class EventSegments {
     WalReader reader;
     long size;
     EventRecord record = new EventRecord();
-    int unfinishedAt = -1; // where an append begins whose last event has not come yet
+    int unfinishedAt = -1; // start offset of an incomplete multi-event append
     try (Disk.Input in = disk.open(segment.file())) {
       size = in.size();
       reader = new WalReader(in, segment.first());
@@ -326,7 +332,7 @@ public final class EventSegments {
     if (isDamaged(reader, isLast)) {
       LogDamageException damage = RecordCursor.damage(segment, reader.valid(), "");
       if (size <= WalDirectory.SEGMENT_HEAD && !isLast) {
-        throw damage; // a reader would find nothing wrong in it
+        throw damage; // readers would not notice an empty segment
       }
       report(segment, damage);
       damageAtEnd = isLast ? damage : damageAtEnd;
@@ -344,13 +350,17 @@ public final class EventSegments {
   }
 
   /**
-   * Whether a segment that has been read to its end has more wrong with it than a crash explains.
+   * Whether a fully scanned segment has corruption beyond the torn final write that a crash can
+   * leave.
    */
   private static boolean isDamaged(WalReader reader, boolean isLast) {
     return reader.end() == WalReader.End.BAD || (reader.end() == WalReader.End.TORN && !isLast);
   }
 
-  /** As {@link #scan}, but changes nothing. Damage at the end counts as all that it could hold. */
+  /**
+   * Scans a damaged segment without modifying it. A damaged tail is assumed to have held as many
+   * events as could fit, so that no position is reused.
+   */
   private long scanDamaged(EventSegment segment) throws IOException {
     EventSegment following = after(segment);
     RecordCursor cursor =
@@ -368,7 +378,7 @@ public final class EventSegments {
         : following.first();
   }
 
-  // ---- where events begin
+  // ---- event offsets
 
   /**
    * Builds a segment's trailer.

@@ -16,7 +16,10 @@ public final class OffsetIndex {
 
   private volatile int count;
 
-  /** Called for each event, in order. */
+  /**
+   * Adds an index entry if the event is far enough past the previous entry. Must be called for each
+   * event, in order.
+   */
   public void add(int position, int offset) {
     int n = count;
     if (n == 0 || offset - samples[2 * n - 1] >= INTERVAL) {
@@ -50,7 +53,7 @@ public final class OffsetIndex {
     return n == 0 ? WalDirectory.SEGMENT_HEAD : offset(n - 1);
   }
 
-  /** The position from which that scan finds events. */
+  /** Returns the relative position of the closest index entry at or before the given position. */
   int positionBefore(long position) {
     int n = countUpTo(position);
     return n == 0 ? 0 : position(n - 1);

@@ -65,7 +65,7 @@ public final class OpenFiles implements Closeable {
     return done;
   }
 
-  /** Something that reads files. */
+  /** A file read that can be retried. */
   @FunctionalInterface
   public interface Reading<T> {
     T get() throws IOException;

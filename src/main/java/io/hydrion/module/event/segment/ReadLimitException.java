@@ -1,6 +1,8 @@
 package io.hydrion.module.event.segment;
 
-/** A read has stopped before it took more memory than it may. It can be repeated with more. */
+/**
+ * Thrown when a read would exceed its memory limit. The read can be retried with a higher limit.
+ */
 public final class ReadLimitException extends RuntimeException {
   private static final long serialVersionUID = 1;
 
@@ -11,7 +13,7 @@ public final class ReadLimitException extends RuntimeException {
     this.bytes = bytes;
   }
 
-  /** The limit to try next. */
+  /** Returns the memory limit with which to retry the read, in bytes. */
   public long bytes() {
     return bytes;
   }

@@ -27,7 +27,7 @@ public final class RecordCursor implements AutoCloseable {
   private long next;
   private long damagedBytes;
 
-  /** Some bytes of the segment. */
+  /** The read buffer, which holds a window of the current segment. */
   private byte[] buffer = new byte[READ_MIN];
 
   private int readSize = READ_MIN;
@@ -42,14 +42,17 @@ public final class RecordCursor implements AutoCloseable {
     this(segments, end, Long.MAX_VALUE);
   }
 
-  /** As above; a record of more than {@code bytesMax} causes a {@link ReadLimitException}. */
+  /**
+   * Creates a cursor that throws {@link ReadLimitException} for a record larger than {@code
+   * bytesMax}.
+   */
   public RecordCursor(EventSegments segments, long end, long bytesMax) {
     this.bytesMax = bytesMax;
     this.segments = segments;
     this.end = end;
   }
 
-  /** The position to stop at. */
+  /** Returns the exclusive end position of this cursor. */
   public long end() {
     return end;
   }
@@ -82,8 +85,8 @@ public final class RecordCursor implements AutoCloseable {
    *
    * @throws java.nio.file.NoSuchFileException when the segment was scavenged meanwhile: {@link
    *     #seek} finds the new one
-   * @throws LogDamageException if damage has taken a record that it might have found; the next call
-   *     continues after the damage
+   * @throws LogDamageException if corruption may have destroyed a record in the cursor's range; the
+   *     next call continues after the damage
    */
   public boolean next() throws IOException {
     long damagedAt = -1;
@@ -126,7 +129,8 @@ public final class RecordCursor implements AutoCloseable {
   public boolean previous(long position) throws IOException {
     long last = position;
     while (last >= 0 && !moveToRecord(last)) {
-      // A gap: look at the records from the last known one up to it.
+      // No record has this position. Scan forward from the closest indexed record to find the last
+      // one before it.
       EventSegment in = segments.of(last);
       long from = in.first() + in.offsets().positionBefore(last - in.first());
       long found = from - 1;
@@ -145,13 +149,13 @@ public final class RecordCursor implements AutoCloseable {
     return next() && record.position() == position;
   }
 
-  /** As {@link #next}, but passes over what is lost. */
+  /** Advances like {@link #next}, but skips corrupt records instead of throwing. */
   boolean nextWhole() throws IOException {
     while (true) {
       try {
         return next();
       } catch (LogDamageException e) {
-        // It has moved on.
+        // The cursor has already skipped the damage, so try again.
       }
     }
   }
@@ -169,12 +173,15 @@ public final class RecordCursor implements AutoCloseable {
     return next;
   }
 
-  /** The offset in its file at which it reads on. */
+  /** Returns the cursor's current offset in the segment file. */
   long offset() {
     return bufferAt + at;
   }
 
-  /** How many bytes it has skipped since the last event, without zeros at the end of the file. */
+  /**
+   * Returns the number of corrupt bytes skipped since the last event, excluding zeros at the end of
+   * the file.
+   */
   long damagedBytes() {
     return damagedBytes;
   }
@@ -203,12 +210,13 @@ public final class RecordCursor implements AutoCloseable {
     return isWhole ? length : -1;
   }
 
-  /** Goes to the next whole record, or to the end of the file. */
+  /** Skips corrupt bytes up to the next intact record or the end of the file. */
   private void skipDamage() throws IOException {
     long start = offset();
     EventSegment in = requireNonNull(segment);
     segments.report(in, damage(in, start, ""));
-    // The stated length comes first, because an event's data may look like records.
+    // Try the damaged record's length field before scanning byte by byte, because event data may
+    // itself look like records.
     int stated = has(HEAD) ? Bytes.getInt(buffer, at) : 0;
     if (stated > 0 && stated <= EventRecord.PAYLOAD_MAX) {
       moveTo(start + HEAD + stated);
@@ -225,7 +233,10 @@ public final class RecordCursor implements AutoCloseable {
     damagedBytes += used - start;
   }
 
-  /** Looks at the head first: a checksum for each offset would take too long. */
+  /**
+   * Whether a valid event record starts at the current offset. Checks the header first, since
+   * computing a checksum at every offset would be too slow.
+   */
   private boolean isAtEvent() throws IOException {
     if (!has(EventRecord.SIZE_MIN)
         || !EventRecord.isEvent(buffer, at + HEAD, Bytes.getInt(buffer, at))) {
@@ -268,7 +279,10 @@ public final class RecordCursor implements AutoCloseable {
     return limit >= n;
   }
 
-  /** The old array is not released: the last record may still point into it. */
+  /**
+   * Grows the read buffer. The old array is not returned to the pool, because the last record may
+   * still point into it.
+   */
   private void grow(int length) throws IOException {
     byte[] idle = BufferPool.reuse(length);
     if (idle == null) {
@@ -279,7 +293,10 @@ public final class RecordCursor implements AutoCloseable {
     }
   }
 
-  /** Lets its buffer be reused, which ends the use of its record. Without this, it is garbage. */
+  /**
+   * Returns the buffer to the pool, which invalidates the current record. An unclosed cursor's
+   * buffer is simply garbage-collected.
+   */
   @Override
   public void close() {
     buffer = BufferPool.release(buffer);

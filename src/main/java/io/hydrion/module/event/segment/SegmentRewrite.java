@@ -6,7 +6,10 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** Writes the next generation of a segment, first as a temporary file. One at a time. */
+/**
+ * Rewrites a segment as its next generation, via a temporary file. Only one rewrite may run at a
+ * time.
+ */
 public final class SegmentRewrite implements Closeable {
   public static final String TEMPORARY = "events.temp";
   private static final int BUFFER = 1 << 20;
@@ -62,7 +65,7 @@ public final class SegmentRewrite implements Closeable {
     }
   }
 
-  /** Gives the finished and closed file its name, from when on it counts. */
+  /** Commits the rewrite by renaming the finished, closed temporary file to its final name. */
   public EventSegment install() throws IOException {
     disk.rename(directory.resolve(TEMPORARY), made.file());
     disk.syncDirectory(directory);

@@ -65,7 +65,7 @@ public final class SegmentWriter {
     } else {
       segment = segments.list().getLast();
       out = segments.disk().append(segment.file());
-      // Data written by a killed process may be only in the page cache.
+      // Sync on open, because data written by a killed process may be only in the page cache.
       out.sync();
       segments.disk().syncDirectory(segments.directory());
     }
@@ -99,7 +99,7 @@ public final class SegmentWriter {
       } catch (IOException again) {
         e.addSuppressed(again);
         segments.health().writeFailed(e);
-        failure = e; // a restart would mistake it for the active segment
+        failure = e; // a restart would take the leftover file for the active segment
       }
       throw e;
     }
@@ -110,7 +110,10 @@ public final class SegmentWriter {
     return failure;
   }
 
-  /** Stops all writing: damage has taken events that later ones would have to follow. */
+  /**
+   * Refuses all further writes, because corruption has destroyed events that new ones would have to
+   * follow.
+   */
   public void refuse(LogDamageException damage) {
     failure = damage;
   }
@@ -147,7 +150,7 @@ public final class SegmentWriter {
     }
     writeBytes(a, start, to - start);
     if (start < from) {
-      markedSize = size - (to - from); // these records need a mark of their own
+      markedSize = size - (to - from); // the new records still need a later sync mark
     }
     return (int) size - (to - from);
   }
@@ -157,7 +160,10 @@ public final class SegmentWriter {
     return segment.first() + offset - WalDirectory.SEGMENT_HEAD;
   }
 
-  /** The file is changed under syncLock by this thread only. */
+  /**
+   * Writes to the active segment. Needs no lock, because only this thread replaces the output file
+   * (under syncLock).
+   */
   @SuppressWarnings("GuardedBy")
   private void writeBytes(byte[] a, int off, int len) throws IOException {
     Disk.Output file = out;
@@ -190,11 +196,11 @@ public final class SegmentWriter {
       paddedTo = size + padding.length;
     } catch (IOException e) {
       paddedTo = 0;
-      file.truncate(size); // there may be space for the events
+      file.truncate(size); // the events may still fit without preallocation
     }
   }
 
-  /** Takes away the padding that is left. */
+  /** Truncates the unused preallocated space from the file. */
   private void trim(Disk.Output file) throws IOException {
     if (size < paddedTo) {
       paddedTo = 0;
@@ -223,7 +229,10 @@ public final class SegmentWriter {
     }
   }
 
-  /** After a failed sync, the kernel may report success without having saved the earlier bytes. */
+  /**
+   * Throws if the writer has failed before. After a failed fsync, a later one may report success
+   * although the earlier bytes were never saved.
+   */
   private void checkNotFailed() throws IOException {
     IOException before = failure;
     if (before != null) {
@@ -242,7 +251,7 @@ public final class SegmentWriter {
     }
   }
 
-  // ---- changing the file
+  // ---- segment rotation
 
   /**
    * Starts the next segment if this one is full. If there is no space for a new segment, writing
@@ -256,7 +265,10 @@ public final class SegmentWriter {
     return size >= segmentBytes && rotateNow(next);
   }
 
-  /** As {@link #rotate}, for a segment that has at least one event, however short it is. */
+  /**
+   * Starts the next segment like {@link #rotate}, regardless of size. The current segment must have
+   * at least one event.
+   */
   public boolean rotateNow(long next) throws IOException {
     syncLock.lock();
     try {
@@ -284,7 +296,7 @@ public final class SegmentWriter {
       try {
         old.close();
       } catch (IOException e) {
-        // It is complete and synced.
+        // Ignore the failed close: the old segment is complete and synced.
       }
       return true;
     } finally {
@@ -292,7 +304,7 @@ public final class SegmentWriter {
     }
   }
 
-  /** Syncs what was written, with a mark that says so, and closes the file. */
+  /** Syncs the segment, appends a sync mark, and closes the file. */
   public void close() throws IOException {
     syncLock.lock();
     try {
@@ -313,7 +325,7 @@ public final class SegmentWriter {
       trim(file);
       sync();
     } catch (IOException e) {
-      // All events are synced; the mark would only have recorded that.
+      // Ignore: all events are already synced, and only the final sync mark is missing.
     }
   }
 }

@@ -33,12 +33,17 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
   private final Cluster cluster;
   private final boolean isWitness;
 
-  /** The slots of the streams before {@link #scanned}. Guarded by this. */
+  /**
+   * The hash slots of all event streams found before position {@link #scanned}. Guarded by this.
+   */
   private final BitSet used = new BitSet();
 
   private long scanned;
 
-  /** The store that has been scanned: a copy from a primary replaces it. */
+  /**
+   * The event store instance that was scanned. A full sync replaces the store, which invalidates
+   * the scan.
+   */
   private @Nullable EventStore scannedStore;
 
   public ClusterEvents(
@@ -64,7 +69,7 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
     }
   }
 
-  // ---- for the store
+  // ---- StorePeers implementation
 
   @Override
   public boolean owns(byte[] stream) {
@@ -138,7 +143,7 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
         : Objects.requireNonNull(migrations.get()).askStreams(node, question, ANSWER_MILLIS);
   }
 
-  // ---- for moves of slots
+  // ---- slot migration
 
   @Override
   public CompletableFuture<byte[]> answer(byte[] question) {

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A primary propagates appends with {@code REPLCONF EVENTS piece}. A piece consists of a
  * position (u64, little-endian) up to which the replica has everything, followed by zero or more
  * raw records, the next ones that the primary has. In a full sync, pieces omit the position and are
- * sent as notes named {@value #AUX_FIELD}.
+ * sent as RDB aux fields named {@value #AUX_FIELD}.
  */
 public final class EventReplication implements ReplicatedState {
   private static final Logger LOG = LogManager.getLogger(EventReplication.class);
@@ -47,10 +47,10 @@ public final class EventReplication implements ReplicatedState {
   @GuardedBy("this")
   private long told;
 
-  /** Whether the copy from the primary includes its events. */
+  /** Whether the current full sync includes the primary's events. */
   private boolean hasNotes;
 
-  /** The events received so far; null if there are none. */
+  /** The temporary store for the events received in a full sync, or null if none have arrived. */
   private @Nullable EventStore copy;
 
   EventReplication(EventService events, Journal journal, Replication replication, Pause pause) {
@@ -173,7 +173,7 @@ public final class EventReplication implements ReplicatedState {
 
   @Override
   public void write(AuxFields to) throws IOException {
-    to.add(AUX_FIELD, Bytes.EMPTY); // there may be no events: then the replica has none either
+    to.add(AUX_FIELD, Bytes.EMPTY); // sent even without events, so that the replica drops its own
     if (events.exists()) {
       write(events.store(), 0, to);
     }

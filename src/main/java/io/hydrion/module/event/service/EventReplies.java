@@ -10,11 +10,11 @@ import java.io.IOException;
 import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 
-/** Events, and messages about them, in RESP. */
+/** Writes events and subscription messages in RESP. */
 public final class EventReplies {
   private EventReplies() {}
 
-  /** An event, as a map. */
+  /** Writes an event as a RESP map. */
   public static void event(RespWriter out, Event event) {
     if (event.isCheckpoint()) {
       out.map(1);
@@ -81,7 +81,7 @@ public final class EventReplies {
   public static void confirmation(
       RespWriter out, String what, @Nullable String stream, Session session) {
     boolean muted = out.isMuted();
-    out.setMuted(false); // as for channels
+    out.setMuted(false); // like SUBSCRIBE, confirm despite CLIENT REPLY OFF
     out.push(3);
     out.bulk(what);
     name(out, stream);

@@ -53,14 +53,19 @@ public final class EventService implements AutoCloseable {
   private final Disk disk;
   private final EventReplication replication;
 
-  /** Not a monitor: a virtual thread waits here without keeping others from running. */
+  /**
+   * Guards opening and replacing the store. Not a monitor, so that a waiting virtual thread does
+   * not pin its carrier.
+   */
   private final ReentrantLock lock = new ReentrantLock();
 
   private volatile @Nullable EventStore store;
   private volatile @Nullable StorePeers peers;
   private volatile @Nullable IOException openFailure;
 
-  /** What the directory showed at the start; it counts until the store is opened. */
+  /**
+   * Whether damage markers were found in the directory at startup. Used until the store is opened.
+   */
   private volatile boolean wasDamaged;
 
   private boolean isClosed;
@@ -79,7 +84,7 @@ public final class EventService implements AutoCloseable {
     clock = server.clock();
     readMemory = new ReadMemory(server.budget().work());
     recentBytesMax =
-        () -> server.budget().smallShare() / 2; // one part fills while another is written
+        () -> server.budget().smallShare() / 2; // one index part fills while another is flushed
     warnings = new LogThrottle(clock);
     subscriptions = new EventSubscriptions(readMemory, server.clientMemory());
     replication =
@@ -102,12 +107,12 @@ public final class EventService implements AutoCloseable {
     }
   }
 
-  /** What bounds the reads of clients and of other nodes. */
+  /** Returns the memory limiter for event reads by clients and other nodes. */
   public ReadMemory readMemory() {
     return readMemory;
   }
 
-  /** How it is replicated. */
+  /** Returns the component that replicates the event store. */
   public EventReplication replication() {
     return replication;
   }
@@ -144,7 +149,7 @@ public final class EventService implements AutoCloseable {
     return result;
   }
 
-  /** Logs that a client's operation has failed for the disk or a damaged file. */
+  /** Logs that a client's operation failed because of a disk error or a corrupt file. */
   public void warn(IOException failure) {
     if (warnings.admits()) {
       LOG.warn(
@@ -159,7 +164,10 @@ public final class EventService implements AutoCloseable {
     return open == null ? call(opened -> opened) : CompletableFuture.completedFuture(open);
   }
 
-  /** Opens a store that has shown a fault: a server that is not ready may get no calls. */
+  /**
+   * Retries opening an event store that has reported a fault. A server that reports not ready may
+   * get no requests that would open it.
+   */
   public void retryOpen() {
     IOException failure = openFailure;
     if ((failure == null ? wasDamaged : !DiskHealth.isDamage(failure)) && !lock.isLocked()) {
@@ -182,7 +190,10 @@ public final class EventService implements AutoCloseable {
     return open != null ? open.isWritable() : openFailure == null;
   }
 
-  /** The error for health checks, which anybody may see; null if all is well. */
+  /**
+   * Returns the error for health checks, without details since it is public, or null if the store
+   * is healthy.
+   */
   public @Nullable String fault() {
     if (isDamaged()) {
       return "IOERR events are damaged; see the log";
@@ -200,7 +211,10 @@ public final class EventService implements AutoCloseable {
     return store;
   }
 
-  /** A number for the appends that are being written; 0: none. Takes no lock. */
+  /**
+   * Returns the sequence number of the batch of appends being written, or 0 if there is none. Takes
+   * no lock.
+   */
   public long currentTurn() {
     EventStore open = ifOpen();
     return open != null ? new StoreReplication(open).currentTurn() : 0;
@@ -222,7 +236,8 @@ public final class EventService implements AutoCloseable {
         openFailure = null;
       } catch (IOException e) {
         warn(e);
-        // Without a directory there are no events, and a server that needs none is well.
+        // If the directory does not exist, there are no events, so the failure does not make the
+        // server unhealthy.
         openFailure = Files.isDirectory(directory("")) ? e : null;
         throw e;
       }
@@ -240,7 +255,7 @@ public final class EventService implements AutoCloseable {
     }
   }
 
-  // ---- its directory
+  // ---- store directories
 
   /*
    * A copy of a primary's store is built in a separate directory. To install it, the old directory
@@ -271,7 +286,7 @@ public final class EventService implements AutoCloseable {
     return List.of(name, name + COPY, name + OLD);
   }
 
-  /** Opens an empty store for a copy of another one. */
+  /** Opens an empty event store to receive the primary's events in a full sync. */
   EventStore newCopy() throws IOException {
     setCopying(true);
     dropCopy();
@@ -289,7 +304,8 @@ public final class EventService implements AutoCloseable {
   }
 
   /**
-   * Removes deleted events from the disk, with the stores that a full sync has left. Blocks.
+   * Removes deleted events from the disk, along with leftover store directories from a full sync.
+   * Blocks.
    *
    * @see EventStore#purge
    */
@@ -309,7 +325,7 @@ public final class EventService implements AutoCloseable {
       }
       boolean hasOthers = disk.exists(directory(COPY)) || disk.exists(directory(OLD));
       if (purged != null) {
-        delete(directory(OLD)); // otherwise it may be the only store
+        delete(directory(OLD)); // safe only if a current store exists
       }
       dropCopy();
       if (purged != null || hasOthers) {

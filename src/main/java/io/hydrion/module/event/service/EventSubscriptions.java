@@ -29,10 +29,13 @@ import org.jspecify.annotations.Nullable;
 public final class EventSubscriptions {
   private static final Logger LOG = LogManager.getLogger(EventSubscriptions.class);
 
-  /** Stands for all streams, none of which has an empty name. */
+  /** The map key for a subscription to all event streams. No real stream has an empty name. */
   private static final String ALL = "";
 
-  /** By client and by stream; a client's own map is guarded by itself. */
+  /**
+   * The subscriptions by client and event stream name. Each inner map is guarded by its own
+   * monitor.
+   */
   private final Map<Session, Map<String, Push>> clients = new ConcurrentHashMap<>();
 
   private final ReadMemory readMemory;
@@ -86,7 +89,10 @@ public final class EventSubscriptions {
     }
   }
 
-  /** The streams that a client has subscribed to; the first is null when it is all of them. */
+  /**
+   * Returns the event streams that a client is subscribed to. A leading null stands for a
+   * subscription to all events.
+   */
   public List<@Nullable String> of(Session session) {
     Map<String, Push> own = clients.get(session);
     if (own == null) {
@@ -105,7 +111,9 @@ public final class EventSubscriptions {
     clients.remove(session);
   }
 
-  /** One subscription: true until it ends. */
+  /**
+   * One client's event subscription. As a supplier, it returns true until the subscription ends.
+   */
   private final class Push implements Flow.Subscriber<List<Event>>, BooleanSupplier {
     private final Session session;
     private final @Nullable String stream;

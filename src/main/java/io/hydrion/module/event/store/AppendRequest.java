@@ -16,7 +16,10 @@ final class AppendRequest {
   /** The approximate memory overhead of a request. */
   private static final int OVERHEAD = 256;
 
-  /** The version of a request that raises a stream's floor, and keeps its retention. */
+  /**
+   * A special version for a retention request that only makes expiry so far permanent, without
+   * changing the retention limits.
+   */
   static final long KEEP_RETENTION = -1;
 
   final EventRecord.Kind kind;
@@ -24,7 +27,10 @@ final class AppendRequest {
   /** The digest of the stream's name. */
   final Digest stream;
 
-  /** The digest of the stream's generation, once the appender has taken the request. */
+  /**
+   * The index key of the event stream's current generation. Set when the appender processes the
+   * request.
+   */
   Digest key;
 
   final Content content;
@@ -32,7 +38,9 @@ final class AppendRequest {
   final byte[] id;
   @Nullable Digest idDigest;
 
-  /** The next event of the same append. The first one stands for all towards the caller. */
+  /**
+   * The next event of the same atomic append. The first request reports the result for all of them.
+   */
   @Nullable AppendRequest following;
 
   /** The expected version; for a snapshot, the last version it covers. */
@@ -46,21 +54,27 @@ final class AppendRequest {
   /** The location of this event, or of an earlier one with the same id. */
   @Nullable AppendResult where;
 
-  /** Where its record begins in the batch. */
+  /** The offset of this request's record in the batch buffer. */
   int offset;
 
   @Nullable AppendException error;
 
-  /** Whether another store forwarded it, in which case it is not forwarded again. */
+  /** Whether another node forwarded this request, in which case it is not forwarded again. */
   boolean isForwarded;
 
-  /** Whether its stream moves here: it keeps the version of the original, but not the position. */
+  /**
+   * Whether the record's event stream is migrating to this store. The record keeps its version, but
+   * gets a new position.
+   */
   boolean isMoved;
 
-  /** Whether it moves here from a backup: it keeps its position too, unless that is taken. */
+  /**
+   * Whether the record is restored from a backup. It then also keeps its position, unless that is
+   * taken.
+   */
   boolean isRestored;
 
-  /** Whether the store that it is copied from may have left out positions before it. */
+  /** Whether the source store may have skipped positions before this record. */
   boolean mayFollowGap;
 
   /** The location and time of a record in the store it is copied from. */
@@ -120,7 +134,7 @@ final class AppendRequest {
     return parts;
   }
 
-  /** Makes one append of events, and returns the first. */
+  /** Links events into one atomic append, and returns the first request. */
   static AppendRequest link(List<AppendRequest> events) {
     for (int i = 1; i < events.size(); i++) {
       events.get(i - 1).following = events.get(i);
@@ -128,7 +142,7 @@ final class AppendRequest {
     return events.getFirst();
   }
 
-  /** The memory of the whole append. */
+  /** Returns the estimated memory of all events in this append, in bytes. */
   int memory() {
     int bytes = 0;
     for (AppendRequest part = this; part != null; part = part.following) {
@@ -137,33 +151,39 @@ final class AppendRequest {
     return bytes;
   }
 
-  /** The size of its record. */
+  /** Returns the size of this request's on-disk record, in bytes. */
   int size() {
     return content.size();
   }
 
-  /** The position that it has in another store; -1 for a new event. */
+  /** Returns the record's position in the store that it is copied from, or -1 for a new event. */
   long position() {
     return original == null ? -1 : original.where.position();
   }
 
-  /** Whether it does not come from another store. */
+  /** Whether this is a new record, rather than a copy from another store. */
   boolean isNew() {
     return original == null;
   }
 
-  /** Whether it may use the reserve of the disk. Another store's records must stay in order. */
+  /**
+   * Whether this request frees space, and so may use the reserved disk space. Records copied from
+   * another store never do, since they must stay in order.
+   */
   boolean freesSpace() {
     return isNew() && kind != EventRecord.Kind.EVENT && kind != EventRecord.Kind.SNAPSHOT;
   }
 
-  /** Whether its record is in the batch. */
+  /**
+   * Whether this request's record was added to the write batch, i.e. it was accepted and is not a
+   * duplicate.
+   */
   boolean isWritten() {
     AppendResult place = where;
     return place != null && !place.isDuplicate();
   }
 
-  /** Whether the index gets its position, rather than a tombstone. */
+  /** Whether this record is indexed by its position, rather than as a tombstone entry. */
   boolean isListed() {
     return switch (kind) {
       case EVENT, ERASED, SNAPSHOT, NO_SNAPSHOT -> true;
@@ -171,7 +191,9 @@ final class AppendRequest {
     };
   }
 
-  /** The index key of its events. */
+  /**
+   * Returns the key under which this record is indexed. Snapshots have a different key than events.
+   */
   Digest indexed() {
     return kind.isOfSnapshots() ? key.ofSnapshots() : key;
   }

@@ -38,31 +38,34 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Appends events: the one place where their order, versions and ids are decided. Any thread
- * submits; one thread at a time takes {@link #runOnce turns}.
+ * submits; one thread at a time {@linkplain #runOnce writes a batch}.
  */
 final class Appender {
   /*
-   * A turn takes the submitted requests, accepts or rejects each one, and collects the records of
-   * the accepted ones. These are written together, synced if appends wait for a sync, and only then
-   * made visible to readers. Requests that arrive meanwhile go into the next turn, so many appends
-   * share one sync.
+   * Each batch takes the submitted requests, accepts or rejects each one, and collects the records
+   * of the accepted ones. These are written together, synced if appends wait for a sync, and only
+   * then made visible to readers. Requests that arrive meanwhile go into the next batch, so many
+   * appends share one sync.
    *
-   * An event is indexed as soon as it is accepted, so that later requests in the same turn see it.
+   * An event is indexed as soon as it is accepted, so that later requests in the same batch see it.
    * If the batch can't be written, these index entries are rolled back.
    *
    * The events of one append are taken together, so they are in one write. All but the last are
    * marked as continued, by which an append that a crash has cut short is found and removed.
    */
 
-  /** How many bytes may wait. */
+  /** The maximum bytes of queued appends. Beyond this, new ones fail as BUSY. */
   private static final long WAITING_MAX = 64L << 20;
 
-  /** The approximate limits on bytes and requests per turn. */
+  /** The approximate limits on bytes and requests per write batch. */
   private static final int BATCH = 1 << 20;
 
   private static final int REQUESTS_MAX = 1 << 14;
 
-  /** How far a restored record may be from the start of its segment, which counts in ints. */
+  /**
+   * The maximum distance of a restored record's position from its segment's first position, since
+   * relative positions are stored as ints.
+   */
   private static final int SPAN_MAX = 1 << 29;
 
   /** How often a disk that has refused a write is tried again. */
@@ -78,14 +81,14 @@ final class Appender {
   private final EventStoreThreads threads;
   private final Subscriptions subscriptions;
 
-  /** Held by the thread that is taking a turn. */
+  /** Held by the thread that is processing a batch of appends. */
   private final ReentrantLock turns = new ReentrantLock();
 
   private final Queue<AppendRequest> queue = new ConcurrentLinkedQueue<>();
   private final AtomicLong waiting = new AtomicLong();
   private final AtomicLong turn = new AtomicLong(1);
 
-  /** The number of turns whose callers have not all been notified yet. */
+  /** The number of batches whose callers have not all been notified yet. */
   private final AtomicInteger telling = new AtomicInteger();
 
   private volatile @Nullable Thread parked;
@@ -103,23 +106,26 @@ final class Appender {
   private long next;
   private long probedNanos;
 
-  /** Why the reserve is not whole in this turn, which then takes only what frees space. */
+  /**
+   * Why the disk reserve could not be filled, or null. If set, the current batch accepts only
+   * requests that free space.
+   */
   private @Nullable IOException noSpace;
 
-  /** What this turn has taken. */
+  /** The requests in the current batch. */
   private List<AppendRequest> batch = List.of();
 
   private final byte[] usualBuffer = new byte[SegmentWriter.HEADROOM + BATCH];
 
-  /** The usual buffer, or a longer one from the pool. */
+  /** The write buffer: normally {@code usualBuffer}, or a larger one from the pool. */
   private byte[] buffer = usualBuffer;
 
   private int to;
 
-  /** The tombstones of this turn's deletions, resets and retentions. */
+  /** The index tombstones for the current batch's deletions, resets and retention changes. */
   private final Map<Digest, Long> deletions = new HashMap<>();
 
-  /** As of the requests that this turn has taken. */
+  /** The retention settings, including changes made earlier in the current batch. */
   private final Retentions retentions;
 
   Appender(
@@ -173,12 +179,12 @@ final class Appender {
     router = value;
   }
 
-  /** The number of the turn that is being taken; 0: none. */
+  /** Returns the sequence number of the batch in progress, or 0 if there is none. */
   long currentTurn() {
     return turns.isLocked() ? turn.get() : 0;
   }
 
-  /** As {@link #end}, once the current turn is over. */
+  /** Waits for the current batch to finish, and returns {@link #end}. */
   long awaitEnd() {
     turns.lock();
     try {
@@ -207,7 +213,8 @@ final class Appender {
     if (router == null) {
       return confirmation.apply(request.future);
     }
-    // A request that was passed on has been confirmed by the store that took it.
+    // A forwarded request does not wait for local replicas, since the node that appended it has
+    // waited for its own.
     return request.future.thenCompose(
         where -> request.where == null ? request.future : confirmation.apply(request.future));
   }
@@ -230,15 +237,15 @@ final class Appender {
       finish(requests);
     } finally {
       turns.unlock();
-      LockSupport.unpark(parked); // to sync in time
+      LockSupport.unpark(parked); // wake the appender thread to schedule the fsync
     }
   }
 
   /**
-   * Appends resets on the calling thread.
+   * Appends records that reset event streams, on the calling thread.
    *
-   * @param mayReset is asked for each stream, while no other records can be adopted
-   * @throws AppendException for the first that can't be appended
+   * @param mayReset tested for each stream, while no migrated records can be appended
+   * @throws AppendException for the first record that cannot be appended
    */
   void reset(List<AppendRequest> requests, Predicate<byte[]> mayReset) {
     turns.lock();
@@ -249,7 +256,7 @@ final class Appender {
       finish(requests);
     } finally {
       turns.unlock();
-      LockSupport.unpark(parked); // to sync in time
+      LockSupport.unpark(parked); // wake the appender thread to schedule the fsync
     }
   }
 
@@ -276,7 +283,7 @@ final class Appender {
       queue.add(request);
     }
     while (!isClosed && runOnce()) {
-      // until all are written
+      // write batches until the queue is empty
     }
     if (isClosed) {
       refuseAll();
@@ -288,9 +295,9 @@ final class Appender {
     }
   }
 
-  // ---- taking turns
+  // ---- batch processing
 
-  /** Takes turns until {@link #stop} is called and nothing is left to do. */
+  /** Writes batches until {@link #stop} is called and the queue is empty. */
   void run(Runnable betweenTurns) {
     try {
       while (!isClosing || !queue.isEmpty()) {
@@ -317,7 +324,7 @@ final class Appender {
     return isClosing;
   }
 
-  /** Whether requests for a stream are taken here, rather than passed on. */
+  /** Whether this node handles an event stream's requests itself, rather than forwarding them. */
   boolean serves(byte[] stream) {
     StreamRouter current = router;
     return current == null || current.serves(stream);
@@ -490,7 +497,9 @@ final class Appender {
     }
   }
 
-  /** Sets a stream's retention, and its floor to what has expired so far. */
+  /**
+   * Sets an event stream's retention, and makes the expiry of its already expired events permanent.
+   */
   private void retain(AppendRequest request, long nextVersion) throws IOException {
     if (request.version == AppendRequest.KEEP_RETENTION) {
       Retentions.encode(retentions.of(request.key), request.content.data());
@@ -519,7 +528,10 @@ final class Appender {
     }
   }
 
-  /** Appends a record of a stream that moves here, unless an earlier move has left it here. */
+  /**
+   * Appends a record of an event stream that is migrating here, unless it is still present from an
+   * earlier migration.
+   */
   private void adopt(AppendRequest request, AppendRequest.Original original) throws IOException {
     if (request.isRestored && !serves(request.streamName)) {
       throw new AppendException(Reason.BUSY, "this node does not serve the stream now", -1);
@@ -530,7 +542,7 @@ final class Appender {
     boolean isThere =
         switch (request.kind) {
           case SNAPSHOT, NO_SNAPSHOT, RETENTION -> false;
-          case RESET -> true; // it is about the other store
+          case RESET -> true; // a reset applies only to the source store
           case DELETION -> version <= index.deletedBefore(stream);
           case EVENT, ERASED -> version < nextVersion && hasVersion(request, original);
         };
@@ -570,7 +582,7 @@ final class Appender {
           RecordCursor cursor = new RecordCursor(segments, Math.min(position + 1, end));
           cursor.seek(position);
           if (!cursor.next()) {
-            return true; // in this turn, or scavenged
+            return true; // in the current batch, or already scavenged
           }
           EventRecord found = cursor.record();
           return found.version() == original.where().version()
@@ -709,7 +721,7 @@ final class Appender {
   private int write() throws IOException {
     IOException failure = writer.failure();
     if (failure != null) {
-      throw failure; // the first attempt could not be undone
+      throw failure; // do not retry if the failed write could not be rolled back
     }
     return writer.write(buffer, SegmentWriter.HEADROOM, to);
   }
@@ -780,20 +792,23 @@ final class Appender {
     for (AppendRequest request : done) {
       memory += request.memory();
     }
-    waiting.addAndGet(-memory); // first: a client's next append must not find its last one here
+    waiting.addAndGet(-memory); // release first, so a caller's next append is not refused
     done.forEach(AppendRequest::complete);
   }
 
-  /** Closes the appender once no thread is taking turns. Submitted requests are still appended. */
+  /**
+   * Closes the appender after its thread has stopped. Requests already submitted are still
+   * appended.
+   */
   void close() {
     while (runOnce()) {
-      // until nothing is left
+      // write batches until the queue is empty
     }
     isClosed = true;
     refuseAll();
     if (writer.failure() == null) {
       index.next();
-      threads.maintain(this::flushIndex); // so that the next start finds it
+      threads.maintain(this::flushIndex); // saves rebuilding the index at the next start
     }
   }
 

@@ -10,13 +10,14 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * How far a subscriber has got in a cluster: for groups of slots, the place in a log before which
- * it has had all their events. A slot that is in no group begins at 0. Nobody changes the sets.
+ * A subscriber's progress in a cluster. For each group of slots, it holds the event log position
+ * before which all their events have been delivered. A slot in no group starts at 0. The sets must
+ * not be modified.
  */
 record Checkpoint(Map<Mark, BitSet> groups) {
   /*
-   * As text, it is URL-safe Base64 of a format byte and the groups. A group is a mark, the number
-   * of its ranges of slots (u16), and the start and end of each (u16).
+   * A checkpoint's text form is URL-safe Base64 of a format byte followed by the groups. Each group
+   * is a Mark, the number of its slot ranges (u16), and the start and end of each range (u16).
    */
   static final Checkpoint START = new Checkpoint(Map.of());
 
@@ -25,13 +26,14 @@ record Checkpoint(Map<Mark, BitSet> groups) {
 
   private static final int GROUPS_MAX = 1024;
 
-  /** Fits so many groups, with any slots. */
+  /** The maximum length of a checkpoint's text, enough for GROUPS_MAX groups with any slots. */
   private static final int TEXT_MAX = 200_000;
 
   /**
-   * A place in a log.
+   * A position in one node's event log.
    *
-   * @param fingerprints those of the records 1, 16, 256 and so on before it, which identify the log
+   * @param fingerprints hashes of the records 1, 16, 256 and so on positions earlier, which
+   *     identify that log
    */
   record Mark(long position, List<Long> fingerprints) {
     static final int FINGERPRINTS = 6;
@@ -57,7 +59,7 @@ record Checkpoint(Map<Mark, BitSet> groups) {
     }
   }
 
-  /** This checkpoint, with some slots at another place. */
+  /** Returns a copy of this checkpoint with the given slots moved to a new event log position. */
   Checkpoint with(BitSet slots, Mark mark) {
     Map<Mark, BitSet> changed = new LinkedHashMap<>();
     groups.forEach(
@@ -102,9 +104,9 @@ record Checkpoint(Map<Mark, BitSet> groups) {
   }
 
   /**
-   * Reads a {@link #text}, or "0".
+   * Parses a checkpoint from its {@link #text} form, or "0" for the beginning.
    *
-   * @throws IllegalArgumentException if it is neither
+   * @throws IllegalArgumentException if the text is neither
    */
   static Checkpoint parse(String text) {
     if (text.equals("0")) {

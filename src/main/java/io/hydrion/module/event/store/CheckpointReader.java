@@ -20,23 +20,27 @@ import java.util.concurrent.ConcurrentHashMap;
 /** Reads on from a {@link Checkpoint}, for the slots that this store serves. Thread-safe. */
 final class CheckpointReader {
   /*
-   * A record is appended in one log, and only replicas of that log have it at the same position.
-   * So if this log has a record of a mark, it is the marked log up to there. If it has none, the
-   * slots have come from another log, and begin at 0.
+   * A record is appended to one event log, and only replicas of that log have it at the same
+   * position. So if a local record matches one of a checkpoint's fingerprints, the logs are
+   * identical up to that record. If none matches, the slots have come from another log, and reading
+   * starts at 0.
    *
-   * A record that has moved may get the same position in two logs, so it only identifies the log
-   * of the node that was asked.
+   * A migrated record may get the same position in two logs, so its fingerprint identifies only the
+   * log of the node that computed it.
    */
 
   private static final int REMEMBERED_MAX = 1024;
 
-  /** A page, after which some slots have got to a mark. */
+  /** A page of events, with the slots that it covers and their new checkpoint position. */
   record Step(Page page, BitSet slots, Mark mark) {}
 
   private final StorePeers peers;
   private final EventReader reader;
 
-  /** By position: an idle subscriber asks for the same ones again and again. */
+  /**
+   * A cache of record fingerprints by position, since an idle subscriber asks for the same ones
+   * repeatedly.
+   */
   private final Map<Long, Long> fingerprints = new ConcurrentHashMap<>();
 
   CheckpointReader(StorePeers peers, EventReader reader) {
@@ -44,7 +48,7 @@ final class CheckpointReader {
     this.reader = reader;
   }
 
-  /** Passes over all events. */
+  /** Skips all existing events, moving this store's slots to the end of the event log. */
   Step skip() throws IOException {
     BitSet served = peers.servedSlots();
     long end = reader.end();
@@ -72,7 +76,7 @@ final class CheckpointReader {
     return new Step(page, reached, mark(page.next()));
   }
 
-  /** The slots that are served here, by the position at which they go on. */
+  /** Groups the slots that this store serves by the position at which reading resumes. */
   private NavigableMap<Long, BitSet> starts(Checkpoint from) throws IOException {
     NavigableMap<Long, BitSet> starts = new TreeMap<>();
     BitSet rest = peers.servedSlots();
@@ -90,7 +94,10 @@ final class CheckpointReader {
     return starts;
   }
 
-  /** The position up to which this log is known to be the one that was marked. */
+  /**
+   * Returns the position up to which the local event log is known to match the one that the
+   * checkpoint was taken from.
+   */
   private long sharedEnd(Mark mark) throws IOException {
     for (int i = 0; i < Mark.FINGERPRINTS; i++) {
       long witness = Mark.witness(mark.position(), i);
@@ -110,7 +117,7 @@ final class CheckpointReader {
     return new Mark(position, found);
   }
 
-  /** That of the record at a position; 0 if there is none. */
+  /** Returns the fingerprint of the record at a position, or 0 if there is none. */
   private long fingerprint(long position) throws IOException {
     long found = fingerprints.getOrDefault(position, 0L);
     if (found == 0 && (found = reader.peek(position, this::fingerprint)) != 0) {
@@ -122,7 +129,7 @@ final class CheckpointReader {
     return found;
   }
 
-  /** A hash of what scavenging leaves of a record. */
+  /** Hashes the fields of a record that survive scavenging. */
   private long fingerprint(EventRecord record) {
     MessageDigest hash;
     try {

@@ -15,8 +15,8 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The pages of a subscription to all events of a cluster. It asks the owners in turn, and tells its
- * checkpoint whenever that has changed. Used by one thread at a time.
+ * Supplies pages for a subscription to all events of a cluster. It polls the slot owners
+ * round-robin, and emits a checkpoint whenever that has changed. Used by one thread at a time.
  */
 final class ClusterFeed implements EventFeed.Source {
   private static final Logger LOG = LogManager.getLogger(ClusterFeed.class);
@@ -28,7 +28,7 @@ final class ClusterFeed implements EventFeed.Source {
   private @Nullable Checkpoint told;
   private int turn;
 
-  /** How many owners in a row have had no more. */
+  /** How many nodes in a row have had no more events. */
   private int exhausted;
 
   ClusterFeed(StreamRouter router, ReadMemory memory, Reader reader, Checkpoint from) {
@@ -69,7 +69,7 @@ final class ClusterFeed implements EventFeed.Source {
       exhausted = step.page().isLast() ? exhausted + 1 : 0;
       return new Held<>(new Page(step.page().events(), 0, false), held.release());
     } catch (LogDamageException e) {
-      throw e; // it is no use to ask again
+      throw e; // retrying cannot fix corruption
     } catch (IOException | AppendException e) {
       if (e instanceof AppendException refusal && refusal.reason() != AppendException.Reason.BUSY) {
         throw refusal;

@@ -33,7 +33,7 @@ final class EventFeed implements Flow.Subscription {
     int take(List<Event> events, BooleanSupplier isWanted);
   }
 
-  /** Where events are read. */
+  /** Supplies pages of events to a feed. */
   interface Source {
     Held<EventReader.Page> page(Selection which, int most) throws IOException;
   }
@@ -60,7 +60,7 @@ final class EventFeed implements Flow.Subscription {
   private Selection next;
 
   /**
-   * @param stream the one to read; null for all events
+   * @param stream the event stream to read; null for all events
    * @param isLive whether to continue with new events
    */
   EventFeed(
@@ -82,7 +82,7 @@ final class EventFeed implements Flow.Subscription {
     this.stream = stream;
   }
 
-  /** A subscriber that asks for events. */
+  /** Adapts a subscriber whose demand is counted in single events. */
   static Taker events(Flow.Subscriber<? super Event> subscriber) {
     return new Taker() {
       @Override
@@ -103,7 +103,7 @@ final class EventFeed implements Flow.Subscription {
     };
   }
 
-  /** A subscriber that asks for pages. */
+  /** Adapts a subscriber whose demand is counted in pages of events. */
   static Taker pages(Flow.Subscriber<? super List<Event>> subscriber) {
     return new Taker() {
       @Override
@@ -151,7 +151,7 @@ final class EventFeed implements Flow.Subscription {
     }
   }
 
-  /** Ends it because the store is closed. */
+  /** Ends this subscription because the event store has been closed. */
   void close() {
     isClosed = true;
     call();
@@ -202,7 +202,7 @@ final class EventFeed implements Flow.Subscription {
     }
   }
 
-  /** Returns whether the page was the last. */
+  /** Reads and delivers one page of events, and returns whether it was the last. */
   private boolean deliverPage(long most) throws IOException {
     try (Held<EventReader.Page> held = reader.page(next, taker.most(most))) {
       EventReader.Page page = held.value();

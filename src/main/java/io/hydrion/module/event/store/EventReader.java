@@ -32,16 +32,16 @@ final class EventReader {
   /** A page ends with the event that brings it to this size. */
   private static final int PAGE_BYTES = 1 << 20;
 
-  /** A page with a filter ends when it has looked at this many bytes. */
+  /** The maximum number of bytes scanned for one page of a filtered read. */
   private static final int SCAN_BYTES = 16 << 20;
 
-  /** What a record counts for besides its size, so that a page looks at up to 16,384. */
+  /** The scan cost added to each record's size, which limits a page to scanning 16,384 records. */
   private static final int SCAN_OVERHEAD = 1024;
 
-  /** For how many streams an {@link Expiry} remembers the answer. */
+  /** The maximum number of event streams whose first unexpired version an {@link Expiry} caches. */
   private static final int REMEMBERED_MAX = 4096;
 
-  /** How many positions of a stream are looked up at once. */
+  /** How many positions of an event stream are looked up at once. */
   private static final int POSITIONS_MAX = 1024;
 
   final Retentions retentions;
@@ -71,7 +71,7 @@ final class EventReader {
     return Digest.of(stream, 0, stream.length, index.seed());
   }
 
-  /** The digest under which a stream is indexed now. */
+  /** The digest under which an event stream is indexed now. */
   private Digest key(String stream) throws IOException {
     return index.current(digest(Bytes.utf8(stream)));
   }
@@ -92,7 +92,7 @@ final class EventReader {
                 : pageOfStream(cursor, which, stream, most, bytesMax));
   }
 
-  /** As {@link #page} of all events, with the deletions among them. */
+  /** Reads a {@link #page} across all event streams, including deletion notices. */
   Page pageWithDeletions(Selection which, int most, long bytesMax, Predicate<EventRecord> filter)
       throws IOException {
     return reporting(bytesMax, cursor -> pageOfAll(cursor, which, most, bytesMax, filter, true));
@@ -117,7 +117,7 @@ final class EventReader {
     }
   }
 
-  /** The size of a page with one more record. */
+  /** Adds a record's size to a page's size, and throws if that exceeds the read's memory limit. */
   private static int add(int bytes, EventRecord record, long bytesMax) {
     if (bytes + record.size() > bytesMax) {
       throw new ReadLimitException(PAGE_BYTES + Math.max(record.size(), ReadMemory.SMALL_BYTES));
@@ -150,7 +150,7 @@ final class EventReader {
         if (events.isEmpty()) {
           throw e;
         }
-        break; // the next page fails
+        break; // return what we have; the next page reports the error
       }
       EventRecord record = cursor.record();
       Event event =
@@ -167,7 +167,10 @@ final class EventReader {
     return new Page(events, next, false);
   }
 
-  /** Only readers that get checkpoints can go on after a page without events. */
+  /**
+   * Returns the scan limit per page. It applies only to readers that get checkpoints, since others
+   * cannot resume after an empty page.
+   */
   private static long scanMax(Selection which) {
     return which.isFiltered() || which.clusterFrom() != null ? SCAN_BYTES : Long.MAX_VALUE;
   }
@@ -181,7 +184,10 @@ final class EventReader {
         && (which.types().isEmpty() || which.types().contains(record.type()));
   }
 
-  /** What a reader of all events gets for a record. A stream's last expired event tells of all. */
+  /**
+   * Converts a record to what a reader of all events sees, or null if it is hidden. An event
+   * stream's last expired event becomes one truncation notice for all its expired events.
+   */
   private @Nullable Event seen(
       EventRecord record, Selection which, boolean hasDeletions, Expiry expiry) throws IOException {
     return switch (record.kind()) {
@@ -205,7 +211,10 @@ final class EventReader {
     return new Expiry(retentions.isUsed());
   }
 
-  /** Says what has expired, for one scan of the log. Not thread-safe. */
+  /**
+   * Determines and caches which events have expired, during one scan of the event log. Not
+   * thread-safe.
+   */
   final class Expiry {
     boolean isUsed;
     private final Map<Digest, Long> firsts = new HashMap<>();
@@ -216,7 +225,8 @@ final class EventReader {
 
     /** The first version of a record's stream that has not expired. */
     long first(EventRecord record) throws IOException {
-      boolean isErased = record.kind() == EventRecord.Kind.ERASED; // perhaps since the scan began
+      // Possibly erased after the scan began.
+      boolean isErased = record.kind() == EventRecord.Kind.ERASED;
       if (!isUsed && !isErased) {
         return 0;
       }
@@ -260,7 +270,7 @@ final class EventReader {
     return end.getAsLong();
   }
 
-  /** See {@link EventSegments#peek}. */
+  /** Reads a numeric field of a visible record, or returns 0; see {@link EventSegments#peek}. */
   long peek(long position, ToLongFunction<EventRecord> number) throws IOException {
     return position < 0 || position >= end() ? 0 : segments.peek(position, number);
   }
@@ -276,7 +286,7 @@ final class EventReader {
         || record.version() < index.deletedBefore(name.ofGeneration(generation));
   }
 
-  /** Whether a record is a reset, or one has followed it in its stream. */
+  /** Whether a record is a reset of its event stream, or precedes one. */
   boolean isReset(EventRecord record) throws IOException {
     return index.hasDeletions()
         && record.position() < index.generation(record.stream(index.seed()));
@@ -330,7 +340,8 @@ final class EventReader {
         } else if (record.kind() == EventRecord.Kind.ERASED
             && !isBackward
             && next < retentions.floor(digest)) {
-          // It has been erased just now: a page from here tells of that.
+          // The event was erased during this read. Start a new page here, which will begin with a
+          // truncation notice.
           return events.isEmpty()
               ? page(which.from(next), most, bytesMax, any -> true)
               : new Page(events, next, false);
@@ -404,7 +415,10 @@ final class EventReader {
 
   // ---- snapshots
 
-  /** The position of a stream's newest snapshot or snapshot tombstone; -1 if there is neither. */
+  /**
+   * The position of an event stream's newest snapshot or snapshot tombstone; -1 if there is
+   * neither.
+   */
   private long lastSnapshot(Digest stream) throws IOException {
     return last(stream.ofSnapshots(), end()).position();
   }

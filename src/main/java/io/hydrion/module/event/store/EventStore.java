@@ -60,13 +60,16 @@ public final class EventStore implements Closeable {
   /** Skips the version check. */
   public static final long ANY_VERSION = -1;
 
-  /** Expects that there is no such stream, or that it was deleted. */
+  /** An expected version that requires the event stream not to exist, or to have been deleted. */
   public static final long NO_STREAM = 0;
 
-  /** Expects that there is such a stream. */
+  /** An expected version that requires the event stream to exist. */
   public static final long STREAM_EXISTS = -2;
 
-  /** How many events after a loss the index may keep in memory. */
+  /**
+   * The maximum number of events indexed in memory after corruption has been found, when the index
+   * can no longer be flushed.
+   */
   private static final int UNFLUSHED_MAX = 1 << 20;
 
   /**
@@ -130,7 +133,7 @@ public final class EventStore implements Closeable {
     return open(directory, durability, Clock.system());
   }
 
-  /** As above, with the caller's clock. */
+  /** Opens the event store in a directory, using the given clock. */
   public static EventStore open(Path directory, SyncPolicy durability, Clock clock)
       throws IOException {
     return open(directory, durability, clock, new FileDisk(), () -> Long.MAX_VALUE);
@@ -206,8 +209,8 @@ public final class EventStore implements Closeable {
   }
 
   /**
-   * Indexes the events that the index files do not cover yet. If damage has taken some, the index
-   * is incomplete: it stays in memory, and the store is only read.
+   * Indexes the events that the index files do not cover yet. If some were lost to corruption, the
+   * incomplete index stays in memory and the store becomes read-only.
    */
   private void fillIndex(EventSegments segments, Retentions retentions, long end)
       throws IOException {
@@ -229,7 +232,8 @@ public final class EventStore implements Closeable {
       if (loss != null && record.position() - index.end() > UNFLUSHED_MAX) {
         throw loss;
       }
-      if (loss == null && index.added(record.position())) { // even if many were scavenged
+      // Counts positions, including scavenged ones.
+      if (loss == null && index.added(record.position())) {
         flushIfPossible();
       }
       Digest name = record.stream(index.seed());
@@ -260,7 +264,8 @@ public final class EventStore implements Closeable {
       flushIfPossible();
     }
     LogDamageException damage = loss == null ? segments.damageAtEnd() : loss;
-    // If the index knows all that is lost, appends go on in a new file, whose end can be trusted.
+    // If the index already covers all damaged events, continue appending in a new segment.
+    // Otherwise refuse writes.
     if (damage != null
         && (loss != null
             || isUnfinished
@@ -270,7 +275,10 @@ public final class EventStore implements Closeable {
     }
   }
 
-  /** A store must open on a full disk, to be freed. The memory of the index is bounded, though. */
+  /**
+   * Flushes the index, but tolerates a full disk, since the store must open before space can be
+   * freed. Still fails if too much of the index would stay in memory.
+   */
   private void flushIfPossible() throws IOException {
     try {
       index.flush();
@@ -282,7 +290,10 @@ public final class EventStore implements Closeable {
     }
   }
 
-  /** Points the lost versions before a record at that record, so that a reader notices them. */
+  /**
+   * Indexes the lost versions that precede a record at that record's position, so that readers
+   * detect the loss.
+   */
   private void indexLost(Digest stream, EventRecord record, LogDamageException loss)
       throws IOException {
     long expected = index.nextVersion(stream);
@@ -377,8 +388,9 @@ public final class EventStore implements Closeable {
   }
 
   /**
-   * Sets which events a stream keeps, even before it has any. Others are hidden at once, and later
-   * removed from disk. Versions go on, and a longer retention brings nothing back.
+   * Sets which events an event stream keeps, even before it has any. Expired events are hidden
+   * immediately and removed from disk later. Version numbering continues, and extending the
+   * retention does not restore expired events.
    */
   public CompletableFuture<AppendResult> setRetention(String stream, Retention retention) {
     byte[] name = name(stream);
@@ -484,8 +496,8 @@ public final class EventStore implements Closeable {
   }
 
   /**
-   * Returns a stream's version range, which is empty if the stream never existed. Blocks like
-   * {@link #read}.
+   * Returns an event stream's version range, which is empty if the stream never existed. Blocks
+   * like {@link #read}.
    */
   public StreamVersions versions(String stream) throws IOException {
     StreamRouter current = router;
@@ -514,12 +526,12 @@ public final class EventStore implements Closeable {
         new AppendRequest(Kind.SNAPSHOT, reader.digest(name), name, data, version));
   }
 
-  /** Loads a stream's latest snapshot; null if there is none or it was deleted. */
+  /** Loads an event stream's latest snapshot; null if there is none or it was deleted. */
   public @Nullable StoredSnapshot loadSnapshot(String stream) throws IOException {
     return reads().snapshot(stream).value().orElse(null);
   }
 
-  /** Deletes a stream's snapshot, if there is one. */
+  /** Deletes an event stream's snapshot, if there is one. */
   public CompletableFuture<AppendResult> deleteSnapshot(String stream) {
     byte[] name = name(stream);
     return appender.submit(
@@ -531,7 +543,8 @@ public final class EventStore implements Closeable {
   /**
    * Removes old snapshots, expired events and those of deleted streams from disk, in the
    * background. Their ids stay reserved and no position changes. The active segment is left for a
-   * later run, unless the disk is full. Fails, after doing the rest, if something has to stay.
+   * later run, unless the disk is full. If some records cannot be removed, the future fails after
+   * the others have been.
    */
   public CompletableFuture<ScavengeReport> scavenge() {
     CompletableFuture<ScavengeReport> report = new CompletableFuture<>();
@@ -562,7 +575,7 @@ public final class EventStore implements Closeable {
         threads.maintenance());
   }
 
-  /** Does what the appending thread would do now; for a store without one. */
+  /** Runs one cycle of the appender, for a store that was opened without its own thread. */
   boolean runOnce() {
     scavenger.sweepIfDue();
     return appender.runOnce();

@@ -20,7 +20,7 @@ record EventStoreThreads(
     Executor acknowledgements, Executor syncs, Executor maintenance, Executor deliveries) {
   private static final Logger LOG = LogManager.getLogger(EventStoreThreads.class);
 
-  /** Something that uses the disk. */
+  /** A background task that does disk I/O. */
   @FunctionalInterface
   interface DiskTask {
     void run() throws IOException;

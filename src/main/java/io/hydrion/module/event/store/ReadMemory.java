@@ -23,30 +23,30 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ReadMemory {
   /*
-   * The size of a read is not known in advance. It begins with a small limit; if that is too low,
-   * it gives its memory back and begins again with more. So nobody waits for memory while holding
-   * some. Small and large reads wait in different queues. So do those that ask another node, whose
-   * answer may need memory here in turn. In each queue, users are served round-robin, then their addresses, then
-   * the sizes of reads by powers of two.
+   * The size of a read is not known in advance. It starts with a small limit; if that is too low,
+   * it releases its memory and restarts with a higher one. So no read waits for memory while
+   * holding some. Small and large reads wait in different queues. Reads forwarded to another node
+   * have their own queues too, since that node's answer may itself need memory here. Each queue is
+   * round-robin by user, then by client address, then by read size in powers of two.
    */
 
-  /** For callers that answer for their own memory. */
+  /** An instance without a limit, for callers that manage their own memory. */
   static final ReadMemory UNLIMITED = new ReadMemory(0, null);
 
-  /** The first limit of a read, in bytes of records. */
+  /** The initial memory limit of a read, in bytes of records. */
   static final int SMALL_BYTES = 128 * 1024;
 
-  /** How often a waiting read looks whether its client is still there. */
+  /** How often a waiting read checks whether its client is still connected. */
   private static final long LOOK_MILLIS = 250;
 
   /**
-   * Who reads.
+   * The client on whose behalf a read runs.
    *
-   * @param flow by which it is queued, as in a {@link FairQueue}
-   * @param isWanted whether it is still there
+   * @param flow its key in the {@link FairQueue}
+   * @param isWanted whether the client is still waiting for the result
    */
   public record Reader(List<String> flow, BooleanSupplier isWanted) {
-    /** The application of an embedded store, or another node. */
+    /** The reader used for an embedding application or another cluster node. */
     static final Reader INTERNAL = new Reader(List.of(), () -> true);
   }
 
@@ -58,7 +58,7 @@ public final class ReadMemory {
     }
   }
 
-  /** Reads, or throws a {@link ReadLimitException}. */
+  /** A read that throws {@link ReadLimitException} if it needs more than {@code bytesMax}. */
   @FunctionalInterface
   interface Read<T> {
     T run(long bytesMax) throws IOException;
@@ -71,7 +71,8 @@ public final class ReadMemory {
   }
 
   /**
-   * A semaphore whose waiters are queued fairly by their flows, and give up when their clients do.
+   * A semaphore that queues waiters fairly by client, and stops waiting when the client
+   * disconnects.
    */
   private static final class Permits {
     private record Waiter(int permits, CountDownLatch granted) {}
@@ -126,7 +127,7 @@ public final class ReadMemory {
   private final Queues local;
   private final Queues forwarded;
 
-  /** For what large reads hold. */
+  /** The work-memory reservation for large reads. */
   private final @Nullable Reservation large;
 
   /** Each queue admits an eighth of work-memory, or one read that is larger. */
@@ -163,8 +164,9 @@ public final class ReadMemory {
       throws IOException {
     boolean isLarge = limit > SMALL_BYTES;
     Permits queue = isLarge ? queues.large : queues.small;
-    int permits = (int) Math.min(3 * limit /* as read, as encoded and as sent */, queueBytes);
-    // What is sent counts as the client's memory.
+    int permits = (int) Math.min(3 * limit /* three copies: read, encoded and sent */, queueBytes);
+    // Reserve only for the read and encoded copies. The copy being sent counts as the client's
+    // memory.
     long largeBytes = isLarge ? 2 * limit : 0;
     if (!queue.acquire(reader, limit, permits)) {
       throw new AppendException(Reason.CLOSED, "the client has gone", -1);

@@ -12,20 +12,22 @@ import java.io.IOException;
 import java.util.function.ObjLongConsumer;
 
 /**
- * The retention of streams, by their index keys. Readers work out what has expired. Only what lies
- * below a stream's floor is erased, and only a record in the log raises that. Thread-safe.
+ * The retention settings of event streams, by index key. Readers compute what has expired. Events
+ * are erased only below a stream's floor (the version before which expiry is permanent), and only a
+ * record in the event log raises the floor. Thread-safe.
  */
 final class Retentions {
-  /** The data of a record: the count and the age, u64 each. */
+  /** The data size of a retention record: the maximum count and the maximum age, u64 each. */
   static final int BYTES = 2 * Long.BYTES;
 
-  // The index keeps the numbers of a stream's last record as it keeps tombstones.
+  // The fields of an event stream's latest retention record. The index stores each like a tombstone
+  // entry.
   private static final int RECORD_END = 0;
   private static final int FLOOR = 1;
   private static final int COUNT = 2;
   private static final int AGE = 3;
 
-  /** Finds a number of the index; 0 if it has none. */
+  /** Looks up a retention field in the index, returning 0 if it is absent. */
   interface Numbers {
     long get(Digest key) throws IOException;
   }
@@ -47,7 +49,7 @@ final class Retentions {
     Bytes.putLong(data, Long.BYTES, retention.maxAgeMillis());
   }
 
-  /** Passes on the numbers that the index must keep for a record. */
+  /** Passes the index entries for a retention record to the consumer. */
   void index(Digest key, long position, long floor, byte[] data, ObjLongConsumer<Digest> to) {
     boolean isValid = data.length == BYTES;
     to.accept(index.seed().ofRetention(RECORD_END), position + 1);
@@ -62,7 +64,7 @@ final class Retentions {
     return position(index.seed()) >= 0;
   }
 
-  /** The position of a stream's last record of retention; -1 if it has none. */
+  /** The position of an event stream's last record of retention; -1 if it has none. */
   long position(Digest key) throws IOException {
     return numbers.get(key.ofRetention(RECORD_END)) - 1;
   }
@@ -77,7 +79,7 @@ final class Retentions {
   }
 
   /**
-   * A stream's first version that has not expired.
+   * An event stream's first version that has not expired.
    *
    * @param next its next version
    * @param end the position after the records that can be read
@@ -87,7 +89,8 @@ final class Retentions {
     long low = Math.max(floor(key), retention.maxCount() == 0 ? 0 : next - retention.maxCount());
     long high = retention.maxAgeMillis() == 0 ? low : next;
     long oldest = clock.millis() - retention.maxAgeMillis();
-    // A binary search, which begins with the likeliest answer.
+    // Binary search for the first unexpired version, probing the lower bound first because it is
+    // the most likely answer.
     for (long version = low; low < high; version = (low + high) >>> 1) {
       if (time(key, version, end) <= oldest) {
         low = version + 1;
@@ -99,8 +102,8 @@ final class Retentions {
   }
 
   /**
-   * The time of an event. One that is damaged or was given up has none, and counts as its
-   * successor.
+   * Returns an event's timestamp. A corrupt or lost event has none, so the next event's timestamp
+   * is used.
    */
   private long time(Digest key, long version, long end) throws IOException {
     long time = 0;

@@ -36,13 +36,13 @@ final class Scavenger {
   /** The shortest pause between two sweeps for expired events. */
   static final long SWEEP_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-  /** The pause is also this many times as long as the last sweep. */
+  /** The pause between sweeps is at least this multiple of the last sweep's duration. */
   private static final int PAUSE_FACTOR = 50;
 
   /** A sweep rewrites a segment if this fraction (one nth) of it has expired. */
   private static final int SHARE = 8;
 
-  /** How many floors are raised in one write. */
+  /** The maximum number of event streams whose expiry is made permanent in one write. */
   private static final int FLOORS_MAX = 256;
 
   private final EventSegments segments;
@@ -73,7 +73,7 @@ final class Scavenger {
     dueNanos = clock.nanos() + SWEEP_NANOS;
   }
 
-  /** What to do with a record. */
+  /** What scavenging does with a record. */
   private enum Verdict {
     KEPT,
     ERASED,
@@ -81,7 +81,9 @@ final class Scavenger {
   }
 
   /**
-   * @param end the position after the segment
+   * Decides whether scavenging keeps, erases or drops a record.
+   *
+   * @param end the position after the record's segment
    */
   private Verdict verdict(EventRecord record, long end) throws IOException {
     return switch (record.kind()) {
@@ -117,7 +119,7 @@ final class Scavenger {
     return scavenge(!segments.health().isWritable());
   }
 
-  /** Does all that it can, and then fails if anything is left. */
+  /** Scavenges as many segments as possible, and then throws if any of them failed. */
   private ScavengeReport scavenge(boolean includesActive) throws IOException {
     List<IOException> failures = new ArrayList<>();
     try {
@@ -180,7 +182,7 @@ final class Scavenger {
         });
   }
 
-  /** Removes expired events, and nothing else, from the segments where it pays. */
+  /** Removes only expired events, from segments where enough has expired to justify a rewrite. */
   private void sweep() throws IOException {
     if (!reader.retentions.isUsed()) {
       return;
@@ -221,12 +223,12 @@ final class Scavenger {
 
   /** The position after a segment. */
   private long end(EventSegment segment) {
-    long end = appender.end(); // first: the segment may be closed meanwhile
+    long end = appender.end(); // read first: the segment may be sealed concurrently
     EventSegment following = segments.after(segment);
     return following != null ? following.first() : end;
   }
 
-  /** Says something about a record. */
+  /** A function of a record that may do I/O. */
   private interface Judge<T> {
     T of(EventRecord record) throws IOException;
   }
@@ -243,9 +245,10 @@ final class Scavenger {
   }
 
   /**
-   * Lets the log say that a segment's expired events are gone, if this store decides that.
+   * Appends retention records that make the expiry of a segment's events permanent, for the event
+   * streams that this store serves.
    *
-   * @param onFailure is told why some of them stay
+   * @param onFailure receives the reason if some events have to be kept
    */
   private void raiseFloors(EventSegment segment, long end, Consumer<IOException> onFailure)
       throws IOException {
@@ -263,9 +266,9 @@ final class Scavenger {
             && !reader.isDeleted(record)) {
           AppendException refusal = appender.currentRefusal();
           if (refusal != null) {
-            throw refusal; // also on a cluster's replica, which serves no stream
+            throw refusal; // also reported on a cluster replica, which serves no streams
           } else if (!appender.serves(name)) {
-            continue; // a hidden copy
+            continue; // a hidden copy of a stream not served here
           }
           requests.computeIfAbsent(
               reader.digest(name),

@@ -6,15 +6,15 @@ import java.util.concurrent.CompletableFuture;
 
 /** One store's view of the stores across which streams are partitioned. Thread-safe. */
 public interface StorePeers {
-  /** Whether a stream belongs to this store. */
+  /** Whether an event stream belongs to this store. */
   boolean owns(byte[] stream);
 
   /** Whether this store may also read the stream and append to it just now. */
   boolean serves(byte[] stream);
 
   /**
-   * Whether this store stays empty, because its node is a witness. One other store owns all streams
-   * then.
+   * Whether this store stays empty because its node is a witness, which only votes. One other store
+   * then owns all event streams.
    */
   default boolean isWitness() {
     return false;
@@ -23,13 +23,13 @@ public interface StorePeers {
   /** A number that changes when streams change owners. */
   long layout();
 
-  /** Calls {@link StoreReplication#answer} at the owner of a stream. */
+  /** Calls {@link StoreReplication#answer} at the owner of an event stream. */
   CompletableFuture<byte[]> askOwner(byte[] stream, byte[] question);
 
   /** Calls {@link StoreReplication#answer} at all stores that own streams. */
   List<CompletableFuture<byte[]>> askAll(byte[] question);
 
-  /** The hash slot of a stream. */
+  /** The hash slot of an event stream. */
   int slot(byte[] stream);
 
   /** The slots whose streams this store {@link #serves}; the caller owns the set. */
@@ -41,6 +41,6 @@ public interface StorePeers {
   /** The names of all stores that own streams. */
   List<String> owners();
 
-  /** Calls {@link StoreReplication#answer} at one of them. */
+  /** Calls {@link StoreReplication#answer} on the named store. */
   CompletableFuture<byte[]> ask(String store, byte[] question);
 }

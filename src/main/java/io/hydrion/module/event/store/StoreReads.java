@@ -30,13 +30,19 @@ public final class StoreReads {
     this.reader = reader;
   }
 
-  /** See {@link EventStore#read}. */
+  /**
+   * Reads events like {@link EventStore#read}. Their memory stays reserved until the result is
+   * closed.
+   */
   public Held<List<Event>> read(Selection which, int most) throws IOException {
     Held<Page> page = source(new Start(which, 0), false).page(which, most);
     return new Held<>(page.value().events(), page.release());
   }
 
-  /** See {@link EventStore#loadSnapshot}. */
+  /**
+   * Loads a snapshot like {@link EventStore#loadSnapshot}. Its memory stays reserved until the
+   * result is closed.
+   */
   public Held<Optional<StoredSnapshot>> snapshot(String stream) throws IOException {
     StreamRouter router = store.router;
     return router == null || router.serves(Bytes.utf8(stream))
@@ -45,12 +51,15 @@ public final class StoreReads {
         : memory.read(true, reader, limit -> Optional.ofNullable(router.snapshot(stream, limit)));
   }
 
-  /** See {@link EventStore#pages}. A page is reserved until {@code onNext} returns. */
+  /**
+   * Publishes pages like {@link EventStore#pages}. A page's memory stays reserved until {@code
+   * onNext} returns.
+   */
   public Flow.Publisher<List<Event>> pages(Selection which, boolean isLive) {
     return pages(new Start(which, 0), isLive);
   }
 
-  /** As above, from where {@link #start} has said. */
+  /** Publishes pages of events from a starting point returned by {@link #start}. */
   public Flow.Publisher<List<Event>> pages(Start start, boolean isLive) {
     return subscriber ->
         store.feed(
@@ -58,16 +67,17 @@ public final class StoreReads {
   }
 
   /**
-   * Where a subscription begins.
+   * The starting point of a subscription.
    *
-   * @param deletedBefore the version of its stream's last deletion, if that is no news; else 0
+   * @param deletedBefore the version of the event stream's last deletion if the subscriber should
+   *     not be notified of it, or else 0
    */
   public record Start(Selection which, long deletedBefore) {}
 
   /**
-   * Checks a subscription, and fixes where it begins; blocks.
+   * Validates a subscription and resolves its starting point. Blocks.
    *
-   * @param isNewOnly whether it begins after the events so far, as one to a cluster does from "$"
+   * @param isNewOnly whether to skip all existing events, as a cluster subscription from "$" does
    */
   public static Start start(EventStore store, Selection which, boolean isNewOnly)
       throws IOException {
@@ -120,7 +130,7 @@ public final class StoreReads {
         : events;
   }
 
-  /** Ends a page with a checkpoint if it has gone on beyond its last event. */
+  /** Appends a checkpoint to a page if the scan went past the page's last event. */
   private static Held<Page> withCheckpoint(Held<Page> held, Selection which, int most) {
     Page page = held.value();
     long told = (page.events().isEmpty() ? which : which.after(page.events().getLast())).from();
@@ -133,8 +143,9 @@ public final class StoreReads {
   }
 
   /**
-   * Positions belong to one store, so a subscription from a position stays with this one. A witness
-   * has no events, and asks its primary.
+   * Returns the event source for a live subscription. Positions are local to one store, so a
+   * subscription by position reads only this store. A witness node has no events, and asks its
+   * primary.
    */
   private EventFeed.Source liveSource(Start start) {
     String stream = start.which.stream();

@@ -33,18 +33,19 @@ public final class StoreReplication {
   @FunctionalInterface
   public interface RecordListener {
     /**
-     * Takes records, which are valid only during the call; must be quick.
+     * Receives newly appended records. The bytes are valid only during the call, which must return
+     * quickly.
      *
-     * @param end the position after them
+     * @param end the position in the event log after these records
      */
     void appended(long end, byte[] a, int off, int len);
   }
 
   /**
-   * Records of several events, deletions and snapshots.
+   * A batch of encoded event log records: events, deletions and snapshots.
    *
-   * @param bytes what {@link #applyRecords} takes
-   * @param next the position after them
+   * @param bytes the records, in the form that {@link #applyRecords} accepts
+   * @param next the position after the last record
    */
   public record Records(byte[] bytes, long next) {}
 
@@ -56,8 +57,9 @@ public final class StoreReplication {
   }
 
   /**
-   * Sets what else a write waits for, such as copies of the store. The function gets the result of
-   * each write, and returns the one for its caller.
+   * Sets an additional confirmation that each write waits for, such as acknowledgements from
+   * replicas. The function receives the future of the local write, and returns the future that the
+   * writer's caller sees.
    */
   public void confirm(UnaryOperator<CompletableFuture<AppendResult>> confirmation) {
     store.appender.confirm(confirmation);
@@ -72,14 +74,17 @@ public final class StoreReplication {
   }
 
   /**
-   * Reads a batch of records starting at a position; none at the end. Blocks like {@link
-   * EventStore#read}.
+   * Reads a batch of records starting at a position. The batch is empty at the end of the event
+   * log. Blocks like {@link EventStore#read}.
    */
   public Records records(long from) throws IOException {
     return records(from, ReadMemory.UNLIMITED);
   }
 
-  /** As above, once space has been reserved for large events. */
+  /**
+   * Reads a batch of records like {@link #records(long)}, but first reserves memory for large
+   * events.
+   */
   public Records records(long from, ReadMemory memory) throws IOException {
     try (ReadMemory.Held<Records> held =
         memory.read(
@@ -90,7 +95,10 @@ public final class StoreReplication {
     }
   }
 
-  /** Damage that is known to stop {@link #records}; null if there is none. */
+  /**
+   * Returns the known corruption in the event log that would make {@link #records} fail, or null if
+   * there is none.
+   */
   public @Nullable IOException loss() {
     return store.loss();
   }
@@ -111,7 +119,10 @@ public final class StoreReplication {
     store.appender.applyRecords(requests);
   }
 
-  /** One request for each append, however many events it has. */
+  /**
+   * Decodes records into append requests. The events of a multi-event append are chained into a
+   * single request.
+   */
   private List<AppendRequest> requests(byte[] a, int off, int len) throws IOException {
     List<AppendRequest> requests = new ArrayList<>();
     EventRecord record = new EventRecord();
@@ -141,12 +152,12 @@ public final class StoreReplication {
   }
 
   /**
-   * Where the log of a store that once had the same records parts from this one's. A gap in it is
-   * taken for records that it has scavenged.
+   * Finds where the event log of another store, which once had the same records, diverges from this
+   * store's. Gaps in the other log are assumed to be scavenged records.
    *
-   * @param other null: it is empty
-   * @param isAborted checked repeatedly; if true, this fails
-   * @return the position of the first record that it lacks; -1: it has all
+   * @param other the other store, or null if it is empty
+   * @param isAborted polled during the comparison, which fails once this returns true
+   * @return the position of the first record that the other store lacks, or -1 if it has them all
    */
   public long firstLackingIn(@Nullable EventStore other, BooleanSupplier isAborted)
       throws IOException {
@@ -182,7 +193,10 @@ public final class StoreReplication {
       this.store = store;
     }
 
-    /** The first record from a position on, valid until the next call; null: there is none. */
+    /**
+     * Returns the first record at or after a position, or null if there is none. The record is
+     * valid until the next call.
+     */
     @Nullable EventRecord atOrAfter(long position) throws IOException {
       while (true) {
         if (at == batch.length) {
@@ -204,7 +218,7 @@ public final class StoreReplication {
     }
   }
 
-  // ---- stores that divide the streams among them
+  // ---- sharding event streams across stores
 
   /** Starts forwarding reads and appends to the stores that own their streams. */
   public void join(StorePeers peers) {
@@ -218,17 +232,17 @@ public final class StoreReplication {
     return Objects.requireNonNull(store.router, "the store has no peers").answer(question, memory);
   }
 
-  /** The part of {@link EventStore#memory} that the index holds. */
+  /** Returns the bytes used by the event index. They are included in {@link EventStore#memory}. */
   public long indexBytes() {
     return store.index.memory();
   }
 
-  /** The part of {@link EventStore#memory} that appends hold while they wait. */
+  /** Returns the bytes held by queued appends. They are included in {@link EventStore#memory}. */
   public long waitingBytes() {
     return store.appender.waitingBytes();
   }
 
-  /** Lets subscribers look for events that other stores have appended. */
+  /** Wakes all subscribers, so that they check for events appended on other nodes. */
   public void poll() {
     store.subscriptions.wakeAll();
   }
@@ -238,14 +252,17 @@ public final class StoreReplication {
     return store.appender.awaitEnd();
   }
 
-  /** A number for the appends that are being written; 0: none. Takes no lock. */
+  /**
+   * Returns the number that identifies the batch of appends being written, or 0 if no write is in
+   * progress. Takes no lock.
+   */
   public long currentTurn() {
     return store.appender.currentTurn();
   }
 
   /**
-   * As {@link #records}, but keeps only those of some streams: no outdated snapshots or retentions,
-   * and nothing from before a {@link #reset}.
+   * Reads a batch like {@link #records}, but keeps only the records of the selected event streams.
+   * Omits superseded snapshots and retention settings, and records written before a {@link #reset}.
    */
   public Records export(long from, Predicate<byte[]> streams, ReadMemory memory)
       throws IOException {
@@ -286,11 +303,12 @@ public final class StoreReplication {
   }
 
   /**
-   * As {@link #adopt}, for records of a backup: each keeps its position, unless the store is beyond
-   * that.
+   * Appends records from a backup, like {@link #adopt}. Each record keeps its position, unless the
+   * event log has already passed that position.
    *
    * @throws IllegalArgumentException if the bytes are not valid records
-   * @throws AppendException also for a stream that this store does not serve
+   * @throws AppendException in the same cases as {@code adopt}, or if this store does not serve a
+   *     record's event stream
    */
   public void restore(byte[] records) throws IOException {
     List<AppendRequest> requests;
@@ -311,11 +329,12 @@ public final class StoreReplication {
   }
 
   /**
-   * Gives up the streams of {@link #export exported} records: this store and its copies treat them
-   * as if they had never had any, so they can be scavenged, and adopted again from version 0.
+   * Drops the event streams of {@link #export exported} records. This store and its replicas then
+   * treat those streams as if they had never existed, so they can be scavenged, and adopted again
+   * from version 0.
    *
-   * @param mayReset is asked for each stream, while no records can be adopted
-   * @throws AppendException when it says no, or nothing can be written
+   * @param mayReset called for each event stream while adoption of records is blocked
+   * @throws AppendException if {@code mayReset} returns false, or the write fails
    */
   public void reset(byte[] records, Predicate<byte[]> mayReset) throws IOException {
     Map<Digest, AppendRequest> resets = new LinkedHashMap<>();

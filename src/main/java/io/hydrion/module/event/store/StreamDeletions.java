@@ -11,16 +11,16 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * Adds deletions to the pages of a subscription to one stream. The index has no record of them,
- * only the version at which the stream begins now. Fails if the subscriber is ahead of the stream.
- * Used by one thread at a time.
+ * Inserts deletion notices into the pages of a subscription to one event stream. The index does not
+ * record deletions, only the version at which the stream now begins. A read fails if the subscriber
+ * is ahead of the stream. Used by one thread at a time.
  */
 final class StreamDeletions implements EventFeed.Source {
   private final EventStore store;
   private final String stream;
   private final EventFeed.Source events;
 
-  /** The version of the last deletion that the subscriber has got. */
+  /** The version of the last deletion reported to the subscriber. */
   private long told;
 
   StreamDeletions(EventStore store, String stream, EventFeed.Source events, long told) {
@@ -34,7 +34,8 @@ final class StreamDeletions implements EventFeed.Source {
   public Held<Page> page(Selection which, int most) throws IOException {
     Held<Page> held = events.page(which, most);
     try {
-      // Asked second: the page may have skipped events because of a deletion.
+      // Read the versions after the page, because a concurrent deletion may have made the page skip
+      // events.
       StreamVersions versions = store.versions(stream);
       if (which.from() > versions.next()) {
         throw new AppendException(
@@ -51,7 +52,10 @@ final class StreamDeletions implements EventFeed.Source {
     }
   }
 
-  /** The events before a deletion if there are any, else the deletion. */
+  /**
+   * Returns a page with the events that precede the deletion or, if there are none, with the
+   * deletion notice itself.
+   */
   private Page upToDeletion(Selection which, Page page, long first) {
     List<Event> earlier = page.events().stream().filter(event -> event.version() < first).toList();
     if (!earlier.isEmpty()) {

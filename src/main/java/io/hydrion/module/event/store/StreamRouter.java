@@ -49,9 +49,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class StreamRouter {
   /*
-   * A question is an operation (one byte) and its arguments. An answer is a status (one byte) and the
-   * result. Events and requests travel as their records. A question for events or a snapshot
-   * begins with the most bytes that the answer may have.
+   * A request between stores is an operation code (one byte) and its arguments. A response is a
+   * status (one byte) and the result. Events and appends are encoded as event log records. A
+   * request for events or a snapshot begins with the maximum response size in bytes.
    */
   private static final byte APPEND = 1;
   private static final byte READ = 2;
@@ -59,19 +59,31 @@ final class StreamRouter {
   private static final byte VERSIONS = 4;
   private static final byte SNAPSHOT = 5;
 
-  /** As APPEND. An older store would drop further events and metadata; it refuses this instead. */
+  /**
+   * The operation code for an append with several events or with metadata. An older node rejects
+   * this code, whereas with APPEND it would silently drop the extra data.
+   */
   private static final byte APPEND_EXTENDED = 6;
 
-  /** The next page for a subscriber of the cluster. */
+  /** The operation code that requests the next page of events for a cluster-wide subscription. */
   private static final byte FOLLOW = 7;
 
-  /** The next page, with deletions, for a witness's subscriber to all events. */
+  /**
+   * The operation code with which a witness node requests the next page, including deletions, for a
+   * subscription to all events.
+   */
   private static final byte TAIL = 8;
 
-  /** The position at which such a subscriber finds only new events. */
+  /**
+   * The operation code that requests the end position of the primary's event log, where a
+   * subscription to new events starts.
+   */
   private static final byte END = 9;
 
-  /** Marks a read that has a direction and a filter, which an older store would ignore. */
+  /**
+   * A flag in the operation code of a backward or filtered read. Without the flag, an older node
+   * would ignore the direction and the filter.
+   */
   private static final byte SELECTIVE = 0x40;
 
   private static final byte DONE = 0;
@@ -90,10 +102,13 @@ final class StreamRouter {
   private final CheckpointReader checkpoints;
   private final Semaphore questions = new Semaphore(QUESTIONS_MAX);
 
-  /** The last in-flight request of each stream. The appender bounds their number. */
+  /**
+   * The latest append being forwarded for each event stream. The appender limits the number of
+   * in-flight appends.
+   */
   private final Map<Digest, CompletableFuture<AppendResult>> forwarding = new ConcurrentHashMap<>();
 
-  /** How many stores the last read of all events has asked. */
+  /** The number of stores queried by the most recent cluster-wide read of all events. */
   private volatile int stores = 1;
 
   StreamRouter(StorePeers peers, Appender appender, EventReader reader) {
@@ -105,7 +120,10 @@ final class StreamRouter {
 
   // ---- appending
 
-  /** Takes a request that this store must not append. The appender calls it, in order. */
+  /**
+   * Takes over an append that must not be written locally, forwarding or rejecting it, and returns
+   * whether it did. The appender calls this for each request, in order.
+   */
   boolean divert(AppendRequest request) {
     if (peers.serves(request.streamName)
         && (request.isForwarded || !forwarding.containsKey(request.stream))) {
@@ -158,7 +176,7 @@ final class StreamRouter {
     ByteBuffer answer = ask(name, message(VERSIONS, name.length).put(name).array());
     long first = answer.getLong();
     long next = answer.getLong();
-    return answer.hasRemaining() // an older store knows no retention
+    return answer.hasRemaining() // older nodes omit the retention
         ? new StreamVersions(
             first, next, answer.getLong(), new Retention(answer.getLong(), answer.getLong()))
         : new StreamVersions(first, next, first, Retention.NONE);
@@ -223,18 +241,25 @@ final class StreamRouter {
     }
   }
 
-  /** A read of the events of all stores. It fails when streams have moved since the layout. */
+  /**
+   * Creates a read that merges the events of all stores. The read fails if event streams have moved
+   * between stores since {@code layout} was obtained.
+   */
   ReadMemory.Read<Page> merge(Selection which, int most, long layout) {
     LongSummaryStatistics sizes = new LongSummaryStatistics();
     return bytesMax -> {
-      // The stores get equal parts, unless an earlier attempt has shown that one needs more.
+      // Divide the byte limit equally among the stores, unless an earlier attempt showed that a
+      // store needs more.
       long each = Math.max(bytesMax / stores, sizes.getMax());
       byte[] question = question(READ_ALL, each, which, most, 8).putLong(layout).array();
       return merge(askAll(question, sizes), which, most);
     };
   }
 
-  /** Adds the sizes of the answers to {@code sizes}, also of those that were too large. */
+  /**
+   * Sends a read request to all stores and returns their pages. Records each response's size in
+   * {@code sizes}, including responses that exceeded the byte limit.
+   */
   private List<Page> askAll(byte[] question, LongSummaryStatistics sizes) throws IOException {
     List<Page> pages = new ArrayList<>();
     long before = sizes.getSum();
@@ -263,9 +288,12 @@ final class StreamRouter {
     }
   }
 
-  /** Merges the events of all stores by position. A page has all events of a position, or none. */
+  /**
+   * Merges the events of all stores by position. Events with the same position are never split
+   * across pages.
+   */
   private static Page merge(List<Page> pages, Selection which, int most) {
-    int sign = which.isBackward() ? -1 : 1; // times a position, it increases as the read goes on
+    int sign = which.isBackward() ? -1 : 1; // sign * position always ascends
     ToLongFunction<Event> rank = event -> sign * event.position();
     List<Event> events = new ArrayList<>();
     long limit = Long.MAX_VALUE;
@@ -290,7 +318,7 @@ final class StreamRouter {
     return new Page(events, sign * next, limit == Long.MAX_VALUE);
   }
 
-  // ---- asking
+  // ---- sending requests to other stores
 
   /** Asks the owner of a stream, retrying while the stream is moving. */
   private ByteBuffer ask(byte[] stream, byte[] question) throws IOException {
@@ -309,7 +337,10 @@ final class StreamRouter {
     throw new AppendException(Reason.BUSY, "no node serves the stream; try again", -1);
   }
 
-  /** Waits for an answer; null: the other store is not the right one. */
+  /**
+   * Waits for another store's response. Returns null if that store does not own the requested event
+   * streams.
+   */
   private static @Nullable ByteBuffer result(CompletableFuture<byte[]> asked) throws IOException {
     ByteBuffer answer;
     try {
@@ -332,7 +363,7 @@ final class StreamRouter {
     return status == DONE ? answer : null;
   }
 
-  // ---- answering
+  // ---- handling requests from other stores
 
   /** Handles a request from another store; blocks. */
   byte[] answer(byte[] question, ReadMemory memory) throws IOException {
@@ -399,7 +430,10 @@ final class StreamRouter {
     }
   }
 
-  /** The answer, or its size if the other store has no memory for it yet. */
+  /**
+   * Returns the response or, if it exceeds the memory that the requesting store has reserved, a
+   * TOO_LARGE status with the size needed.
+   */
   private static byte[] limited(long bytesMax, byte[] answer) {
     return answer.length <= bytesMax
         ? answer
@@ -464,7 +498,7 @@ final class StreamRouter {
 
   private byte[] answerFollow(ByteBuffer in, boolean isSelective, ReadMemory memory)
       throws IOException {
-    in.getLong(); // the checkpoint says where to begin
+    in.getLong(); // the start position comes from the checkpoint instead
     int most = in.getInt();
     Selection rules = rules(in, isSelective);
     String from = text(in);
@@ -503,7 +537,10 @@ final class StreamRouter {
     return stream;
   }
 
-  /** This store does not serve the stream now, and has done nothing. */
+  /**
+   * Thrown when this store does not currently serve the event stream. The request has had no
+   * effect.
+   */
   private static final class ElsewhereException extends RuntimeException {
     private static final long serialVersionUID = 1;
 
@@ -537,7 +574,10 @@ final class StreamRouter {
     return out;
   }
 
-  /** Reads what a question says about a selection, apart from its stream and its start. */
+  /**
+   * Decodes the selection options of a read request, such as direction and filters, but not its
+   * event stream or start position.
+   */
   private static Selection rules(ByteBuffer in, boolean isSelective) {
     Selection rules = new Selection(null, 0, in.get() != 0);
     if (!isSelective) {
@@ -553,7 +593,7 @@ final class StreamRouter {
     return rules.ofTypes(types);
   }
 
-  /** Reads a length, and as many bytes. */
+  /** Reads a length-prefixed byte array. */
   private static byte[] sized(ByteBuffer in) {
     int length = in.getInt();
     if (length < 0 || length > in.remaining()) {

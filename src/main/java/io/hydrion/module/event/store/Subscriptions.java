@@ -14,7 +14,9 @@ final class Subscriptions {
   private final Map<Digest, Set<EventFeed>> ofStreams = new ConcurrentHashMap<>();
 
   /**
-   * @param stream null: all events
+   * Registers a feed to be notified of new events.
+   *
+   * @param stream the event stream to watch, or null for all events
    */
   void add(EventFeed feed, @Nullable Digest stream) {
     if (stream == null) {

@@ -7,9 +7,9 @@ import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Schedules the syncs that appends do not wait for, as often as the durability requires, and at
- * least once a second on replicas. Everything except the syncs themselves runs on the appending
- * thread.
+ * Schedules background fsyncs of the event log, which appends do not wait for. They run as often as
+ * the durability setting requires, and at least once a second on replicas. Everything except the
+ * fsync itself runs on the appending thread.
  */
 final class SyncSchedule {
   private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -48,7 +48,10 @@ final class SyncSchedule {
     return bytes == 0 ? IDLE_NANOS : Math.max(1, dueNanos - clock.nanos());
   }
 
-  /** Asks for a sync if one is due; waits for it when the last one is not over yet. */
+  /**
+   * Starts a background fsync if one is due. If the previous fsync is still running, syncs on the
+   * calling thread instead.
+   */
   void syncIfDue() {
     if (bytes == 0 || (bytes < durability.bytes() && clock.nanos() - dueNanos < 0)) {
       return;

@@ -3,10 +3,10 @@
  * io.hydrion.module.event.store.EventStore} is the entry point. It is independent of the server's
  * keys and protocols, and works without a server.
  *
- * <p>An append submits a {@code Request} to the {@code Appender}, whose thread alone decides order,
- * versions and ids, and writes accepted events through a {@code SegmentWriter}. The {@code
+ * <p>An append submits an {@code AppendRequest} to the {@code Appender}, whose thread alone decides
+ * order, versions and ids, and writes accepted events through a {@code SegmentWriter}. The {@code
  * EventIndex} finds events by stream and by id. An {@code EventReader} reads pages of events with a
- * {@code RecordCursor}; a {@code EventFeed} delivers them to a subscriber. The {@code Scavenger}
+ * {@code RecordCursor}; an {@code EventFeed} delivers them to a subscriber. The {@code Scavenger}
  * compacts segments. Decision 41 explains the file design.
  */
 @NullMarked

@@ -129,7 +129,7 @@ public final class Stress extends Tool {
         : new StressClient.Remote(shared, stream);
   }
 
-  // ---- the load
+  // ---- generating load
 
   private int run(@Nullable EventClient shared) throws IOException, InterruptedException {
     String name = "stress-" + UUID.randomUUID() + "-";
@@ -173,7 +173,10 @@ public final class Stress extends Tool {
     }
   }
 
-  /** Moves the recorded values to the total; returns their count. */
+  /**
+   * Adds the latencies recorded since the last call to the total histogram, and returns their
+   * count.
+   */
   private static long take(Recorder from, Histogram sum) {
     Histogram latest = from.getIntervalHistogram();
     sum.add(latest);
@@ -183,9 +186,7 @@ public final class Stress extends Tool {
   private void load(StressClient client, long end) {
     byte[] data = new byte[size];
     long before = clock.nanos();
-    for (int i = 0;
-        before < end || i < 2;
-        i++) { // a cold first request may take all of a short run
+    for (int i = 0; before < end || i < 2; i++) { // the slow first request may outlast a short run
       boolean isRead = (i + 1L) * reads / 100 > (long) i * reads / 100;
       try {
         if (isRead) {

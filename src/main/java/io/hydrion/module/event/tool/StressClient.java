@@ -16,7 +16,7 @@ interface StressClient extends AutoCloseable {
   /** Appends an event with a previously unused id. */
   void append(String id, byte[] data) throws IOException;
 
-  /** Reads the first events. */
+  /** Reads the first page of this client's event stream. */
   void read() throws IOException;
 
   /** Deletes the stream. */
@@ -26,9 +26,10 @@ interface StressClient extends AutoCloseable {
   void close() throws IOException;
 
   /**
-   * A client for HTTP or gRPC.
+   * A stress client for HTTP or gRPC.
    *
-   * @param shared belongs to all clients, and stays open
+   * @param shared the event client that all stress clients share; closing this record leaves it
+   *     open
    */
   record Remote(EventClient shared, String stream) implements StressClient {
     @Override

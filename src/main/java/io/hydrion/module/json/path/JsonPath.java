@@ -10,7 +10,10 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** A JSONPath, which begins with {@code $}, or a legacy path. Only the roots are thread-safe. */
+/**
+ * A JSONPath, which begins with {@code $}, or a path in RedisJSON's legacy syntax. Only the shared
+ * instances for the root path are thread-safe.
+ */
 public final class JsonPath {
   /** The maximum length of a path in bytes. */
   public static final int LENGTH_MAX = Json.NAME_MAX;
@@ -39,12 +42,18 @@ public final class JsonPath {
     };
   }
 
-  /** Whether a text is no JSONPath. {@code $ref}, for one, is the name of a member. */
+  /**
+   * Returns whether a path uses the legacy syntax rather than JSONPath. For example, {@code $ref}
+   * is a legacy path that names a member.
+   */
   public static boolean isLegacy(String text) {
     return !text.equals("$") && !text.startsWith("$.") && !text.startsWith("$[");
   }
 
-  /** Whether commands reply for one match instead of all. */
+  /**
+   * Returns whether this path uses the legacy syntax, for which commands reply with one match
+   * instead of all.
+   */
   public boolean isLegacy() {
     return isLegacy(text);
   }
@@ -53,12 +62,12 @@ public final class JsonPath {
     return steps.isEmpty();
   }
 
-  /** Passes on the matches in a document. */
+  /** Calls the consumer for each match of this path in a document. */
   public void forEach(Json document, Budget budget, Consumer<PathMatch> to) {
     new PathSelector.Search(document, budget).follow(steps, 0, PathMatch.root(document), to);
   }
 
-  /** The matches in a document, ready to be changed. */
+  /** Finds this path's matches in a document, and returns an editor that can replace them. */
   public PathEdit find(Json document, Budget budget) {
     return new PathEdit(document, this, budget, match -> true);
   }
@@ -66,7 +75,7 @@ public final class JsonPath {
   /**
    * Adds a member to a document in which this {@linkplain #isStatic static} path has no match.
    *
-   * @return the new document; null if it has no object for the member
+   * @return the new document; null if the parent object does not exist
    * @throws JsonException unless the path ends with a name
    */
   public @Nullable Json create(Json document, Json value, Budget budget) {
@@ -82,7 +91,10 @@ public final class JsonPath {
     return parents.outermost((i, object) -> JsonOperations.withMember(object, name, value, budget));
   }
 
-  /** Whether a value can be set here: there is a match, or {@link #create} would make one. */
+  /**
+   * Returns whether a value can be set at this path: the path either has a match, or {@link
+   * #create} could add one.
+   */
   public boolean hasPlaceIn(Json document, Budget budget) {
     return find(document, budget).size() > 0
         || (isStatic()
@@ -90,7 +102,7 @@ public final class JsonPath {
             && parentObjects(document, budget).size() > 0);
   }
 
-  /** Whether it has only names and indexes. */
+  /** Returns whether this path consists only of member names and array indexes. */
   public boolean isStatic() {
     return steps.stream()
         .allMatch(step -> step instanceof PathSelector.Name || step instanceof PathSelector.Index);

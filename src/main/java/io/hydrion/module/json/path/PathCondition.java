@@ -16,17 +16,17 @@ import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** The condition of a filter. */
+/** The condition of a JSONPath filter expression. */
 @FunctionalInterface
 interface PathCondition {
-  /** Whether it holds for the value that {@code @} stands for. */
+  /** Evaluates the filter condition with {@code @} bound to {@code current}. */
   boolean holds(Json current, Search search);
 
   default PathCondition negate() {
     return (current, search) -> !holds(current, search);
   }
 
-  /** A literal, or a path with any number of values. */
+  /** An operand in a JSONPath filter: a literal, or a path that matches any number of values. */
   @FunctionalInterface
   interface Operand {
     boolean anyMatch(Json current, Search search, Predicate<Json> test);
@@ -48,12 +48,15 @@ interface PathCondition {
     }
   }
 
-  /** What an operator says of two values. */
+  /** A comparison operator on two JSON values. */
   @FunctionalInterface
   interface Relation {
     boolean holds(Json left, Json right, Budget budget);
 
-    /** The condition that it holds for some values of two operands. */
+    /**
+     * Returns a condition that is true if this comparison holds for at least one pair of values
+     * from the two operands.
+     */
     default PathCondition between(Operand left, Operand right) {
       return (current, search) ->
           left.anyMatch(
@@ -62,7 +65,10 @@ interface PathCondition {
               a -> right.anyMatch(current, search, b -> holds(a, b, search.budget())));
     }
 
-    /** Numbers and strings have an order; other values can only be equal. */
+    /**
+     * Creates a comparison operator. Numbers and strings are ordered; other JSON values are only
+     * tested for equality.
+     */
     static Relation comparing(IntPredicate accepts) {
       return (a, b, budget) -> {
         if (a.kind().isNumeric() && b.kind().isNumeric()) {
@@ -78,11 +84,17 @@ interface PathCondition {
     }
   }
 
-  /** {@code =~}. It keeps the last expression, since that may come from the document. */
+  /**
+   * The regex match operator {@code =~}. The pattern may come from the document, so it is compiled
+   * during evaluation, and the most recent one is cached.
+   */
   final class RegexRelation implements Relation {
     private static final int PATTERN_MAX = 2048;
 
-    /** The memory for a state of an expression, and the steps to compile it. */
+    /**
+     * The cost charged per state of a compiled regex, both in bytes of memory and in compilation
+     * steps.
+     */
     private static final int STATE_COST = 32;
 
     private Json pattern = Json.ofNull();

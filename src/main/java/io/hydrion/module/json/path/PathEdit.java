@@ -10,22 +10,26 @@ import java.util.Objects;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** Makes the successor of a document, in which matches are replaced, in one pass. */
+/** Builds a copy of a JSON document in which the matches of a path are replaced, in one pass. */
 public final class PathEdit {
-  /** What becomes of a match. */
+  /** Computes the replacement for a value that a path has matched. */
   @FunctionalInterface
   public interface Change {
     /**
-     * Returns the new value: the old one to keep it, or null to delete a member.
+     * Returns the replacement for a matched value: the old value to keep it, or null to delete the
+     * member.
      *
-     * @param match how many were found before it
+     * @param match the zero-based number of the match, in the order found
      */
     @Nullable Json apply(int match, Json value);
   }
 
   private record Pass(Change change, boolean changesAll) {}
 
-  /** Ends a location. It is less than any index, so a value is sorted before those within it. */
+  /**
+   * Terminates the list of child indexes that locates a match. It is less than any index, so a
+   * container sorts before the values inside it.
+   */
   private static final int END = -1;
 
   private final Json document;
@@ -37,7 +41,10 @@ public final class PathEdit {
   /** Where each match is in {@link #locations}; sorted in the order of the document. */
   private final PagedInts targets;
 
-  /** Finds the matches of a path that pass a filter. Each takes 12 bytes, and 4 for each level. */
+  /**
+   * Finds the matches of a path that pass a filter. Each match uses 12 bytes, plus 4 per nesting
+   * level.
+   */
   public PathEdit(Json document, JsonPath path, Budget budget, Predicate<PathMatch> filter) {
     this.document = document;
     this.budget = budget;
@@ -93,20 +100,27 @@ public final class PathEdit {
   }
 
   /**
-   * Changes each match as often as it was found, and after the matches within it.
+   * Applies a change to every match, nested matches first. A value that matched several times is
+   * changed that many times.
    *
-   * @return the same document if nothing has changed
+   * @return the new document, or the same instance if nothing has changed
    */
   public Json all(Change change) {
     return Objects.requireNonNull(edit(document, 0, 0, size(), new Pass(change, true)));
   }
 
-  /** As {@link #all}, but changes each match once, and none that is within another. */
+  /**
+   * Applies a change like {@link #all}, but only once per matched value, and skips matches nested
+   * inside another match.
+   */
   public Json outermost(Change change) {
     return Objects.requireNonNull(edit(document, 0, 0, size(), new Pass(change, false)));
   }
 
-  /** Applies a range of the targets, which are this value or within it. */
+  /**
+   * Applies the change to the matches numbered {@code from} to {@code to} in document order, each
+   * of which is {@code value} itself or nested inside it.
+   */
   private @Nullable Json edit(Json value, int depth, int from, int to, Pass pass) {
     int inner = from;
     while (inner < to && indexOf(inner, depth) == END) {

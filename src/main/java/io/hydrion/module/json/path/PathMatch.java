@@ -16,12 +16,12 @@ public record PathMatch(Json value, @Nullable PathMatch parent, int index, int d
     return new PathMatch(document, null, 0, 0);
   }
 
-  /** The member of this value that a cursor is at. */
+  /** Returns a match for the child of this value at the cursor's position. */
   PathMatch child(JsonCursor member) {
     return new PathMatch(member.value(), this, member.index(), depth + 1);
   }
 
-  /** The indexes that lead to it from the root. */
+  /** Returns the child indexes that lead from the document root to this value. */
   int[] location() {
     int[] indexes = new int[depth];
     for (PathMatch at = this; at.parent != null; at = at.parent) {

@@ -19,14 +19,20 @@ final class PathParser {
   /** How deep filters and parentheses may be nested. */
   private static final int NESTING_MAX = 16;
 
-  /** What ends a name without quotes in a filter. Elsewhere only dots and brackets do. */
+  /**
+   * The characters that end an unquoted name inside a JSONPath filter. Outside filters, only dots
+   * and brackets end a name.
+   */
   private static final String DELIMITERS = ".[]()=!<>&|, \t\r\n";
 
   private final String text;
   private int at;
   private int nesting;
 
-  /** The steps that a search is within at this point, each of which takes some of its stack. */
+  /**
+   * The number of path steps that enclose the current position. Each of them uses stack space when
+   * the path is evaluated.
+   */
   private int openSteps;
 
   private PathParser(String text) {
@@ -95,7 +101,7 @@ final class PathParser {
     return new PathSelector.Slice(start, end, step);
   }
 
-  /** An integer, limited to what an index can be. */
+  /** Parses an optional integer, clamped to the range of an array index. */
   private int integer(int ifAbsent) {
     boolean isNegative = token("-");
     int start = at;
@@ -109,7 +115,10 @@ final class PathParser {
     return at == start ? ifAbsent : isNegative ? -value : value;
   }
 
-  /** A string in quotes. A backslash that begins no escape stays, as in {@code '\d'}. */
+  /**
+   * Parses a quoted string. A backslash that does not start a known escape is kept, as in {@code
+   * '\d'}.
+   */
   private String quoted() {
     String quote = text.substring(at, ++at);
     StringBuilder content = new StringBuilder();
@@ -149,7 +158,10 @@ final class PathParser {
     return any;
   }
 
-  /** A condition whose result is {@code decisive} as soon as that of one of its terms is. */
+  /**
+   * Combines conditions with short-circuit OR if {@code decisive} is true, or short-circuit AND if
+   * it is false.
+   */
   private static PathCondition junction(List<PathCondition> terms, boolean decisive) {
     if (terms.size() == 1) {
       return terms.getFirst();
@@ -222,7 +234,7 @@ final class PathParser {
     }
   }
 
-  // ---- characters
+  // ---- scanning characters
 
   private <T> List<T> separated(String separator, Supplier<T> item) {
     List<T> items = new ArrayList<>();
@@ -253,7 +265,7 @@ final class PathParser {
     return isThere;
   }
 
-  /** As {@link #take}, after blanks. */
+  /** Skips whitespace, then consumes the given text if it comes next. */
   private boolean token(String wanted) {
     while (isAt(" \t\r\n")) {
       at++;

@@ -12,9 +12,14 @@ import java.util.function.Consumer;
 
 /** A step of a path, which leads from one value to any number of others. */
 sealed interface PathSelector {
-  /** What all steps of a search share. */
+  /**
+   * The context shared by all steps while a path is evaluated: the document root and the budget.
+   */
   record Search(Json root, Budget budget) {
-    /** Passes on where the steps from {@code first} on lead. */
+    /**
+     * Applies the path steps starting at index {@code first}, and passes each match to the
+     * consumer.
+     */
     void follow(List<PathSelector> steps, int first, PathMatch from, Consumer<PathMatch> to) {
       budget.spend(Json.VISIT_STEPS);
       if (first == steps.size()) {
@@ -30,10 +35,10 @@ sealed interface PathSelector {
     }
   }
 
-  /** Passes on what it selects of an array or object. */
+  /** Passes each value that this path step selects from an array or object to the consumer. */
   void select(PathMatch from, Search search, Consumer<PathMatch> to);
 
-  /** {@code .name} or {@code ['name']}. */
+  /** The JSONPath member selector: {@code .name} or {@code ['name']}. */
   record Name(FlatJson name) implements PathSelector {
     @Override
     public void select(PathMatch from, Search search, Consumer<PathMatch> to) {
@@ -45,7 +50,10 @@ sealed interface PathSelector {
     }
   }
 
-  /** {@code [index]}, which counts from the end if it is negative, and then stops at the first. */
+  /**
+   * The JSONPath selector {@code [index]}. A negative index counts from the end, and is clamped to
+   * the first element.
+   */
   record Index(int index) implements PathSelector {
     @Override
     public void select(PathMatch from, Search search, Consumer<PathMatch> to) {
@@ -59,7 +67,7 @@ sealed interface PathSelector {
     }
   }
 
-  /** {@code [start:end:step]}, with a positive step. */
+  /** The JSONPath slice selector {@code [start:end:step]}. The step is positive. */
   record Slice(int start, int end, int step) implements PathSelector {
     @Override
     public void select(PathMatch from, Search search, Consumer<PathMatch> to) {
@@ -79,7 +87,10 @@ sealed interface PathSelector {
     return index < 0 ? Math.max(0, index + array.value().size(search.budget())) : index;
   }
 
-  /** {@code [?(condition)]}, and {@code *}, whose condition always holds. */
+  /**
+   * The JSONPath filter selector {@code [?(condition)]}. The wildcard {@code *} is a filter whose
+   * condition is always true.
+   */
   record Filter(PathCondition condition) implements PathSelector {
     static final Filter WILDCARD = new Filter((value, search) -> true);
 
@@ -93,7 +104,7 @@ sealed interface PathSelector {
     }
   }
 
-  /** {@code [a,b]}. */
+  /** The JSONPath union selector {@code [a,b]}. */
   record Union(List<PathSelector> selectors) implements PathSelector {
     @Override
     public void select(PathMatch from, Search search, Consumer<PathMatch> to) {
@@ -104,11 +115,15 @@ sealed interface PathSelector {
     }
   }
 
-  /** {@code ..} and a selector, which applies to a value and then to all that it contains. */
+  /**
+   * The JSONPath recursive descent {@code ..}, which applies a selector to a value and then to all
+   * its descendants.
+   */
   record Descendants(PathSelector selector) implements PathSelector {
     private record Level(PathMatch container, JsonCursor member) {}
 
-    // Without recursion: each filter that is nested in this could descend from the root again.
+    // Iterates instead of recursing to save stack space: each nested filter could start another
+    // descent from the root.
     @Override
     public void select(PathMatch from, Search search, Consumer<PathMatch> to) {
       selector.select(from, search, to);

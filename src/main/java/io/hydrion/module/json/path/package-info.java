@@ -1,6 +1,7 @@
 /**
  * Paths into documents: a {@link io.hydrion.module.json.path.JsonPath} finds values, and {@link
- * io.hydrion.module.json.path.PathEdit} replaces them. Everything here belongs to one command.
+ * io.hydrion.module.json.path.PathEdit} replaces them. Each instance is used by a single command
+ * execution.
  */
 @NullMarked
 package io.hydrion.module.json.path;

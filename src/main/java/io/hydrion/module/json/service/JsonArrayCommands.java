@@ -97,7 +97,7 @@ public final class JsonArrayCommands {
             : JsonReplyFormat.STRINGS;
     int at = hasFormat ? 4 : 2;
     JsonPath path = hasFormat && request.argc() == at ? JsonPath.parse("$") : call.path(at);
-    if (hasFormat && !request.isReplaying()) { // a log does not tell the client's protocol
+    if (hasFormat && !request.isReplaying()) { // a replayed command has no RESP version to check
       JsonReplyFormat.requireResp3(call.out);
       if (path.isLegacy() && format != JsonReplyFormat.STRINGS) {
         throw new CommandError("Legacy paths are supported only with FORMAT STRINGS");
@@ -109,7 +109,10 @@ public final class JsonArrayCommands {
     call.replyEach(path, elements, format::write);
   }
 
-  /** As in Redis, anything but an integer means the last element. */
+  /**
+   * Parses the optional index argument of JSON.ARRPOP. As in Redis, a missing or non-integer index
+   * means the last element.
+   */
   private static long indexOrLast(Request request, int i) {
     return i < request.argc()
             && Bytes.isLong(request.bytes(i), request.offset(i), request.length(i))
@@ -127,7 +130,7 @@ public final class JsonArrayCommands {
     }
     Json popped = element.value();
     budget.reserve(
-        array instanceof FlatJson ? array.length() : 0); // the element keeps its text alive
+        array instanceof FlatJson ? array.length() : 0); // the element retains the array's bytes
     element.copyRest(rest);
     return new Updated(rest.build(), popped);
   }
@@ -151,7 +154,10 @@ public final class JsonArrayCommands {
             array -> Json.of(indexOf(array, value, start, stop, call.budget))));
   }
 
-  /** The range does not include {@code stop}, and 0 stands for the end there. */
+  /**
+   * Returns the first index of a value in a range of the array, or -1. {@code stop} is exclusive,
+   * and 0 means the end of the array.
+   */
   private static int indexOf(Json array, Json value, long start, long stop, Budget budget) {
     int size = array.size(budget);
     long end = stop == 0 ? size : fromStart(stop, size);
@@ -165,7 +171,7 @@ public final class JsonArrayCommands {
     return -1;
   }
 
-  /** The arguments from one on, as an array. */
+  /** Parses the arguments from index {@code first} onward into a JSON array. */
   private static Json values(JsonCall call, int first) {
     JsonBuilder values = new JsonBuilder(JsonKind.ARRAY, call.budget);
     for (int i = first; i < call.request.argc(); i++) {
@@ -186,7 +192,10 @@ public final class JsonArrayCommands {
     return index < 0 ? index + size : index;
   }
 
-  /** The index of the element that is nearest to an index; 0 if there is none. */
+  /**
+   * Resolves a possibly negative index and clamps it to the array's bounds. Returns 0 for an empty
+   * array.
+   */
   private static int nearest(long index, int size) {
     return Math.clamp(fromStart(index, size), 0, Math.max(0, size - 1));
   }

@@ -33,8 +33,8 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One running JSON.* command: its arguments, its budget, and the ways in which commands apply to
- * the matches of a path. A write makes the whole new document before it stores that.
+ * The context of one running JSON.* command: its arguments, its budget, and helpers that apply the
+ * command to the matches of a path. A write builds the whole new document before storing it.
  */
 final class JsonCall {
   private static final String NO_KEY =
@@ -42,12 +42,15 @@ final class JsonCall {
 
   private static final String WRONG_TYPE = "Existing key has wrong Redis type";
 
-  /** For the budget, an argument is this many bytes longer: it may have a few leaves copied. */
+  /**
+   * The extra bytes counted per argument when computing a command's work limit, because each
+   * argument may cause a few rope leaves to be copied.
+   */
   private static final int ARGUMENT_BYTES = 64;
 
   static final int SHOWN_MAX = 200;
 
-  /** The values that a command applies to. */
+  /** The JSON types that a command accepts, and their name in error messages. */
   record Wanted(String name, Predicate<JsonKind> kinds) {
     static final Wanted ANY = new Wanted("a value", kind -> true);
     static final Wanted ARRAY = new Wanted("an array", JsonKind.ARRAY::equals);
@@ -65,7 +68,10 @@ final class JsonCall {
     }
   }
 
-  /** The successor of a value, and what to reply for it; null: nil. */
+  /**
+   * The result of updating one JSON value: the new value, and the reply for it (null for a nil
+   * reply).
+   */
   record Updated(Json value, @Nullable Json reply) {}
 
   final Request request;
@@ -76,17 +82,18 @@ final class JsonCall {
     this.request = request;
     this.out = out;
     budget = request.budget();
-    // Steps depend on where leaves end, and what has run on a primary must run on its replicas.
+    // Replayed commands have no work limit. The step count depends on how a document is split into
+    // rope leaves, and a command that succeeded on the primary must also succeed on its replicas.
     budget.limitSteps(request.isReplaying() ? Long.MAX_VALUE : Json.STEPS_FREE);
     allowFor(request.byteCount() + (long) ARGUMENT_BYTES * request.argc());
   }
 
-  /** Allows more steps, for an input of this many bytes. */
+  /** Raises the command's work limit in proportion to an input of {@code length} bytes. */
   void allowFor(long length) {
     budget.allowSteps(Json.STEPS_PER_BYTE * length);
   }
 
-  /** Begins the row of a command whose first argument is its key. */
+  /** Starts the definition of a JSON command whose first argument is its key. */
   static CommandDefinition.Builder row(String name, int arity, String since, int flags) {
     return rowWithoutKey(name, arity, since, flags)
         .keys(1, 1, 1, (flags & WRITE) != 0 ? "RW ACCESS UPDATE" : "RO ACCESS");
@@ -109,18 +116,22 @@ final class JsonCall {
     };
   }
 
-  /** A text for an error reply, which has a character for each byte. */
+  /** Abbreviates text for an error reply, and encodes it as UTF-8 with one char per byte. */
   private static String shown(String text) {
     return Bytes.string(Bytes.utf8(Printable.abbreviate(text, SHOWN_MAX)));
   }
 
-  /** Most commands name the path in its {@linkplain JsonPath#modern modern} form, as in Redis. */
+  /**
+   * Creates the error for a path without a match. As in Redis, most commands report the path in its
+   * {@linkplain JsonPath#modern JSONPath} form.
+   */
   static CommandError noMatch(JsonPath path) {
     return new CommandError("ERR Path '" + shown(path.toString()) + "' does not exist");
   }
 
   static CommandError noMatch(JsonPath path, Wanted wanted) {
-    String or = wanted.equals(Wanted.NUMBER) ? " or does not contains " : " or not "; // sic
+    // The grammar mistake is Redis's.
+    String or = wanted.equals(Wanted.NUMBER) ? " or does not contains " : " or not ";
     return new CommandError(noMatch(path).getMessage() + or + wanted.name());
   }
 
@@ -142,7 +153,9 @@ final class JsonCall {
     return new CommandError(Errors.wrongArity(request.command().fullName()));
   }
 
-  /** The path at an argument; the legacy root if there are fewer. */
+  /**
+   * Parses argument {@code i} as a path. Returns the legacy root path if the argument is absent.
+   */
   JsonPath path(int i) {
     if (i >= request.argc()) {
       return JsonPath.LEGACY_ROOT;
@@ -185,9 +198,10 @@ final class JsonCall {
   }
 
   /**
-   * Refuses a document that would not fit once it is loaded again, and shares nothing any more.
+   * Checks that the new document would fit in memory at its full size, as after a reload, when its
+   * parts are no longer shared.
    *
-   * @return by how many bytes it has grown
+   * @return the growth over the old document, in bytes
    */
   long checkGrowth(@Nullable Json old, Json successor) {
     long growth = successor.bytes() - (old == null ? 0 : old.bytes());
@@ -201,7 +215,10 @@ final class JsonCall {
     return growth;
   }
 
-  /** Gives a key the successor of its document, unless that is the same. */
+  /**
+   * Checks memory and stores the new document at a key, unless it is the same instance as the old
+   * one.
+   */
   void replace(Entry entry, @Nullable Json old, Json successor) {
     if (successor != old) {
       checkGrowth(old, successor);
@@ -209,7 +226,7 @@ final class JsonCall {
     }
   }
 
-  /** Gives a key a document, and signals that. Its expiry stays. */
+  /** Stores a document at a key and signals the key change. The key keeps its expiry time. */
   void store(Entry entry, Json document) {
     JsonValue value = request.db().object(entry, JsonValue.class);
     if (value != null) {
@@ -220,7 +237,7 @@ final class JsonCall {
     }
   }
 
-  // ---- matches
+  // ---- path matches
 
   /** The value of the first match; null when there is none. */
   @Nullable Json first(Json document, JsonPath path) {
@@ -232,7 +249,7 @@ final class JsonCall {
     return first[0];
   }
 
-  /** An array of what a function makes of each match. */
+  /** Applies a function to each match of a path, and returns the results as a JSON array. */
   Json map(Json document, JsonPath path, UnaryOperator<Json> function) {
     JsonBuilder results = new JsonBuilder(JsonKind.ARRAY, budget);
     path.forEach(document, budget, match -> results.add(function.apply(match.value())));
@@ -240,8 +257,8 @@ final class JsonCall {
   }
 
   /**
-   * What a function makes of the first match of a legacy path; for a JSONPath, an array of that for
-   * each match, with null for those that are not wanted.
+   * Applies a function to the matches of a path. A legacy path gives the result for its first
+   * match. A JSONPath gives an array of results, with null for each match of the wrong type.
    */
   Json query(Json document, JsonPath path, Wanted wanted, UnaryOperator<Json> function) {
     if (!path.isLegacy()) {
@@ -257,7 +274,10 @@ final class JsonCall {
     return function.apply(value);
   }
 
-  /** The matches at which a value is to be put. */
+  /**
+   * Tracks the number and maximum depth of the path matches where a value will be inserted, for
+   * limit checks.
+   */
   static final class Insertion {
     private long count;
     private int deepest;
@@ -267,7 +287,10 @@ final class JsonCall {
       deepest = Math.max(deepest, match.depth());
     }
 
-    /** Refuses the value if it would exceed a limit, before keys are evicted for it. */
+    /**
+     * Rejects the insertion if it would exceed the depth, length or memory limit. This runs before
+     * any keys are evicted for the write.
+     */
     void check(Request request, Json inserted) {
       if (count > 0) {
         Json.checkDepth(deepest + inserted.depth());
@@ -277,7 +300,10 @@ final class JsonCall {
     }
   }
 
-  /** Finds the matches to change: of a legacy path only the wanted ones, which are also counted. */
+  /**
+   * Finds the matches to update, and records those of an accepted type in {@code insertion}. For a
+   * legacy path, matches of other types are dropped.
+   */
   PathEdit find(Json document, JsonPath path, Wanted wanted, Insertion insertion) {
     return new PathEdit(
         document,
@@ -293,10 +319,10 @@ final class JsonCall {
   }
 
   /**
-   * Changes the wanted matches in the document at the first argument.
+   * Updates each match of an accepted type in the document at the command's key.
    *
-   * @param inserted what is added to each of them, if anything
-   * @return the reply for each match; for a legacy path, only that for the last wanted one
+   * @param inserted the value added to each match, or null if nothing is added
+   * @return the reply for each match; for a legacy path, only the reply for the last updated match
    */
   List<@Nullable Json> update(
       JsonPath path, Wanted wanted, @Nullable Json inserted, Function<Json, Updated> change) {
@@ -335,7 +361,7 @@ final class JsonCall {
     return replied;
   }
 
-  /** A new array or string, with its size as the reply. */
+  /** Wraps an updated array or string in a result whose reply is its new size. */
   Updated withSize(Json value) {
     return new Updated(value, sizeOf(value));
   }
@@ -346,7 +372,10 @@ final class JsonCall {
 
   // ---- replies
 
-  /** Replies the result of {@link #update}. */
+  /**
+   * Writes the per-match results of {@link #update} as the reply: an array for a JSONPath, or a
+   * single value for a legacy path.
+   */
   void replyEach(JsonPath path, List<@Nullable Json> replies, BiConsumer<RespWriter, Json> writer) {
     if (!path.isLegacy()) {
       out.array(replies.size());
@@ -360,13 +389,13 @@ final class JsonCall {
     }
   }
 
-  /** Replies the result of {@link #query}. */
+  /** Writes the result of {@link #query} as the reply, charging its length to the budget. */
   void reply(Json result) {
     budget.spend(result.length());
     JsonReplies.plain(out, result);
   }
 
-  /** JSON.STRLEN and JSON.ARRLEN. */
+  /** Implements JSON.STRLEN and JSON.ARRLEN. */
   void replySizes(Wanted wanted) {
     JsonPath path = path(2);
     Entry entry = request.readKey(1);

@@ -31,7 +31,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
-/** The JSON.* commands that read values of any type, and objects. */
+/** The JSON.* read commands that apply to values of any type or to objects, such as JSON.GET. */
 public final class JsonReadCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
@@ -63,7 +63,7 @@ public final class JsonReadCommands {
               .run(handler(JsonReadCommands::objectLength)),
           debug());
 
-  /** The heap for a value in a list or map, in bytes. */
+  /** The estimated heap overhead of one list or map entry, in bytes. */
   private static final int ENTRY_BYTES = 96;
 
   private JsonReadCommands() {}
@@ -98,11 +98,10 @@ public final class JsonReadCommands {
         space = operand(call, ++i);
       } else if (JsonReplyFormat.isAt(request, i)) {
         replyFormat = JsonReplyFormat.parse(request, ++i, JsonReplyFormat.STRING);
-        if (paths.isEmpty()) { // after a path, Redis ignores it in RESP2
+        if (paths.isEmpty()) { // in RESP2, Redis ignores a FORMAT that follows a path
           JsonReplyFormat.requireResp3(call.out);
         }
-      } else if (!request.is(
-          i, "noescape")) { // which old clients send; nothing is escaped needlessly
+      } else if (!request.is(i, "noescape")) { // old clients send NOESCAPE, which has no effect
         call.budget.reserve(ENTRY_BYTES + (long) request.length(i));
         paths.add(i);
       }
@@ -150,7 +149,10 @@ public final class JsonReadCommands {
     return call.query(document, path, Wanted.ANY, value -> value);
   }
 
-  /** An object with a member for each path. One JSONPath among them makes all count as such. */
+  /**
+   * Builds the JSON.GET result for several paths: an object with one member per path. If any path
+   * is a JSONPath, all are treated as JSONPaths.
+   */
   private static Json valuesByPath(JsonCall call, Json document, IntArrayList arguments) {
     boolean areLegacy =
         arguments.intStream().allMatch(i -> JsonPath.isLegacy(call.request.text(i, 2)));
@@ -202,7 +204,7 @@ public final class JsonReadCommands {
     }
     Json values = values(call, document, path);
     call.budget.reserve(
-        values instanceof FlatJson ? values.bytes() : 0); // leaves have been counted
+        values instanceof FlatJson ? values.bytes() : 0); // ropes are already charged
     return Optional.of(values);
   }
 

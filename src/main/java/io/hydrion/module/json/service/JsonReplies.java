@@ -15,23 +15,26 @@ import java.util.function.BiConsumer;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
-/** Writes values as replies, piece by piece. Their cost has been charged before. */
+/** Streams JSON values into RESP replies. The caller has already charged the work to the budget. */
 final class JsonReplies {
   private JsonReplies() {}
 
-  /** A value's compact text. */
+  /** Writes a value as compact JSON text in a bulk string. */
   static void text(RespWriter out, Json value) {
     text(out, value, JsonFormat.COMPACT, value.length());
   }
 
-  /** As above, in a format that gives it this length. */
+  /**
+   * Writes a value as formatted JSON text in a bulk string. {@code length} is the length of the
+   * formatted text.
+   */
   static void text(RespWriter out, Json value, JsonFormat format, int length) {
     out.beginBulk(length);
     format.write(value, out::raw);
     out.endBulk();
   }
 
-  /** The text of an array of values, with null for the missing ones. */
+  /** Writes a list of values as the text of a JSON array, with null for each missing value. */
   static void textOfAll(RespWriter out, List<@Nullable Json> results) {
     IntFunction<Json> values = i -> Objects.requireNonNullElse(results.get(i), Json.ofNull());
     long length = Math.max(2, results.size() + 1);
@@ -49,17 +52,20 @@ final class JsonReplies {
     out.endBulk();
   }
 
-  /** A value in the types of RESP. */
+  /** Writes a JSON value using native RESP types. */
   static void plain(RespWriter out, Json value) {
     write(out, value, false, Budget.NONE);
   }
 
-  /** As {@link #plain}, but each array and object begins with its bracket, as in JSON.RESP. */
+  /**
+   * Writes a JSON value using native RESP types, with the opening bracket as the first element of
+   * each array or object, as JSON.RESP requires.
+   */
   static void marked(RespWriter out, Json value) {
     write(out, value, true, Budget.NONE);
   }
 
-  /** An array as an array, or an object as a map. */
+  /** Writes a JSON array as a RESP array, or a JSON object as a RESP map. */
   static void members(RespWriter out, Json container, BiConsumer<RespWriter, Json> writer) {
     Budget budget = Budget.NONE;
     boolean hasNames = container.kind() == JsonKind.OBJECT;

@@ -10,21 +10,27 @@ import java.util.List;
 
 /** The option FORMAT of JSON.GET and JSON.ARRPOP. */
 enum JsonReplyFormat {
-  /** One text for all values. */
+  /** Replies with a single JSON string that contains all values. */
   STRING,
-  /** A text for each value. */
+  /** Replies with a separate JSON string for each value. */
   STRINGS,
-  /** The types of RESP3 for scalars, and a text for each array or object. */
+  /** Replies with native RESP3 types for scalars, and a JSON string for each array or object. */
   EXPAND1,
-  /** The types of RESP3 at all levels. */
+  /** Replies with native RESP3 types at every nesting level. */
   EXPAND;
 
-  /** Whether the option begins at an argument. As the last one, its name is a path. */
+  /**
+   * Returns whether a FORMAT option starts at argument {@code i}. If "FORMAT" is the last argument,
+   * it is a path instead.
+   */
   static boolean isAt(Request request, int i) {
     return i + 1 < request.argc() && request.is(i, "format");
   }
 
-  /** The format that an argument names; of those with only text, a command has just its default. */
+  /**
+   * Parses the value of the FORMAT option. A command accepts EXPAND, EXPAND1 and its own default,
+   * which is either STRING or STRINGS.
+   */
   static JsonReplyFormat parse(Request request, int i, JsonReplyFormat usual) {
     for (JsonReplyFormat format : List.of(usual, EXPAND1, EXPAND)) {
       if (request.is(i, Bytes.lower(format.name()))) {

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 public final class JsonValue implements ObjectValue {
   private static final int TEXT_VERSION = 3;
 
-  /** What Redis 8.8 writes. */
+  /** The encoding version in which Redis 8.8 saves JSON documents, as CBOR. */
   private static final int CBOR_VERSION = 4;
 
   public static final ObjectType TYPE = new ObjectType("ReJSON-RL", TEXT_VERSION, new Loader());
@@ -60,7 +60,10 @@ public final class JsonValue implements ObjectValue {
     return new JsonValue(document);
   }
 
-  /** A copy is free at first, but keeps the whole document once its key is replaced or evicted. */
+  /**
+   * Returns the full document size. A copy initially shares the document, but keeps all of it alive
+   * once the key is replaced or evicted.
+   */
   @Override
   public long captureBytes() {
     return bytes();
@@ -118,7 +121,10 @@ public final class JsonValue implements ObjectValue {
     }
   }
 
-  /** Saved bytes, which are dropped as they are read: a document is not in memory twice. */
+  /**
+   * Buffers a serialized document in chunks and frees each chunk once it is read, so that loading
+   * does not hold the document in memory twice.
+   */
   private static final class Pieces extends InputStream {
     private static final int PIECE_MAX = 32 * 1024;
 

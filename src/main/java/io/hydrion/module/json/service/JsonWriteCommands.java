@@ -66,7 +66,10 @@ public final class JsonWriteCommands {
               .summary("Empties arrays and objects in a JSON document, and sets numbers to 0.")
               .run(handler(JsonWriteCommands::clear)));
 
-  /** The heap for a key of JSON.MSET besides its name and document, in bytes. */
+  /**
+   * The heap overhead per key staged by JSON.MSET, in bytes, excluding the key name and the
+   * document.
+   */
   private static final int STAGED_BYTES = 256;
 
   private enum Condition {
@@ -75,7 +78,7 @@ public final class JsonWriteCommands {
     IF_PRESENT
   }
 
-  /** A document that JSON.MSET will store at the key of an argument. */
+  /** A pending JSON.MSET update: the argument index of the key, and its old and new documents. */
   private record Staged(int key, @Nullable Json old, Json successor) {}
 
   private JsonWriteCommands() {}
@@ -95,7 +98,7 @@ public final class JsonWriteCommands {
       } else if (request.is(i, "fpha")
           && i + 1 < request.argc()
           && FLOAT_TYPES.contains(Bytes.upper(request.text(i + 1, 5)))) {
-        i++; // Redis rounds arrays to this type to save memory; we keep all digits
+        i++; // ignore FPHA: Redis rounds float arrays to save memory, but we keep all digits
       } else {
         throw new CommandError(Errors.SYNTAX);
       }
@@ -124,11 +127,11 @@ public final class JsonWriteCommands {
   }
 
   /**
-   * A document after a value has been put at a path.
+   * Returns the document that results from setting a value at a path.
    *
-   * @param argument that of the path, which the value follows
-   * @param combine makes a new value of the old one and the given one
-   * @return null if the condition does not hold, or a new member has no object
+   * @param argument the index of the path argument; the value is the next argument
+   * @param combine computes the new value from the old value and the given one
+   * @return null if the NX or XX condition fails, or a new member's parent object does not exist
    */
   private static @Nullable Json with(
       JsonCall call,
@@ -149,7 +152,7 @@ public final class JsonWriteCommands {
     boolean adds =
         condition == Condition.IF_ABSENT || (condition == Condition.ALWAYS && matches.size() == 0);
     if (adds && !path.isStatic()) {
-      throw new CommandError("Err wrong static path"); // sic
+      throw new CommandError("Err wrong static path"); // capitalized as in Redis
     } else if (condition == (matches.size() == 0 ? Condition.IF_PRESENT : Condition.IF_ABSENT)) {
       return null;
     } else if (path.isRoot()) {
@@ -188,10 +191,11 @@ public final class JsonWriteCommands {
   }
 
   /**
-   * A document after one path and value of JSON.MSET. A place that earlier ones have removed is
-   * skipped, and so is one without a parent in a command that another server has accepted.
+   * Applies one path and value of JSON.MSET, and returns the new document. Skips a path whose
+   * target was removed by an earlier update in the same command. During replay, also skips a path
+   * whose parent does not exist.
    *
-   * @param original the document before those earlier ones, if there are any
+   * @param original the document before this command's earlier updates, if there were any
    */
   private static Json withTriple(
       JsonCall call, @Nullable Json original, @Nullable Json current, int argument) {
@@ -200,7 +204,7 @@ public final class JsonWriteCommands {
         && current != null
         && !path.hasPlaceIn(current, call.budget)
         && path.hasPlaceIn(original, call.budget)) {
-      call.value(argument + 1); // it must be valid all the same
+      call.value(argument + 1); // validate the value even though it is skipped
       return current;
     }
     Json successor = with(call, current, argument, Condition.ALWAYS, (old, value) -> value);
@@ -244,7 +248,10 @@ public final class JsonWriteCommands {
     return kind.isNumeric() && JsonNumbers.doubleValue(value) != 0 ? Json.of(0) : value;
   }
 
-  /** Replies how many matches have changed, and returns the new document. */
+  /**
+   * Applies a change to a path's matches, replies with the number of values changed, and returns
+   * the new document.
+   */
   private static Json changeAndCount(
       JsonCall call, Entry entry, Json document, JsonPath path, PathEdit.Change change) {
     int[] count = {0};

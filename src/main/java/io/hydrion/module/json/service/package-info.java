@@ -1,6 +1,6 @@
 /**
  * The JSON.* commands, and {@link io.hydrion.module.json.service.JsonValue}, a document as the
- * value of a key. The lock of its shard guards which document a key has.
+ * value of a key. The shard lock guards each key's reference to its document.
  */
 @NullMarked
 package io.hydrion.module.json.service;

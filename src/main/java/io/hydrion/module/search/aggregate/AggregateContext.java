@@ -4,16 +4,20 @@ import static io.hydrion.module.search.aggregate.Datum.None.MISSING;
 
 import io.hydrion.memory.Budget;
 
-/** What the steps of a run share: its use of the budget, and the count that leads its reply. */
+/**
+ * The state shared by the steps of a running aggregation: its budget usage, and the total count at
+ * the start of its reply.
+ */
 final class AggregateContext {
   /**
-   * The steps of a {@link Budget} for a piece of work, and for how many bytes it takes one more.
+   * Each operation costs WORK_STEPS steps of the {@link Budget}, plus one step for every
+   * BYTES_PER_STEP bytes that it touches.
    */
   private static final long WORK_STEPS = 8;
 
   private static final long BYTES_PER_STEP = 32;
 
-  /** A row may take this much scratch memory without the cost of reserving it. */
+  /** The bytes of scratch memory that each row may use without the overhead of a reservation. */
   private static final long SCRATCH_FREE = 1024;
 
   private final Budget budget;
@@ -36,21 +40,24 @@ final class AggregateContext {
     this.width = width;
   }
 
-  /** A row without values. All rows of a run have a slot for each value of any step. */
+  /**
+   * Creates a row in which every value is MISSING. Each row has slots for the values of all steps
+   * in the pipeline.
+   */
   Datum[] newRow() {
     Datum[] row = new Datum[width];
     for (int i = 0; i < row.length; i++) {
-      row[i] = MISSING; // unlike Arrays.fill, this needs no check of the array's type
+      row[i] = MISSING; // avoids the array store check of Arrays.fill
     }
     return row;
   }
 
-  /** Counts a piece of work that touches so many bytes. */
+  /** Charges the budget for one operation that touches {@code bytes} bytes. */
   void work(long bytes) {
     budget.spend(WORK_STEPS + bytes / BYTES_PER_STEP);
   }
 
-  /** Charges memory until it is dropped, or the run ends. */
+  /** Reserves memory until {@link #drop} releases it or the aggregation ends. */
   void hold(long bytes) {
     work(bytes);
     budget.reserve(bytes);
@@ -66,7 +73,10 @@ final class AggregateContext {
     return held;
   }
 
-  /** Charges memory until the next row begins. Whoever keeps the row must {@link #hold} it. */
+  /**
+   * Reserves temporary memory until the next row begins. A step that retains the row must call
+   * {@link #hold} for it.
+   */
   void scratch(long bytes) {
     if (freeScratch + bytes <= SCRATCH_FREE) {
       work(bytes);
@@ -77,7 +87,10 @@ final class AggregateContext {
     }
   }
 
-  /** Called by each step that makes rows, before it makes one. */
+  /**
+   * Releases the previous row's scratch memory. Each step that produces rows calls this before
+   * producing one.
+   */
   void beginRow() {
     work(8L * width);
     drop(scratch);

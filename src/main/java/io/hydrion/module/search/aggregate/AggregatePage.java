@@ -8,12 +8,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/** The rows of one reply. */
+/** The result rows of one FT.AGGREGATE, FT.HYBRID or cursor reply. */
 public final class AggregatePage {
   /**
-   * Where the rows have what replies show.
+   * The row slots that hold the properties included in replies.
    *
-   * @param slots by the names of the properties, in their order
+   * @param slots the slot for each property name, in reply order
    * @param all the slot with the fields of {@code LOAD *}, or {@link AggregateScope#UNKNOWN}
    */
   record Layout(Map<String, Integer> slots, int all) {}
@@ -40,7 +40,7 @@ public final class AggregatePage {
     writeTo(out, List.of());
   }
 
-  /** Writes the reply of FT.AGGREGATE with warnings, which only RESP3 has a place for. */
+  /** Writes the reply of FT.AGGREGATE with warnings. Only RESP3 replies include the warnings. */
   public void writeTo(RespWriter out, List<String> warnings) {
     if (!out.isResp3()) {
       out.array(1L + rows.size());

@@ -7,42 +7,48 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Steps that have been checked against a schema: what they need of each document, and a way to run
- * them.
+ * An aggregation pipeline that has been validated against an index schema. It lists the values to
+ * load from each document, and can start an execution.
  */
 public final class AggregatePlan {
   /**
-   * What the steps must know of an attribute of the schema.
+   * The properties of a schema attribute that matter to an aggregation.
    *
-   * @param isNumeric whether texts that are loaded from it become numbers
-   * @param isSortable whether APPLY and FILTER may use it without LOAD
-   * @param isLowerCased whether it is seen in lower case unless LOAD names it: true for TEXT and
-   *     TAG that are SORTABLE and not UNF, as Redis keeps their sort keys. Attributes of JSON and
-   *     CASESENSITIVE tags are always UNF.
-   * @param separator GROUPBY splits the text at this byte, and makes a group for each tag; 0: it
-   *     does not. Redis never does, and leaves that to {@code APPLY split()}.
+   * @param isNumeric whether loaded strings are converted to numbers
+   * @param isSortable whether APPLY and FILTER may use the attribute without LOAD
+   * @param isLowerCased whether values appear in lower case unless LOAD names the attribute. This
+   *     is true for TEXT and TAG attributes that are SORTABLE and not UNF, because Redis
+   *     lower-cases their sort keys. JSON attributes and CASESENSITIVE tags are always UNF.
+   * @param separator the byte at which GROUPBY splits a value to form one group per tag, or 0 for
+   *     no splitting. Redis never splits, and leaves that to {@code APPLY split()}.
    */
   public record Attribute(
       boolean isNumeric, boolean isSortable, boolean isLowerCased, char separator) {}
 
-  /** Something that the source must give for each document, or else {@link Datum.None#MISSING}. */
+  /**
+   * A value that the row source must load for each document. The source supplies {@link
+   * Datum.None#MISSING} if the document lacks it.
+   */
   public record Load(Kind kind, String name) {
-    /** What to give. Only {@code FIELD} and {@code YIELD} need the name. */
+    /**
+     * The kind of value to load from a document. Only {@code FIELD} and {@code YIELD} use the
+     * load's name.
+     */
     public enum Kind {
-      /** The key, as a text. */
+      /** The document's key, as a string. */
       KEY,
       /**
-       * The attribute of this name; if there is none, the field of a hash or the JSON path. A
-       * hash's value is a text, as it is stored. Of JSON, give the first match: a string as a text,
-       * a number as a number, a boolean as 1 or 0, null as {@link Datum.None#NULL}, and an array or
-       * object as its JSON text; in dialect 3, wrap that in {@link Datum.Matches}.
+       * The named schema attribute or, if there is none, the hash field or JSON path of that name.
+       * A hash value is loaded as the stored string. A JSON path gives its first match: a string or
+       * number as such, a boolean as 1 or 0, null as {@link Datum.None#NULL}, and an array or
+       * object as its JSON text. In dialect 3, that value is wrapped in {@link Datum.Matches}.
        */
       FIELD,
-      /** The score or distance of this name, as a number. */
+      /** A named score or vector distance computed by the query, as a number. */
       YIELD,
       /**
-       * A list of texts, names and values in turn: all fields of a hash, or {@code $} and the whole
-       * JSON document.
+       * A list of alternating names and values for {@code LOAD *}: all fields of a hash, or {@code
+       * $} and the whole JSON document.
        */
       ALL,
       /** A list of the query's terms that the document has, for {@code matched_terms()}. */
@@ -58,7 +64,9 @@ public final class AggregatePlan {
    */
   public record LeadingSort(int load, boolean isDescending, boolean hasMoreKeys, long count) {}
 
-  /** A value of the source, and how it gets into its slot. */
+  /**
+   * A value loaded from each document, with its target slot in the row and the conversion to apply.
+   */
   record Input(Load load, int slot, Attribute attribute, boolean isLowerCased) {
     Datum convert(Datum value, AggregateContext context) {
       if (value instanceof Datum.Text text && attribute.isNumeric()) {
@@ -97,27 +105,37 @@ public final class AggregatePlan {
     this.heapBytes = heapBytes;
   }
 
-  /** What each row of the source must have, in this order. The same load may appear twice. */
+  /**
+   * Returns the values that each source row must contain, in order. The same value may be listed
+   * twice.
+   */
   public List<Load> loads() {
     return inputs.stream().map(Input::load).toList();
   }
 
-  /** Whether the load with an index is only shown, so that it can wait until the steps have run. */
+  /**
+   * Returns whether the value at this index of {@link #loads} is used only in the reply, so that
+   * loading it can wait until all steps have run.
+   */
   public boolean isDeferrable(int load) {
     return deferrable.get(load);
   }
 
-  /** Null if there is none, so that the source must give a row for every document. */
+  /**
+   * Returns the sort at the start of the pipeline, or null if there is none, in which case the
+   * source must produce a row for every document.
+   */
   public @Nullable LeadingSort leadingSort() {
     return leadingSort;
   }
 
   /**
-   * Begins a run, which reads nothing yet, and must be closed. The plan itself is charged to it.
+   * Starts executing this plan, without reading any rows yet. The caller must close the result. The
+   * plan's own heap size is charged to the budget.
    *
-   * @param source gives a row for each document, with the values of {@link #loads}. The run keeps
-   *     the values but not the array, so that may be reused.
-   * @param random for RANDOM_SAMPLE
+   * @param source produces a row for each document, with the values of {@link #loads}. The values
+   *     are retained but the array is not, so the source may reuse it.
+   * @param random the random generator for RANDOM_SAMPLE
    */
   public AggregateRun start(RowSource source, Budget budget, RandomGenerator random) {
     AggregateContext context = new AggregateContext(budget, width);
@@ -145,7 +163,10 @@ public final class AggregatePlan {
     };
   }
 
-  /** Returns false if the document is gone, or a value that the steps have read has changed. */
+  /**
+   * Fills a row's deferred values. Returns false if the document is gone, or if a value that the
+   * pipeline already used has changed.
+   */
   private boolean complete(Datum[] row, Datum @Nullable [] values, AggregateContext context) {
     if (values == null) {
       return false;

@@ -4,8 +4,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A plan that is running; the state of a cursor. Without GROUPBY and SORTBY, it takes from its
- * source only what a page needs. After an exception, it can only be closed.
+ * A running aggregation, which is also the state behind a cursor. Without GROUPBY and SORTBY, it
+ * reads only the source rows that each page needs. After an exception, it can only be closed.
  */
 public final class AggregateRun implements AutoCloseable {
   private final RowSource rows;
@@ -21,8 +21,9 @@ public final class AggregateRun implements AutoCloseable {
   }
 
   /**
-   * Computes up to so many rows, so that an error comes before any part of the reply. They stay
-   * charged until the next read, {@link #releasePage} or {@link #close}.
+   * Computes a page of up to {@code countMax} rows in full, so that any error occurs before the
+   * reply is started. The rows stay charged to the budget until the next read, {@link #releasePage}
+   * or {@link #close}.
    */
   public AggregatePage read(long countMax) {
     releasePage();
@@ -42,7 +43,9 @@ public final class AggregateRun implements AutoCloseable {
     return new AggregatePage(Math.max(0, context.total), page, layout);
   }
 
-  /** Gives back the memory of the last page. A cursor calls this once it has written that. */
+  /**
+   * Releases the memory of the last page. A cursor calls this after writing the page to the client.
+   */
   public void releasePage() {
     context.drop(pageBytes);
     pageBytes = 0;
@@ -63,7 +66,7 @@ public final class AggregateRun implements AutoCloseable {
     return context.isStale;
   }
 
-  /** Gives back all memory. It may be called again. */
+  /** Releases all memory held by this aggregation. Idempotent. */
   @Override
   public void close() {
     isDone = true;

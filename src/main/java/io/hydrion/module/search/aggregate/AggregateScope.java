@@ -14,8 +14,9 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The properties that exist at a step while a plan is made, with their slots in the rows. A slot is
- * written once: a property that is redefined gets a new one, and keeps its place in the reply.
+ * The symbol table used while planning an aggregation: the properties visible at the current step,
+ * and their slots in the rows. Each slot is written once. A redefined property gets a new slot, but
+ * keeps its position in the reply.
  */
 final class AggregateScope {
   static final int UNKNOWN = -1;
@@ -31,10 +32,13 @@ final class AggregateScope {
   /** The properties that replies show, in their order. */
   private final Map<String, Integer> shown = new LinkedHashMap<>();
 
-  /** What the query yields, shown or not. */
+  /**
+   * The row slots of values that come with each match, such as scores and distances, whether or not
+   * the reply includes them.
+   */
   private final Map<String, Integer> yielded = new HashMap<>();
 
-  /** The slots that some step reads. */
+  /** The row slots that at least one pipeline step reads. */
   private final BitSet read = new BitSet();
 
   private AggregatePlan.@Nullable LeadingSort leadingSort;
@@ -53,7 +57,10 @@ final class AggregateScope {
     }
   }
 
-  /** Notes that the step which is being added keeps only the first so many rows by a slot. */
+  /**
+   * Records that the step being added sorts by a slot and keeps the first {@code count} rows. If it
+   * is the first stage, it becomes the plan's leading sort.
+   */
   void noteSort(int slot, boolean isDescending, boolean hasMoreKeys, long count) {
     if (stages.isEmpty()) {
       int load = List.copyOf(inputs.keySet()).indexOf(slot);
@@ -61,7 +68,7 @@ final class AggregateScope {
     }
   }
 
-  /** Returns the slot of a new property. */
+  /** Defines a new property, and returns its slot in the rows. */
   int define(String name) {
     shown.put(name, width);
     return width++;
@@ -72,12 +79,18 @@ final class AggregateScope {
     return width++;
   }
 
-  /** Lets steps read something that comes with each match. Replies show it once it is loaded. */
+  /**
+   * Makes a value that comes with each match, such as its score, available to the steps. Replies
+   * include the value only if it is also loaded.
+   */
   void offer(Load.Kind kind, String name) {
     yielded.put(name, input(kind, name, UNTYPED, false));
   }
 
-  /** As LOAD: shows a field, the key or something that is offered, unless the name is taken. */
+  /**
+   * Implements LOAD: adds a field, the key or a value yielded by the query to the reply, unless a
+   * property with that name already exists.
+   */
   void load(String source, String name) {
     if (isGrouped) {
       throw new CommandError("LOAD cannot be applied after projectors or reducers");
@@ -96,9 +109,11 @@ final class AggregateScope {
   }
 
   /**
-   * The slot of a property, or {@link #UNKNOWN}. An attribute becomes a property by being used.
+   * Returns the row slot of a property, or {@link #UNKNOWN}. A schema attribute is loaded
+   * implicitly on first use.
    *
-   * @param isAnyAttribute false if that holds only for sortable ones, or after {@code LOAD *}
+   * @param isAnyAttribute if false, only sortable attributes are loaded implicitly, unless the
+   *     command has {@code LOAD *}
    */
   int find(String name, boolean isAnyAttribute) {
     int slot = shown.getOrDefault(name, yielded.getOrDefault(name, UNKNOWN));
@@ -113,7 +128,7 @@ final class AggregateScope {
     return slot;
   }
 
-  /** The slots of a formula's properties. */
+  /** Returns the row slots of the properties that an expression reads. */
   int[] find(Formula formula) {
     List<String> names = formula.properties();
     int[] slots = new int[names.size()];
@@ -129,13 +144,13 @@ final class AggregateScope {
     return slots;
   }
 
-  /** What separates the tags in a slot; 0: nothing. */
+  /** Returns the tag separator for the value in a row slot, or 0 if the value is not split. */
   char separator(int slot) {
     Input input = inputs.get(slot);
     return input == null ? 0 : input.attribute().separator();
   }
 
-  /** Forgets all properties: the following rows are groups. */
+  /** Clears all properties at a GROUPBY, because later steps see groups instead of documents. */
   void group() {
     shown.clear();
     yielded.clear();

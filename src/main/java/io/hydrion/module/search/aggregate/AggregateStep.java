@@ -2,13 +2,16 @@ package io.hydrion.module.search.aggregate;
 
 import java.util.random.RandomGenerator;
 
-/** A step as it was parsed, with properties still known by their names. */
+/** A parsed aggregation step whose property names have not yet been resolved to row slots. */
 @FunctionalInterface
 interface AggregateStep {
-  /** Finds the slots of the properties that it reads, and defines those that it makes. */
+  /**
+   * Resolves the properties that this step reads to row slots, and defines the properties that it
+   * produces.
+   */
   Stage bind(AggregateScope scope);
 
-  /** A step of a plan. */
+  /** An aggregation step that has been bound to row slots and is ready to run. */
   @FunctionalInterface
   interface Stage {
     /** Passes all rows on as they are. */

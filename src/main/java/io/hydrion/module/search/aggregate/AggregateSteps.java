@@ -12,26 +12,27 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The steps of one command, as they are parsed: at most 256, with 256 KB of words.
+ * Parses and collects the aggregation steps of one command: at most 256 steps, with 256 KB of
+ * arguments.
  *
- * <p>As in Redis, SORTBY and LIMIT are one step unless a GROUPBY stands between them. It runs where
- * the first of them was written, the later of MAX and LIMIT counts, and without either it returns
- * ten rows. Unlike there, a second SORTBY may follow one that has a MAX or a LIMIT.
+ * <p>As in Redis, SORTBY and LIMIT form one step unless a GROUPBY separates them. That step runs at
+ * the position of whichever came first. The later of MAX and LIMIT wins, and without either the
+ * step returns ten rows. Unlike in Redis, a second SORTBY may follow one that has a MAX or a LIMIT.
  */
 public final class AggregateSteps {
-  /** The name of the score, both of ADDSCORES and of FT.HYBRID's fusion. */
+  /** The property name of the score, used both by ADDSCORES and for FT.HYBRID's fused score. */
   public static final String SCORE = "__score";
 
   private static final int STEPS_MAX = 256;
   private static final int LENGTH_MAX = 256 * 1024;
   private static final int LENGTH_PER_WORD = 8;
 
-  /** About the heap that a byte of the words takes once they are parsed. */
+  /** The estimated heap bytes that parsed steps use per byte of arguments. */
   private static final int HEAP_PER_BYTE = 32;
 
   private final List<AggregateStep> steps = new ArrayList<>();
 
-  /** The one since the last GROUPBY. */
+  /** The SORTBY or LIMIT step added since the last GROUPBY, or null if there is none. */
   private @Nullable SortStep sort;
 
   private boolean countsAll;
@@ -41,12 +42,12 @@ public final class AggregateSteps {
   private boolean loadsAll;
 
   /**
-   * Parses the step that begins at a word: LOAD, GROUPBY with its reducers, SORTBY with its MAX,
-   * APPLY, FILTER or LIMIT.
+   * Parses the step that begins at argument {@code at}: LOAD, GROUPBY with its reducers, SORTBY
+   * with its MAX, APPLY, FILTER or LIMIT.
    *
-   * @param words of the whole command; a view will do, for none is kept
-   * @return the position after the step; {@code at} if the word begins none
-   * @throws CommandError when the step is malformed
+   * @param words all arguments of the command; the list is not retained, so it may be a view
+   * @return the position after the step, or {@code at} if no step begins there
+   * @throws CommandError if the step is malformed
    */
   public int parse(List<String> words, int at) {
     StepArguments in = new StepArguments(words, at);
@@ -80,7 +81,8 @@ public final class AggregateSteps {
    * For WITHCOUNT: makes the first page count all rows, including those after its end. Call it
    * after the last step has been parsed.
    *
-   * @param isPaged whether a cursor reads the rows, which then have to be held until it does
+   * @param isPaged whether a cursor reads the rows, in which case they must be buffered until they
+   *     are fetched
    */
   public void countAll(boolean isPaged) {
     countsAll = true;
@@ -124,7 +126,7 @@ public final class AggregateSteps {
           for (int i = 0; i < names.size(); i++) {
             scope.load(sources.get(i), names.get(i));
           }
-          return AggregateStep.Stage.NONE; // the source does the work
+          return AggregateStep.Stage.NONE; // the row source performs the LOAD
         });
   }
 
@@ -183,7 +185,7 @@ public final class AggregateSteps {
    * @param schema gives the attribute of a name, or null; it is not kept
    * @param yields the properties that come with each match, which replies show first: {@link
    *     #SCORE} after ADDSCORES, and the names of vector distances
-   * @throws CommandError when a step uses a property that it cannot have
+   * @throws CommandError when a step uses a property that is not available to it
    */
   public AggregatePlan plan(Function<String, @Nullable Attribute> schema, List<String> yields) {
     AggregateScope scope = new AggregateScope(schema, loadsAll);
@@ -193,12 +195,13 @@ public final class AggregateSteps {
   }
 
   /**
-   * Makes the plan of FT.HYBRID, whose source gives the fused documents, the best first. Without
-   * LOAD, rows have their key and score; without LIMIT, there are ten. NOSORT needs no step.
+   * Creates the plan for FT.HYBRID, whose source produces the fused documents, best first. Without
+   * LOAD, rows contain the key and score. Without LIMIT, ten rows are returned. NOSORT needs no
+   * step.
    *
-   * @param yields the names that YIELD_SCORE_AS has given in SEARCH and VSIM. The source gives
-   *     {@link Datum.None#MISSING} for a document that is not in that list. It is also asked for
-   *     {@link #SCORE}, the fused score, whatever COMBINE calls it.
+   * @param yields the names given by YIELD_SCORE_AS in SEARCH and VSIM. The source supplies {@link
+   *     Datum.None#MISSING} for a document that the respective query did not find. The fused score
+   *     is always requested as {@link #SCORE}, even if COMBINE renames it.
    */
   public AggregatePlan planHybrid(
       Function<String, @Nullable Attribute> schema, List<String> yields, RankFusion fusion) {

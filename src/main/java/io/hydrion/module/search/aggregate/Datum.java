@@ -9,13 +9,19 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The value of a property in a row. Hash codes are seeded; arrays and lists must not change. */
+/**
+ * The value of a property in an aggregation row. Hash codes are randomly seeded. The arrays and
+ * lists inside a value must not be modified.
+ */
 public sealed interface Datum {
   /** The absence of a value. */
   enum None implements Datum {
     /** The document has no such field. Replies leave it out; an expression that reads it fails. */
     MISSING,
-    /** A JSON null, the key of a group without a value, or the result of a function. */
+    /**
+     * An explicit null: a JSON null, the group key of rows that lack the grouping property, or a
+     * function's null result.
+     */
     NULL
   }
 
@@ -36,7 +42,7 @@ public sealed interface Datum {
     }
   }
 
-  /** Any bytes. */
+  /** A binary-safe string value. */
   final class Text implements Datum {
     private final byte[] bytes;
     private final boolean isShared;
@@ -52,7 +58,10 @@ public sealed interface Datum {
       this.isShared = isShared;
     }
 
-    /** A text for many rows of one query. It keeps its lower case, so it may double in size. */
+    /**
+     * Creates a string value to be shared by many rows of one query. It caches its lower-case form,
+     * so it may double in size.
+     */
     public static Text shared(byte[] bytes) {
       return new Text(bytes, true);
     }
@@ -89,7 +98,7 @@ public sealed interface Datum {
     }
   }
 
-  /** A list. GROUPBY puts its row into a group for each item. */
+  /** A list value. When grouping by a list, GROUPBY adds the row to one group per item. */
   record Items(List<Datum> items) implements Datum {
     @Override
     public boolean equals(Object other) {
@@ -107,10 +116,11 @@ public sealed interface Datum {
   }
 
   /**
-   * What a JSON path has found, in dialect 3. Only a source makes these, and never within a list.
+   * The matches of a JSON path in query dialect 3. Only row sources create these values, and never
+   * inside a list.
    *
-   * @param first what steps compute with: the first match
-   * @param json what replies show: all matches as a JSON array
+   * @param first the first match, which the steps compute with
+   * @param json all matches as a JSON array, which replies show
    */
   record Matches(Datum first, byte[] json) implements Datum {
     /** As in Redis, the first match decides which group a row belongs to. */
@@ -133,17 +143,20 @@ public sealed interface Datum {
     return new Real(truth ? 1 : 0);
   }
 
-  /** A text with one byte per character. */
+  /** Creates a string value from a Java string that holds one byte per char. */
   static Datum of(String text) {
     return new Text(Bytes.of(text));
   }
 
-  /** What steps compute with. */
+  /**
+   * Returns the value to use in computations: the first match of a JSON path result, and otherwise
+   * this value.
+   */
   default Datum operand() {
     return this instanceof Matches matches ? matches.first : this;
   }
 
-  /** Whether it is a number, or a text that spells one. */
+  /** Returns whether this value is a number, or a string that parses as a number. */
   default boolean isNumeric() {
     return this instanceof Real || !Double.isNaN(toNumber());
   }
@@ -153,7 +166,7 @@ public sealed interface Datum {
     return this instanceof Text text && text.bytes.length == 0 ? of(0) : this;
   }
 
-  /** NaN unless it {@link #isNumeric}. */
+  /** Converts this value to a number, or returns NaN if it is not numeric. */
   default double toNumber() {
     if (this instanceof Text text) {
       return DoubleText.parse(text.bytes, 0, text.bytes.length);
@@ -161,7 +174,7 @@ public sealed interface Datum {
     return this instanceof Real real ? real.value : Double.NaN;
   }
 
-  /** Whether it is something other than 0 and not empty. */
+  /** Returns whether this value is truthy: not null, missing, zero or empty. */
   default boolean isTrue() {
     return switch (this) {
       case None none -> false;
@@ -172,7 +185,10 @@ public sealed interface Datum {
     };
   }
 
-  /** Its text: integers have all their digits, other numbers twelve. Lists and None are empty. */
+  /**
+   * Formats this value as text. Integers keep all their digits, and other numbers twelve. Lists,
+   * nulls and missing values give an empty string.
+   */
   default byte[] toBytes() {
     return switch (this) {
       case Real real -> format(real.value);
@@ -195,7 +211,7 @@ public sealed interface Datum {
     return Arrays.copyOf(text, end);
   }
 
-  /** About the heap that it takes, with the reference to it. */
+  /** Returns the estimated heap size of this value in bytes, including the reference to it. */
   default long heapBytes() {
     if (this instanceof Real) {
       return 32;
@@ -209,7 +225,7 @@ public sealed interface Datum {
         : 8;
   }
 
-  /** The heap that a row takes. */
+  /** Returns the estimated heap size of a row in bytes. */
   static long heapBytes(Datum[] row) {
     long sum = 16;
     for (Datum value : row) {
@@ -218,7 +234,7 @@ public sealed interface Datum {
     return sum;
   }
 
-  /** The heap that a list takes. */
+  /** Returns the estimated heap size of a list of values in bytes. */
   static long heapBytes(List<Datum> values) {
     long sum = 16;
     for (Datum value : values) {
@@ -239,7 +255,10 @@ public sealed interface Datum {
     }
   }
 
-  /** A total order of operands: None, numbers, texts by their bytes, lists by their first item. */
+  /**
+   * Compares values in a total order: null or missing, then numbers, then strings (bytewise), then
+   * lists (by their first item).
+   */
   static int compare(Datum a, Datum b) {
     if (a instanceof Real x && b instanceof Real y) {
       return Double.compare(x.value, y.value);

@@ -3,7 +3,10 @@ package io.hydrion.module.search.aggregate;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The first stage of a run. It counts the rows of the source, and puts their values into slots. */
+/**
+ * The first stage of an aggregation. It counts the source rows, and copies their values into the
+ * pipeline's row slots.
+ */
 final class DocumentRows implements RowSource {
   private final RowSource source;
   private final AggregatePlan.Input[] inputs;
@@ -32,8 +35,9 @@ final class DocumentRows implements RowSource {
   }
 
   /**
-   * The first step can only read slots that the source fills, so these have the numbers of their
-   * loads. Batches are not counted, because GROUPBY counts its groups instead.
+   * Returns the source's rows in columnar batches, if it supports them. The first step reads only
+   * loaded values, so its slot numbers equal the source's column numbers. Batched rows are not
+   * added to the total, because GROUPBY counts its groups instead.
    */
   @Override
   public @Nullable RowBatches batches() {

@@ -13,17 +13,18 @@ public final class Formula {
   /** The pseudo-property that {@code matched_terms()} reads. */
   public static final String TERMS = "matched_terms()";
 
-  /** A part of an expression. Its value is never MISSING. */
+  /** A node of the expression tree. It never evaluates to MISSING. */
   @FunctionalInterface
   interface Node {
     Datum evaluate(Frame frame);
   }
 
   /**
-   * What an evaluation reads.
+   * The inputs for evaluating an expression on one row.
    *
-   * @param slots where the row has each of the formula's properties
-   * @param isLenient whether a missing property is NULL and fails comparisons, instead of an error
+   * @param slots the row slot of each property that the expression reads
+   * @param isLenient whether a missing property evaluates to NULL and makes comparisons false,
+   *     instead of causing an error
    */
   record Frame(Datum[] row, int[] slots, AggregateContext context, boolean isLenient) {}
 
@@ -40,34 +41,38 @@ public final class Formula {
   }
 
   /**
-   * Parses a text with one character per byte.
+   * Parses an expression from a string with one char per byte.
    *
-   * @throws CommandError when it is malformed, too large, or calls a function wrongly
+   * @throws CommandError if it is malformed, too large, or has an invalid function call
    */
   public static Formula parse(String text) {
     return new FormulaParser(text).parse();
   }
 
-  /** The most heap that a text of this length takes once it has been parsed, in bytes. */
+  /**
+   * Returns an upper bound on the heap bytes used by a parsed expression whose text has this
+   * length.
+   */
   public static long heapBytes(int length) {
     return 48L * length;
   }
 
   /**
-   * The names of the properties that it reads, without at signs; maybe {@code __key} or {@link
-   * #TERMS}.
+   * Returns the names of the properties that this expression reads, without the at sign. They may
+   * include {@code __key} and {@link #TERMS}.
    */
   public List<String> properties() {
     return properties;
   }
 
   /**
-   * Whether a document passes FT.CREATE's FILTER. A comparison with a missing field is false, and
-   * so is a formula that fails, such as one that multiplies words. Texts that spell numbers count
-   * as such beside a number.
+   * Returns whether a document passes FT.CREATE's FILTER. A comparison with a missing field is
+   * false, and so is an expression that fails, for example by multiplying non-numeric strings. A
+   * numeric string is converted when it is compared with a number.
    *
-   * @param values one for each of {@link #properties}, as for a {@link AggregatePlan.Load}
-   * @param budget for the strings that functions make
+   * @param values one value for each of {@link #properties}, as described by {@link
+   *     AggregatePlan.Load}
+   * @param budget charged for the strings that functions create
    */
   public boolean test(Datum[] values, Budget budget) {
     AggregateContext context = new AggregateContext(budget, 0);

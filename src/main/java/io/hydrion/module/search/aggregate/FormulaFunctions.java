@@ -26,8 +26,9 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The functions of formulas. Lengths and offsets count bytes; times are seconds since the epoch, in
- * UTC. Of a value of the wrong type, numeric functions give NaN and those of time NULL.
+ * The built-in functions of APPLY and FILTER expressions. Lengths and offsets are in bytes; times
+ * are seconds since the epoch, in UTC. For an argument of the wrong type, numeric functions return
+ * NaN and time functions return NULL.
  */
 final class FormulaFunctions {
   private static final int TERMS_MAX = 100;
@@ -35,7 +36,10 @@ final class FormulaFunctions {
   private static final Pattern POSITION_SEPARATOR = Pattern.compile(" *+, *+| ++");
   private static final String TIME_FORMAT = "%FT%TZ";
 
-  /** Within what {@link LocalDateTime} can hold. */
+  /**
+   * The largest accepted timestamp in seconds, chosen to stay within the range of {@link
+   * LocalDateTime}.
+   */
   private static final double SECONDS_MAX = 3e16;
 
   private FormulaFunctions() {}
@@ -44,9 +48,9 @@ final class FormulaFunctions {
   private record Definition(int min, int max, Function<Call, Datum> body) {}
 
   /**
-   * The node of a call.
+   * Creates the expression node for a function call.
    *
-   * @param terms makes the node that reads the matched terms
+   * @param terms creates the node that reads the matched terms
    */
   static Node call(String name, List<Node> arguments, Supplier<Node> terms) {
     String lower = Bytes.lower(name);
@@ -107,7 +111,10 @@ final class FormulaFunctions {
     };
   }
 
-  /** A running call. Each access evaluates its argument, so a body asks for none twice. */
+  /**
+   * A function call being evaluated. Arguments are evaluated on each access, so a function should
+   * read each argument only once.
+   */
   private record Call(String name, List<Node> arguments, Frame frame) {
     AggregateContext context() {
       return frame.context();
@@ -164,7 +171,10 @@ final class FormulaFunctions {
     return unary(call -> Datum.of(function.applyAsDouble(call.get(0).zeroIfEmpty().toNumber())));
   }
 
-  /** Exact for powers of two, which {@code floor(log2(x))} relies on. */
+  /**
+   * Returns the base-2 logarithm. It is exact for powers of two, which {@code floor(log2(x))}
+   * relies on.
+   */
   private static double log2(double x) {
     int exponent = Math.getExponent(x);
     return exponent + Math.log(Math.scalb(x, -exponent)) / Math.log(2);
@@ -194,7 +204,10 @@ final class FormulaFunctions {
 
   // ---- strings
 
-  /** Maps all letters of UTF-8, but only the ASCII letters of other bytes. NULL if not a text. */
+  /**
+   * Converts a string to upper or lower case. In invalid UTF-8, only ASCII letters are converted.
+   * Returns NULL if the value is not a string.
+   */
   static Datum changeCase(Datum value, boolean toUpper, AggregateContext context) {
     if (!(value instanceof Datum.Text text)) {
       return NULL;
@@ -230,7 +243,10 @@ final class FormulaFunctions {
     return Datum.of(prefix.length <= text.length && Bytes.equal(text, 0, prefix, 0, prefix.length));
   }
 
-  /** Counts occurrences, also those that overlap. */
+  /**
+   * Implements {@code contains()}, which counts the occurrences of a substring, including
+   * overlapping ones.
+   */
   private static Datum contains(Call call) {
     byte[] text = call.bytes(0);
     byte[] part = call.bytes(1);
@@ -263,7 +279,7 @@ final class FormulaFunctions {
 
   private static Datum format(Call call) {
     byte[] format = call.bytes(0);
-    call.context().scratch(3L * format.length); // the buffer doubles, and is copied
+    call.context().scratch(3L * format.length); // covers buffer doubling and the final copy
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     int next = 1;
     for (int i = 0; i < format.length; i++) {
@@ -287,7 +303,10 @@ final class FormulaFunctions {
     return new Datum.Text(out.toByteArray());
   }
 
-  /** Cuts a text at any of some bytes, strips others from each piece, and drops empty pieces. */
+  /**
+   * Splits a string at any of the {@code separators}, trims the {@code stripped} characters from
+   * each piece, and drops empty pieces.
+   */
   static Datum split(byte[] text, String separators, String stripped, AggregateContext context) {
     boolean[] isSeparator = byteSet(separators);
     boolean[] isStripped = byteSet(stripped);
@@ -320,7 +339,7 @@ final class FormulaFunctions {
     return set;
   }
 
-  // ---- times and places
+  // ---- time and geo functions
 
   private static @Nullable LocalDateTime time(Datum value) {
     double seconds = Math.floor(value.zeroIfEmpty().toNumber());
@@ -344,7 +363,10 @@ final class FormulaFunctions {
     return text;
   }
 
-  /** Metres, to a centimetre, between two positions: each "lon,lat", or two numbers. Else NaN. */
+  /**
+   * Returns the distance between two positions in metres, rounded to a centimetre. Each position is
+   * a "lon,lat" string or two numbers. Invalid arguments give NaN.
+   */
   private static Datum distance(Call call) {
     List<Datum> parts = new ArrayList<>();
     for (int i = 0; i < call.arguments.size(); i++) {

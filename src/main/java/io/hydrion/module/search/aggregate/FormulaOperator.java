@@ -5,7 +5,10 @@ import io.hydrion.module.search.aggregate.Formula.Node;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.util.text.Printable;
 
-/** The binary operators. None has a symbol that begins that of a later one. */
+/**
+ * The binary operators of expressions. They are matched in declaration order, so no symbol may be a
+ * prefix of a later one.
+ */
 enum FormulaOperator {
   OR("||", 0),
   AND("&&", 1),
@@ -24,7 +27,7 @@ enum FormulaOperator {
 
   final String symbol;
 
-  /** A higher one binds more tightly. */
+  /** The operator's precedence. A higher value binds more tightly. */
   final int precedence;
 
   FormulaOperator(String symbol, int precedence) {
@@ -32,7 +35,9 @@ enum FormulaOperator {
     this.precedence = precedence;
   }
 
-  /** The right side is evaluated only if it matters. */
+  /**
+   * Applies this operator. AND and OR short-circuit, evaluating the right operand only if needed.
+   */
   Datum apply(Datum left, Node right, Frame frame) {
     return switch (this) {
       case OR -> Datum.of(left.isTrue() || right.evaluate(frame).isTrue());
@@ -77,7 +82,7 @@ enum FormulaOperator {
     return value instanceof Datum.Real real && Double.isNaN(real.value());
   }
 
-  /** A text that is compared with a number becomes one. */
+  /** Converts a string operand to a number if it is being compared with a number. */
   private Datum beside(Datum value, Datum other) {
     if (!(value instanceof Datum.Text && other instanceof Datum.Real)) {
       return value;

@@ -15,8 +15,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Parses a formula by precedence climbing. A sign binds more tightly than any operator, and {@code
- * !} less tightly than a comparison. Powers group from the right; comparisons do not chain.
+ * Parses an expression by precedence climbing. A sign binds more tightly than any operator, and
+ * {@code !} less tightly than a comparison. Powers group from the right; comparisons do not chain.
  */
 final class FormulaParser {
   private static final int LENGTH_MAX = 64 * 1024;
@@ -45,7 +45,10 @@ final class FormulaParser {
     return new Formula(root, List.copyOf(properties.keySet()), text.length());
   }
 
-  /** Operators of at least a precedence. A chain is evaluated by a loop, so it may be long. */
+  /**
+   * Parses an expression whose operators have at least the given precedence. Operator chains are
+   * evaluated iteratively, so a long chain cannot overflow the stack.
+   */
   private Node expression(int precedence) {
     if (++depth > DEPTH_MAX) {
       throw new CommandError("Expression is nested more than " + DEPTH_MAX + " deep");
@@ -174,7 +177,7 @@ final class FormulaParser {
     return string.toString();
   }
 
-  /** Skips a backslash before a blank or a punctuation mark. Any other stands for itself. */
+  /** Skips a backslash that escapes whitespace or punctuation. Any other backslash is literal. */
   private boolean skipEscape() {
     boolean isEscape =
         text.charAt(at) == '\\'

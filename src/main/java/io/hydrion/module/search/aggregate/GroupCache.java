@@ -3,8 +3,8 @@ package io.hydrion.module.search.aggregate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the group of a row by the cells of its keys in {@link RowBatches}. It is only a cache, so
- * both its size and the length of a search are bounded, whatever the values are.
+ * Caches the GROUPBY group for each combination of encoded key values in {@link RowBatches}. Misses
+ * are harmless, so both the table size and the probe length are bounded regardless of the input.
  */
 final class GroupCache<G> {
   private static final int SLOTS_MIN = 16;
@@ -15,7 +15,7 @@ final class GroupCache<G> {
   private final long[][] columns;
   private final AggregateContext context;
 
-  /** The cells of each slot's group, one slot after the other. */
+  /** The encoded group keys, stored consecutively for each hash table slot. */
   private long[] keys = {};
 
   private @Nullable Object[] groups = {};
@@ -33,7 +33,7 @@ final class GroupCache<G> {
     return slot < 0 ? null : (G) groups[slot];
   }
 
-  /** Adds the group of a row that {@link #get} has not found, if there is room. */
+  /** Caches a row's group after {@link #get} has missed, unless no free slot is found. */
   void put(int row, G group) {
     if (2 * size >= groups.length && bytesOf(4 * groups.length) <= BYTES_MAX) {
       reset(4 * groups.length);
@@ -48,12 +48,15 @@ final class GroupCache<G> {
     }
   }
 
-  /** Gives all memory back. */
+  /** Releases the cache's memory. */
   void close() {
     reset(0);
   }
 
-  /** The slot with the cells of a row, or else a free one; -1 if neither is near. */
+  /**
+   * Returns the hash table slot that holds a row's key, or else a free slot. Returns -1 if the
+   * probe limit is reached first.
+   */
   private int slotOf(int row) {
     long hash = 0;
     for (long[] column : columns) {

@@ -18,7 +18,10 @@ import org.jspecify.annotations.Nullable;
 record GroupStep(List<String> properties, List<Reducer> reducers) implements AggregateStep {
   private static final long GROUP_BYTES = 160;
 
-  /** A cell of a batch takes about as long as touching this many bytes. */
+  /**
+   * The work charged for processing one value of a row batch, expressed as an equivalent number of
+   * bytes touched.
+   */
   private static final long BYTES_PER_CELL = 32;
 
   static GroupStep parse(StepArguments in) {
@@ -77,7 +80,10 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
     return slots;
   }
 
-  /** Where the keys and each reducer's arguments come from, and where keys and results go. */
+  /**
+   * The row slots that a GROUPBY reads (group keys and reducer arguments) and writes (group keys
+   * and reducer results).
+   */
   private record Slots(int[] keys, String[] separators, int[][] arguments, int[] results) {}
 
   /** The values that the rows of a group have in common. */
@@ -118,7 +124,7 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
     return Arrays.stream(slots).mapToObj(batches::cells).toArray(long[][]::new);
   }
 
-  /** Passes the arguments of one reducer from a batch to its states. */
+  /** Feeds one reducer's arguments from a row batch into its per-group states. */
   private static final class Feed {
     private final RowBatches batches;
     private final int[] arguments;
@@ -134,7 +140,10 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
       isOneNumber = arguments.length == 1 && batches.isNumeric(arguments[0]);
     }
 
-    /** Returns by how many bytes the state has grown. */
+    /**
+     * Adds a row to a reducer's state, and returns the number of bytes by which the state has
+     * grown.
+     */
     long add(int row, Reducer.State state) {
       long before = context.held();
       double number = isOneNumber ? Double.longBitsToDouble(cells[0][row]) : Double.NaN;
@@ -167,7 +176,10 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
 
     private final LinkedHashMap<Key, Group> groups = new LinkedHashMap<>();
 
-    /** The key of the current row. It is copied only for a new group. */
+    /**
+     * A reusable lookup key for the current row's group. It is copied only when a new group is
+     * created.
+     */
     private final Key probe;
 
     private boolean hasRead;
@@ -217,7 +229,10 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
       return row;
     }
 
-    /** A row whose group is not in the cache takes the same way as a row without a batch. */
+    /**
+     * Adds all rows from columnar batches to their groups. A row whose group is not cached falls
+     * back to the row-at-a-time path.
+     */
     private void addAll(RowBatches batches) {
       GroupCache<Group> cache = new GroupCache<>(cells(batches, slots.keys), context);
       Feed[] feeds =
@@ -251,7 +266,10 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
       }
     }
 
-    /** Adds a row to its group, and returns that; null if the row may belong to several. */
+    /**
+     * Adds a row to its group and returns the group. Returns null if a group key is a list, since
+     * the row may then belong to several groups.
+     */
     private @Nullable Group add(Datum[] row) {
       boolean hasList = false;
       for (int i = 0; i < probe.values.length; i++) {
@@ -265,7 +283,10 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
       return addToProbedGroup(row);
     }
 
-    /** A row with lists belongs to a group for each combination of their items. */
+    /**
+     * Adds a row whose group keys include lists to one group for each combination of the lists'
+     * items.
+     */
     private void addToEachGroup(Datum[] row) {
       Datum[] values = probe.values.clone();
       int[] choices = new int[values.length];

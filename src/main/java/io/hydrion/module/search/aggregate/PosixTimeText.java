@@ -21,7 +21,10 @@ final class PosixTimeText {
 
   private PosixTimeText() {}
 
-  /** Replaces the conversions that stand for several others, and drops the modifiers E and O. */
+  /**
+   * Expands composite strftime conversions such as %c and %D into basic ones, and drops the E and O
+   * modifiers.
+   */
   private static String expand(String format) {
     StringBuilder out = new StringBuilder();
     for (int i = 0; i < format.length(); i++) {
@@ -47,7 +50,10 @@ final class PosixTimeText {
     return out.toString();
   }
 
-  /** A text; NULL if it would be empty or too long. Unknown conversions stand for themselves. */
+  /**
+   * Formats a time like strftime. Returns NULL if the result would be empty or too long. Unknown
+   * conversions are copied literally.
+   */
   static Datum format(LocalDateTime time, String format) {
     if (format.length() > LENGTH_MAX) {
       return NULL;
@@ -108,8 +114,9 @@ final class PosixTimeText {
   }
 
   /**
-   * The seconds since the epoch; NULL if the text does not begin in that format. What the format
-   * does not give is taken from the epoch. Week numbers are read but not used.
+   * Parses a time like strptime, and returns seconds since the epoch, or NULL if the start of the
+   * text does not match the format. Fields absent from the format default to those of the epoch.
+   * Week numbers are parsed but ignored.
    */
   static Datum parse(String text, String format) {
     if (format.length() > LENGTH_MAX) {
@@ -200,7 +207,7 @@ final class PosixTimeText {
       return isWest ? -minutes : minutes;
     }
 
-    /** Reads at most as many digits as the maximum has. */
+    /** Parses a number in the given range, reading no more digits than {@code max} has. */
     private long number(long min, long max) {
       skipBlanks();
       isValid &= isAtDigit();
@@ -212,7 +219,10 @@ final class PosixTimeText {
       return number;
     }
 
-    /** Reads one of some names, or its first three letters, and returns its index. */
+    /**
+     * Parses a name from the list, such as a month, or its three-letter abbreviation, and returns
+     * its index.
+     */
     private int name(List<String> names) {
       for (int i = 0; i < names.size(); i++) {
         String name = names.get(i);

@@ -16,21 +16,23 @@ import java.util.Map;
  * 1 / (constant + rank), with ranks from 1 (Cormack, Clarke and Büttcher, "Reciprocal Rank Fusion",
  * SIGIR 2009). LINEAR is alpha times the text score plus beta times the {@link #similarity}.
  *
- * @param window how many results of each query take part, so none need find more
+ * @param window how many results of each query are fused, and thus the most that each query needs
+ *     to find
  * @param scoreName what YIELD_SCORE_AS calls the fused score, or {@link AggregateSteps#SCORE}
  */
 public record RankFusion(
     boolean isLinear, double constant, double alpha, double beta, int window, String scoreName) {
-  /** What holds without COMBINE. */
+  /** The fusion settings used when FT.HYBRID has no COMBINE clause. */
   public static final RankFusion DEFAULT =
       new RankFusion(false, 60, 0.3, 0.7, 20, AggregateSteps.SCORE);
 
   private static final int WINDOW_MAX = 1_000_000;
 
   /**
-   * A result of one query.
+   * A result of the text query or the vector query.
    *
-   * @param document identifies it in both lists, and has a seeded hash code, like a {@code ByteKey}
+   * @param document identifies the document in both result lists; it must have a seeded hash code,
+   *     like a {@code ByteKey}
    * @param score the text score, or the vector's {@link #similarity}
    */
   public record Hit<D>(D document, double score) {}
@@ -38,14 +40,14 @@ public record RankFusion(
   /** A document with its fused score, and its score in each list or {@link Datum.None#MISSING}. */
   public record Fused<D>(D document, double score, Datum textScore, Datum vectorScore) {}
 
-  /** A clause, and the position of the word after it. */
+  /** A parsed COMBINE clause, and the index of the argument that follows it. */
   public record Parsed(RankFusion fusion, int end) {}
 
   /**
-   * Parses {@code RRF|LINEAR count [option value ...] [YIELD_SCORE_AS name]}. The name may also be
-   * among the counted words.
+   * Parses {@code RRF|LINEAR count [option value ...] [YIELD_SCORE_AS name]}. YIELD_SCORE_AS may
+   * also appear among the counted arguments.
    *
-   * @param at the position after the word COMBINE
+   * @param at the position after the COMBINE keyword
    * @throws CommandError when the clause is malformed
    */
   public static Parsed parse(List<String> words, int at) {
@@ -91,18 +93,19 @@ public record RankFusion(
   /**
    * Turns a distance into a score that is 1 for equal vectors, and falls towards 0.
    *
-   * @param distance as KNN yields it: the squared distance for L2, else 1 less the product or
-   *     cosine
+   * @param distance as KNN yields it: the squared distance for L2, otherwise 1 minus the inner
+   *     product or cosine
    */
   public static double similarity(double distance, boolean isL2) {
     return isL2 ? 1 / (1 + distance) : (2 - distance) / 2;
   }
 
   /**
-   * Merges two lists, each with its best result first and no document twice. It allocates about 200
-   * bytes for each result within the window, which the caller accounts for.
+   * Fuses the text and vector results. Each list must be sorted best first, without duplicates.
+   * This allocates about 200 bytes per result within the window, which the caller accounts for.
    *
-   * @return the best first; ties in the order of the text results, then of the others
+   * @return the documents, best first; ties keep the order of the text results, then of the vector
+   *     results
    */
   public <D> List<Fused<D>> fuse(List<Hit<D>> text, List<Hit<D>> vector) {
     Map<D, Fused<D>> byDocument = new LinkedHashMap<>();
@@ -120,7 +123,7 @@ public record RankFusion(
           (a, b) -> new Fused<>(a.document, a.score + b.score, a.textScore, b.vectorScore));
     }
     List<Fused<D>> fused = new ArrayList<>(byDocument.values());
-    fused.sort(Comparator.comparingDouble(each -> 0.0 - each.score)); // NaN comes last
+    fused.sort(Comparator.comparingDouble(each -> 0.0 - each.score)); // NaN scores sort last
     return fused;
   }
 

@@ -21,18 +21,21 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A REDUCE clause. Numeric reducers skip what is not a number, and take each item of a list.
+ * A REDUCE clause. Numeric reducers skip non-numeric values, and process each item of a list.
  *
- * @param name of its result
- * @param properties what it reads: nothing, a value, or a value and a sort key
+ * @param name the property name of the result
+ * @param properties the inputs: none, a value, or a value and a sort key
  */
 record Reducer(String name, List<String> properties, Factory factory) {
-  /** About the heap of a new state. */
+  /** The estimated heap size of a new reducer state, in bytes. */
   static final long STATE_BYTES = 128;
 
   private static final int SAMPLE_MAX = 1000;
 
-  /** What a group has gathered. It charges the context for what it keeps. */
+  /**
+   * A reducer's accumulated state for one group. It charges the memory that it retains to the
+   * aggregation's context.
+   */
   interface State {
     void add(Datum value, Datum by);
 
@@ -102,7 +105,8 @@ record Reducer(String name, List<String> properties, Factory factory) {
     double fraction = in.number("QUANTILE");
     if (fraction < 0 || fraction > 1) {
       throw new CommandError("Percentage must be between 0.0 and 1.0");
-    } else if (in.hasNext() && in.count("<resolution>") == 0) { // ours is exact
+    } else if (in.hasNext() && in.count("<resolution>") == 0) {
+      // The resolution is unused: QUANTILE is exact.
       throw new CommandError("Invalid resolution");
     }
     return (context, random) -> new Quantile(fraction, context);
@@ -154,7 +158,10 @@ record Reducer(String name, List<String> properties, Factory factory) {
     }
   }
 
-  /** The sum of squared deviations is kept by Welford's method (Technometrics 4(3), 1962). */
+  /**
+   * Accumulates count, sum, minimum, maximum and variance. The sum of squared deviations uses
+   * Welford's method (Technometrics 4(3), 1962).
+   */
   private static final class Moments extends OfNumbers {
     private final ToDoubleFunction<Moments> result;
     private long count;
@@ -217,7 +224,10 @@ record Reducer(String name, List<String> properties, Factory factory) {
     }
   }
 
-  /** The distinct values, or their number. The list merges the lists that it is given. */
+  /**
+   * Collects distinct values for TOLIST, or counts them for COUNT_DISTINCT. TOLIST flattens list
+   * inputs.
+   */
   private static final class Distinct implements State {
     private static final long ENTRY_BYTES = 56;
     private static final long TABLE_BYTES = 80;
@@ -246,7 +256,10 @@ record Reducer(String name, List<String> properties, Factory factory) {
     }
   }
 
-  /** Counts hashes exactly, until a HyperLogLog of 16 KB with an error of 0.8 % is smaller. */
+  /**
+   * Implements COUNT_DISTINCTISH. It keeps an exact set of hashes, and switches to a 16 KB
+   * HyperLogLog with 0.8 % error once that is smaller.
+   */
   private static final class Estimate implements State {
     private static final int EXACT_MAX = 512;
     private static final long HASH_BYTES = HyperLogLog.REGISTERS / EXACT_MAX;
@@ -291,7 +304,10 @@ record Reducer(String name, List<String> properties, Factory factory) {
     }
   }
 
-  /** The value of the row that sorts first. Without BY, all rows tie. */
+  /**
+   * Implements FIRST_VALUE, which keeps the value of the row that sorts first. Without BY, it keeps
+   * the first row seen.
+   */
   private static final class First implements State {
     private final boolean isDescending;
     private final AggregateContext context;

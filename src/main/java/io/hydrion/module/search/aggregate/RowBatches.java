@@ -3,9 +3,9 @@ package io.hydrion.module.search.aggregate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cursor over rows that come in batches, column by column, without an object for each value. A
- * cell holds the bits of a number, or the code of a text. Equal cells of a column stand for equal
- * values, in all batches.
+ * A cursor over rows in columnar batches, which avoids an object per value. Each value is encoded
+ * as a long, called a cell: the bits of a double, or the dictionary code of a string. Within a
+ * column, equal cells mean equal values across all batches.
  */
 public interface RowBatches {
   int SIZE_MAX = 256;
@@ -13,18 +13,27 @@ public interface RowBatches {
   /** Moves to the next batch, and returns its number of rows; 0 at the end. */
   int next();
 
-  /** The array that holds the cells of a column, for each batch in turn. */
+  /** Returns the array of a column's encoded values. The same array is refilled for each batch. */
   long[] cells(int column);
 
-  /** Whether the cells of a column are the bits of numbers, with NaN for a missing value. */
+  /**
+   * Returns whether a column's values are encoded as the bits of doubles, with NaN for a missing
+   * value.
+   */
   boolean isNumeric(int column);
 
-  /** Whether all cells of a row are valid. If not, only {@link #row} has its values. */
+  /**
+   * Returns whether all of a row's values are available in the column arrays. If not, they must be
+   * read with {@link #row}.
+   */
   boolean hasCells(int row);
 
-  /** The value that a cell of a column stands for. */
+  /** Decodes an entry of a column's array into its value. */
   Datum decode(int column, long cell);
 
-  /** A whole row; null if it is to be left out. Rows must be asked for in ascending order. */
+  /**
+   * Returns all values of a row in the current batch, or null if the row should be skipped. Rows
+   * must be requested in ascending order.
+   */
   Datum @Nullable [] row(int row);
 }

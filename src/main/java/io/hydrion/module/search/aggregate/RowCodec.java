@@ -11,9 +11,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The rows of a source as bytes, for other nodes. A row is its values, one after the other. Each
- * begins with a varint: its kind in the lowest three bits, and above them the length of its text,
- * its number of items, or the number itself if that is a small integer.
+ * Serializes aggregation rows for transfer between cluster nodes. A row is the sequence of its
+ * values. Each value begins with a varint whose lowest three bits give the type. The remaining bits
+ * hold the string length, the item count, or the value of a small integer.
  */
 public final class RowCodec {
   private static final int KIND_BITS = 3;
@@ -27,7 +27,10 @@ public final class RowCodec {
 
   private RowCodec() {}
 
-  /** The bytes of a row, which are fewer than its {@link Datum#heapBytes(List)}. */
+  /**
+   * Serializes a row. The result is smaller than the row's {@linkplain Datum#heapBytes(List) heap
+   * size}.
+   */
   public static byte[] encode(Datum[] row) {
     long length = 0;
     for (Datum value : row) {
@@ -85,7 +88,7 @@ public final class RowCodec {
   /**
    * Reads a row from a big-endian buffer, and moves past it. Rows may follow one another.
    *
-   * @param width the number of the plan's loads; a row of none takes no bytes
+   * @param width the number of values per row; a row without values takes no bytes
    * @throws CommandError when the bytes are not a row, or nest lists more than eight deep
    */
   public static Datum[] decode(ByteBuffer in, int width) {

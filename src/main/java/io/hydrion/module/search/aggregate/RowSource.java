@@ -2,21 +2,27 @@ package io.hydrion.module.search.aggregate;
 
 import org.jspecify.annotations.Nullable;
 
-/** Rows that are made when they are asked for. */
+/** A pull-based source of aggregation rows, which are produced on demand. */
 @FunctionalInterface
 public interface RowSource {
-  /** The next row, without null elements; null at the end, after which it is not asked again. */
+  /**
+   * Returns the next row, which has no null elements, or null at the end. Must not be called again
+   * after returning null.
+   */
   Datum @Nullable [] next();
 
   /**
-   * How many rows it has left out because the plan's {@link AggregatePlan#leadingSort} would have
-   * dropped them. It is asked at the end.
+   * Returns the number of rows that this source omitted because {@link AggregatePlan#leadingSort}
+   * would have dropped them. Called after the last row.
    */
   default long skipped() {
     return 0;
   }
 
-  /** The same rows in batches, to be read instead of {@link #next}; null if it has no columns. */
+  /**
+   * Returns this source's rows in columnar batches, as an alternative to {@link #next}, or null if
+   * batches are not supported.
+   */
   default @Nullable RowBatches batches() {
     return null;
   }

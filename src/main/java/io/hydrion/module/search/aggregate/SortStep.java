@@ -26,12 +26,15 @@ final class SortStep implements AggregateStep {
   private boolean isLimited;
   private boolean readsAll;
 
-  /** Whether it has both an order and a limit, so that a further sort makes sense. */
+  /**
+   * Returns whether this step has both sort keys and a limit, in which case another SORTBY may
+   * follow.
+   */
   boolean isComplete() {
     return isLimited && !keys.isEmpty();
   }
 
-  /** Makes it read all its input even without keys, so that all is counted. */
+  /** Makes this step consume all input even without sort keys, so that every row is counted. */
   void readAll() {
     readsAll = true;
   }
@@ -66,7 +69,7 @@ final class SortStep implements AggregateStep {
     }
   }
 
-  /** Returns ten rows, unless the command gives a limit. */
+  /** Applies the default limit of ten rows, unless the command specifies a limit. */
   void limitByDefault() {
     count = isLimited ? count : COUNT_DEFAULT;
   }
@@ -130,7 +133,7 @@ final class SortStep implements AggregateStep {
 
     @Override
     public Datum @Nullable [] next() {
-      while (end == 0 || position < end) { // with LIMIT 0 0, the sort below counts and keeps none
+      while (end == 0 || position < end) { // LIMIT 0 0 still reads the input, to count it
         Datum[] row = input.next();
         if (row == null || position++ >= start) {
           return row;

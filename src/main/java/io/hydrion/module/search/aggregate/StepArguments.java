@@ -5,9 +5,12 @@ import io.hydrion.util.text.CNumbers;
 import io.hydrion.util.text.Printable;
 import java.util.List;
 
-/** A position in the words of a command. Its errors name the keyword that is being parsed. */
+/** A cursor over the arguments of a search command. Its errors name the keyword being parsed. */
 public final class StepArguments {
-  /** The most words that a count may announce, and the most reducers of a GROUPBY. */
+  /**
+   * The maximum length of a count-prefixed argument list, and the maximum number of reducers in a
+   * GROUPBY.
+   */
   static final int COUNT_MAX = 4096;
 
   public static final String OUT_OF_BOUNDS = "Value is outside acceptable bounds";
@@ -27,12 +30,12 @@ public final class StepArguments {
     return new CommandError("Bad arguments for " + keyword + ": " + reason);
   }
 
-  /** A client's word for an error. */
+  /** Abbreviates and quotes a client's argument for use in an error message. */
   public static String quote(String word) {
     return "`" + Printable.abbreviate(word, 200) + "`";
   }
 
-  /** The name of a property, which may have been written with an at sign. */
+  /** Strips the optional leading at sign from a property name. */
   public static String property(String word) {
     return word.startsWith("@") ? word.substring(1) : word;
   }
@@ -49,7 +52,7 @@ public final class StepArguments {
     return hasNext() && CNumbers.parseLong(words.get(at)).isPresent();
   }
 
-  /** Skips the next word if it is this one, in any case. */
+  /** Consumes the next argument if it equals the given keyword, ignoring case. */
   public boolean accept(String word) {
     boolean isNext = hasNext() && words.get(at).equalsIgnoreCase(word);
     at += isNext ? 1 : 0;
@@ -63,7 +66,7 @@ public final class StepArguments {
     return words.get(at++);
   }
 
-  /** An integer that is not negative. */
+  /** Parses the next argument as a non-negative integer. */
   public long count(String keyword) {
     long count = CNumbers.parseLong(next(keyword)).orElseThrow(() -> bad(keyword, NOT_CONVERTIBLE));
     if (count < 0) {
@@ -72,7 +75,7 @@ public final class StepArguments {
     return count;
   }
 
-  /** A finite number. */
+  /** Parses the next argument as a finite number. */
   public double number(String keyword) {
     double number = Datum.of(next(keyword)).toNumber();
     if (!Double.isFinite(number)) {
@@ -81,7 +84,7 @@ public final class StepArguments {
     return number;
   }
 
-  /** A count, and a view of that many words. */
+  /** Reads a count followed by that many arguments, and returns a view of those arguments. */
   public List<String> counted(String keyword) {
     long count = count(keyword);
     if (count > words.size() - at) {

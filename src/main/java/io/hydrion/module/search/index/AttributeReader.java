@@ -11,24 +11,31 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads an attribute from the columns of one segment after the other, for documents in ascending
- * order. Frequent texts are decoded once, and get a code that holds for all segments.
+ * Reads an attribute's values from the index columns, segment by segment and in ascending document
+ * order. Frequent strings are decoded once, and get a dictionary code that is valid across all
+ * segments.
  */
 public final class AttributeReader {
-  /** Sharing texts among rows pays only once this many have been read. */
+  /**
+   * The number of strings to read before starting to share decoded strings among rows. Sharing does
+   * not pay off for fewer.
+   */
   private static final int UNSHARED_READS = 64;
 
-  /** What a shared text takes in the list and the map, in bytes. */
+  /** The overhead in bytes of the list and map entries for one shared string. */
   private static final int ENTRY_BYTES = 32;
 
-  /** The code of a missing value. In {@link #sharedCodes}, it marks a text that has none yet. */
+  /**
+   * The dictionary code of a missing value. In {@link #sharedCodes}, it marks a string that has no
+   * shared code yet.
+   */
   private static final int NONE = 0;
 
   private final int column;
   private final boolean isNumeric;
   private final Budget budget;
 
-  /** The shared texts, by their codes. */
+  /** The decoded strings that rows share, indexed by dictionary code. */
   private final List<Datum> shared = new ArrayList<>(List.of(Datum.None.MISSING));
 
   private final Object2IntOpenHashMap<Datum> codesByText = new Object2IntOpenHashMap<>(0);
@@ -38,12 +45,15 @@ public final class AttributeReader {
   private @Nullable NumberColumn numbers;
   private @Nullable DictionaryColumn texts;
 
-  /** The shared code for each of the segment's own codes; empty until it is needed. */
+  /**
+   * Maps the current segment's dictionary codes to the codes shared across segments. Empty until
+   * first needed.
+   */
   private int[] sharedCodes = {};
 
   private int position;
 
-  /** Creates a reader that reserves up to so many bytes for shared texts. */
+  /** Creates a reader that reserves up to {@code bytesMax} bytes for strings shared among rows. */
   public AttributeReader(IndexField field, Budget budget, long bytesMax) {
     this.budget = budget;
     column = field.column();
@@ -51,7 +61,10 @@ public final class AttributeReader {
     bytesLeft = bytesMax;
   }
 
-  /** The value of a single document; null if it has to be read from the key. */
+  /**
+   * Returns one document's value of a field, or null if the index does not store the value and it
+   * must be read from the key.
+   */
   public static @Nullable Datum valueOf(IndexSegment segment, IndexField field, int document) {
     DictionaryColumn texts = segment.sortKeys(field.column());
     if (texts != null && texts.code(document) != DictionaryColumn.MISSING) {
@@ -85,7 +98,10 @@ public final class AttributeReader {
     return isNumeric;
   }
 
-  /** The value of a document; null if it has to be read from the key. */
+  /**
+   * Returns a document's attribute value, or null if the index does not store the value and it must
+   * be read from the key.
+   */
   public @Nullable Datum read(int document) {
     DictionaryColumn from = texts;
     if (from != null) {
@@ -103,8 +119,8 @@ public final class AttributeReader {
   }
 
   /**
-   * Reads the cells of some documents, as {@link RowBatches} defines them, and marks those that
-   * have none.
+   * Reads the attribute for a batch of documents, encoded as described by {@link RowBatches}. Flags
+   * in {@code lacksCell} the documents whose value cannot be encoded.
    */
   public void readCells(int[] documents, int count, long[] cells, boolean[] lacksCell) {
     NumberColumn numberColumn = numbers;
@@ -132,7 +148,10 @@ public final class AttributeReader {
     return isNumeric ? number(Double.longBitsToDouble(cell)) : shared.get((int) cell);
   }
 
-  /** Returns {@link #NONE} for a value that is not shared. */
+  /**
+   * Translates a segment's dictionary code to the code shared across segments, or returns {@link
+   * #NONE} if the value is not shared.
+   */
   private int sharedCode(DictionaryColumn from, int own) {
     if (own == DictionaryColumn.OMITTED) {
       return NONE;

@@ -6,18 +6,21 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/** An immutable list of byte strings, packed into pages. None crosses the end of a page. */
+/** An immutable list of byte strings, packed into pages. No string spans two pages. */
 public final class ByteColumn {
   private static final int PAGE_BITS = 16;
   private static final int PAGE = 1 << PAGE_BITS;
 
-  /** What an array or a small object takes besides its elements, in bytes. */
+  /** The estimated heap overhead of an array or a small object, in bytes. */
   static final int HEADER_BYTES = 20;
 
-  /** Each exactly as long as its strings. A string that fills a page or more has its own. */
+  /**
+   * The pages of string data, each trimmed to its content. A string of a page's size or more gets
+   * its own page.
+   */
   private final byte[][] pages;
 
-  /** For each string, its page and its offset in that. */
+  /** The location of each string: its page number and its offset within the page. */
   private final int[] addresses;
 
   private ByteColumn(byte[][] pages, int[] addresses) {
@@ -29,7 +32,7 @@ public final class ByteColumn {
     return addresses.length;
   }
 
-  /** The array that has a string; it must not be changed. */
+  /** Returns the page that contains string {@code i}. The caller must not modify it. */
   public byte[] page(int i) {
     return pages[addresses[i] >>> PAGE_BITS];
   }
@@ -47,7 +50,7 @@ public final class ByteColumn {
     return Bytes.copy(page(i), offset(i), length(i));
   }
 
-  /** The heap that it takes. */
+  /** Returns the heap size of this column in bytes. */
   long bytes() {
     long sum = 3L * HEADER_BYTES + (long) Integer.BYTES * addresses.length;
     for (byte[] page : pages) {

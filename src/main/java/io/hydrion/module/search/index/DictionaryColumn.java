@@ -12,18 +12,27 @@ import org.jspecify.annotations.Nullable;
  * three bytes, so a frequent string is stored once. Immutable.
  */
 public final class DictionaryColumn {
-  /** The code of a document that has no value. */
+  /** The dictionary code for a document that has no value in this column. */
   public static final int MISSING = -2;
 
-  /** The code of a document whose value has to be read from its key. */
+  /**
+   * The dictionary code for a value that is not stored in the index and must be read from the
+   * document's key.
+   */
   public static final int OMITTED = -1;
 
-  /** A longer string is stored anew for each document. */
+  /**
+   * The maximum length of strings that are deduplicated. Longer strings are stored separately for
+   * each document.
+   */
   static final int KNOWN_LENGTH_MAX = 256;
 
   private final ByteColumn values;
 
-  /** How far each document's code is above {@link #MISSING}, little-endian. */
+  /**
+   * Each document's dictionary code minus {@link #MISSING}, stored as an unsigned little-endian
+   * number.
+   */
   private final byte[] codes;
 
   private final int codeBytes;
@@ -41,7 +50,10 @@ public final class DictionaryColumn {
     }
   }
 
-  /** An index into {@link #values}, or else {@link #MISSING} or {@link #OMITTED}. */
+  /**
+   * Returns a document's dictionary code: an index into {@link #values}, or {@link #MISSING} or
+   * {@link #OMITTED}.
+   */
   public int code(int document) {
     int at = document * codeBytes;
     int middle = codeBytes > 1 ? codes[at + 1] & 0xff : 0;
@@ -49,12 +61,15 @@ public final class DictionaryColumn {
     return (high << 16 | middle << 8 | (codes[at] & 0xff)) + MISSING;
   }
 
-  /** The strings, in no order. If they are many or long, some may be there more than once. */
+  /**
+   * Returns the dictionary's strings, unsorted. There may be duplicates if the strings are numerous
+   * or long.
+   */
   public ByteColumn values() {
     return values;
   }
 
-  /** Whether there are at least twice as many documents as strings. */
+  /** Returns whether this column has at least twice as many documents as dictionary entries. */
   boolean isRepetitive() {
     return 2L * values.size() * codeBytes <= codes.length;
   }
@@ -80,7 +95,10 @@ public final class DictionaryColumn {
       set(document, OMITTED);
     }
 
-    /** Adds the strings of another segment's documents, except those whose new number is -1. */
+    /**
+     * Copies the strings of another segment's column during a merge, skipping deleted documents,
+     * which {@code newNumbers} maps to -1.
+     */
     void addAll(DictionaryColumn from, int[] newNumbers) {
       int[] newCodes = new int[from.values.size()];
       Arrays.fill(newCodes, MISSING);
@@ -119,7 +137,7 @@ public final class DictionaryColumn {
       }
     }
 
-    /** Null if no document has a value. */
+    /** Builds the column, or returns null if no document has a value. */
     @Nullable DictionaryColumn build(int documentCount) {
       if (codes.isEmpty()) {
         return null;

@@ -3,9 +3,9 @@ package io.hydrion.module.search.index;
 import io.hydrion.module.search.schema.DocumentAnalysis;
 import io.hydrion.util.Slots;
 
-/** The keys of a segment's documents, which are numbered from 0, and some figures of each. */
+/** The keys and per-document statistics of an index segment. Documents are numbered from 0. */
 public final class DocumentTable {
-  /** What the arrays take for a document, in bytes. */
+  /** The bytes that each document occupies in this table's parallel arrays. */
   private static final int ROW_BYTES = 30;
 
   private final ByteColumn keys;
@@ -16,10 +16,16 @@ public final class DocumentTable {
   private final int[] weights;
   private final short[] slots;
 
-  /** By label, with linear probing: a document's number plus 1, or 0. */
+  /**
+   * A linear-probing hash table that finds documents by label (key hash). Each entry is a document
+   * number plus 1, or 0 if empty.
+   */
   private final int[] table;
 
-  /** For these keys, whose rows {@link #set} or {@link #copy} must fill before it is shared. */
+  /**
+   * Creates a table for the given keys. Each row must be filled with {@link #set} or {@link #copy}
+   * before the table is published.
+   */
   DocumentTable(ByteColumn keys) {
     this.keys = keys;
     int count = keys.size();
@@ -58,7 +64,10 @@ public final class DocumentTable {
     table[placeOf(label)] = document + 1;
   }
 
-  /** The document with a label, deleted or not; -1 if there is none. */
+  /**
+   * Returns the number of the document with this label (key hash), even if it is deleted, or -1 if
+   * there is none.
+   */
   public int find(long label) {
     return table[placeOf(label)] - 1;
   }
@@ -79,7 +88,10 @@ public final class DocumentTable {
     return keys;
   }
 
-  /** See {@link DocumentAnalysis#labelOf}. */
+  /**
+   * Returns a document's label, the hash that identifies its key; see {@link
+   * DocumentAnalysis#labelOf}.
+   */
   public long label(int document) {
     return labels[document];
   }
@@ -88,32 +100,32 @@ public final class DocumentTable {
     return fingerprints[document];
   }
 
-  /** See {@link DocumentAnalysis#length}. */
+  /** Returns the document length used for scoring; see {@link DocumentAnalysis#length}. */
   public float length(int document) {
     return lengths[document];
   }
 
-  /** How often it has its most frequent term, counted with the weights of the fields. */
+  /** Returns the frequency of a document's most frequent term, weighted by field. */
   public float frequencyMax(int document) {
     return frequenciesMax[document];
   }
 
-  /** A number in proportion to its share of the segment's memory. */
+  /** Returns a number proportional to a document's share of the segment's memory. */
   int weight(int document) {
     return weights[document];
   }
 
-  /** The hash slot of its key. */
+  /** Returns the hash slot of a document's key. */
   public int slot(int document) {
     return slots[document];
   }
 
-  /** The heap of the keys and of the table that finds them. */
+  /** Returns the heap bytes used by the keys and their lookup table. */
   long keyBytes() {
     return keys.bytes() + (long) Integer.BYTES * table.length;
   }
 
-  /** The heap of the rest. */
+  /** Returns the heap bytes used by the per-document statistics, excluding the keys. */
   long rowBytes() {
     return 9L * ByteColumn.HEADER_BYTES + (long) ROW_BYTES * labels.length;
   }

@@ -4,8 +4,9 @@ import io.hydrion.module.search.schema.DocumentAnalysis;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Some documents of an index, with their terms and columns. All of it is immutable, except for the
- * deletions, which the index's monitor guards. Queries see those through a {@link SegmentView}.
+ * A subset of a search index's documents, with their terms and columns. It is immutable except for
+ * the deletion marks, which the index's monitor guards. Queries see the deletions through a {@link
+ * SegmentView}.
  */
 public final class IndexSegment {
   private final DocumentTable documents;
@@ -18,17 +19,17 @@ public final class IndexSegment {
   private final IndexSize size;
   private final long weight;
 
-  /** For each document, how many were deleted up to and with it; 0 while it lives. */
+  /** For each document, the sequence number of its deletion, starting at 1, or 0 if it is live. */
   private final int[] deletedAs;
 
   private int deletions;
   private long liveWeight;
   private double liveLength;
 
-  /** The documents before this rank in the column of expiry times have been deleted. */
+  /** A position in the sorted column of expiry times. All documents before it have been deleted. */
   private int expiryRank;
 
-  /** Whether a merge is reading it. */
+  /** Whether this segment is an input of a running merge. */
   boolean isMerging;
 
   private volatile boolean isRetired;
@@ -74,7 +75,7 @@ public final class IndexSegment {
     return dictionary;
   }
 
-  /** The list of the term at an index of the dictionary. */
+  /** Returns the posting list of the term at the given dictionary index. */
   public Postings postings(int term) {
     return new Postings(postings, term);
   }
@@ -83,7 +84,7 @@ public final class IndexSegment {
     return postingCount;
   }
 
-  /** Null if no document has a number in that column. */
+  /** Returns a numeric column, or null if no document has a value in it. */
   public @Nullable NumberColumn numbers(int column) {
     return column < numbers.length ? numbers[column] : null;
   }
@@ -102,7 +103,10 @@ public final class IndexSegment {
         : null;
   }
 
-  /** Null if no document has a sort key in that column, or an omitted value. */
+  /**
+   * Returns a column of sort keys, or null if no document has a sort key or an omitted-value marker
+   * in it.
+   */
   public @Nullable DictionaryColumn sortKeys(int column) {
     return column < sortKeys.length ? sortKeys[column] : null;
   }
@@ -115,7 +119,10 @@ public final class IndexSegment {
     return size;
   }
 
-  /** Whether its index has replaced it. It then learns of no more deletions. */
+  /**
+   * Returns whether this segment has been removed from its index, for example by a merge. A retired
+   * segment receives no further deletions.
+   */
   public boolean isRetired() {
     return isRetired;
   }
@@ -132,7 +139,10 @@ public final class IndexSegment {
     liveLength -= documents.length(document);
   }
 
-  /** Whether a document is among the first so many that were deleted. Any thread may ask. */
+  /**
+   * Returns whether a document was among this segment's first {@code amongFirst} deletions. Safe to
+   * call from any thread.
+   */
   boolean isDeleted(int document, int amongFirst) {
     int as = deletedAs[document];
     return as != 0 && as <= amongFirst;
@@ -146,12 +156,12 @@ public final class IndexSegment {
     return documents.size() - deletions;
   }
 
-  /** About how many of its bytes a merge would keep. */
+  /** Estimates the bytes used by this segment's live documents, which a merge would keep. */
   long liveBytes() {
     return deletions == 0 ? size.total() : (long) ((double) liveWeight / weight * size.total());
   }
 
-  /** The segment as it is now. */
+  /** Returns a point-in-time view of this segment, which later deletions do not affect. */
   SegmentView view() {
     NumberColumn expiries = numbers(DocumentAnalysis.EXPIRY_COLUMN);
     while (expiries != null

@@ -1,11 +1,11 @@
 package io.hydrion.module.search.index;
 
 /**
- * The heap that an index or a segment takes, in bytes.
+ * The heap usage of an index or segment, in bytes.
  *
- * @param terms dictionaries and postings, and the documents that are not in a segment yet
- * @param documents their lengths, fingerprints and the like
- * @param columns numbers, places and sort keys
+ * @param terms term dictionaries, postings, and buffered documents that are not in a segment yet
+ * @param documents per-document data such as lengths and fingerprints
+ * @param columns numbers, geo positions and sort keys
  */
 public record IndexSize(long terms, long documents, long keys, long columns, long vectors) {
   public long total() {

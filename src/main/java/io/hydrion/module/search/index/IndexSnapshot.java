@@ -7,13 +7,14 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The documents of an index at some moment. Immutable, except that the vectors are the live ones.
+ * A point-in-time view of a search index. It is immutable, except that the vector indexes are
+ * shared with the live index.
  *
- * @param segments the oldest first
- * @param vectors by the numbers of their fields
+ * @param segments the segments, oldest first
+ * @param vectors the vector indexes by field number
  */
 public record IndexSnapshot(List<SegmentView> segments, Map<Integer, VectorIndex> vectors) {
-  /** How many documents it has. */
+  /** Returns the number of live documents in this snapshot. */
   public long count() {
     long count = 0;
     for (SegmentView view : segments) {
@@ -22,7 +23,7 @@ public record IndexSnapshot(List<SegmentView> segments, Map<Integer, VectorIndex
     return count;
   }
 
-  /** The mean of their lengths; 0 if there are none. */
+  /** Returns the average length of the live documents, or 0 if there are none. */
   public double averageLength() {
     double sum = 0;
     for (SegmentView view : segments) {
@@ -36,7 +37,10 @@ public record IndexSnapshot(List<SegmentView> segments, Map<Integer, VectorIndex
     return segments.stream().anyMatch(view -> view.segment().sortKeys(field.column()) != null);
   }
 
-  /** Up to so many keys that have expired by a time, or of which an indexed field has. */
+  /**
+   * Returns up to {@code countMax} keys that have expired by {@code now}, or that have an expired
+   * indexed field.
+   */
   public List<byte[]> expired(long now, int countMax) {
     List<byte[]> keys = new ArrayList<>();
     for (SegmentView view : segments) {
@@ -45,7 +49,10 @@ public record IndexSnapshot(List<SegmentView> segments, Map<Integer, VectorIndex
     return keys;
   }
 
-  /** The heap that only snapshots still hold of it, in bytes. */
+  /**
+   * Returns the heap bytes of this snapshot's segments that the index has already dropped, and that
+   * only snapshots keep alive.
+   */
   public long retiredBytes() {
     return segments.stream()
         .map(SegmentView::segment)

@@ -8,14 +8,14 @@ import java.util.stream.DoubleStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The numbers that the documents of a segment have in one field, both by document and by value. A
- * document may have none, or several. Immutable.
+ * The values of one numeric field in an index segment, accessible both by document and in sorted
+ * order. A document may have zero or more values. Immutable.
  */
 public final class NumberColumn {
-  /** In the order of the documents. */
+  /** The column's values, in document order. */
   private final double[] values;
 
-  /** The document of each value; null if each has exactly one. */
+  /** The document number for each value, or null if every document has exactly one value. */
   private final int @Nullable [] documents;
 
   /** The indexes of the values, from the least to the greatest. */
@@ -29,7 +29,7 @@ public final class NumberColumn {
     DoubleArrays.radixSortIndirect(order, values, false);
   }
 
-  /** How many numbers it has. */
+  /** Returns the number of values in this column. */
   public int size() {
     return values.length;
   }
@@ -44,7 +44,10 @@ public final class NumberColumn {
     return first(document, seek(document, 0));
   }
 
-  /** The same, given the result of {@link #seek}. */
+  /**
+   * Returns a document's first value, or NaN if it has none. {@code index} is the result of {@link
+   * #seek} for that document.
+   */
   double first(int document, int index) {
     return documents == null || (index < documents.length && documents[index] == document)
         ? values[index]
@@ -69,17 +72,17 @@ public final class NumberColumn {
     return search(owners.length, i -> owners[i] >= document);
   }
 
-  /** How many of its numbers are less than this one. */
+  /** Returns the number of values in this column that are less than {@code value}. */
   public int rankOf(double value) {
     return search(order.length, rank -> valueAt(rank) >= value);
   }
 
-  /** How many are less or equal. */
+  /** Returns the number of values in this column that are less than or equal to {@code value}. */
   public int rankAfter(double value) {
     return search(order.length, rank -> valueAt(rank) > value);
   }
 
-  /** The first index from which on a condition holds. */
+  /** Binary-searches for the first index at which a monotonic condition is true. */
   private static int search(int size, IntPredicate holds) {
     int low = 0;
     for (int high = size; low < high; ) {
@@ -117,7 +120,10 @@ public final class NumberColumn {
       documents.add(document);
     }
 
-    /** Adds the numbers of another segment's documents, except those whose new number is -1. */
+    /**
+     * Copies the values of another segment's column during a merge, skipping deleted documents,
+     * which {@code newNumbers} maps to -1.
+     */
     void addAll(NumberColumn from, int[] newNumbers) {
       for (int i = 0; i < from.values.length; i++) {
         int document = newNumbers[from.documents == null ? i : from.documents[i]];
@@ -127,7 +133,7 @@ public final class NumberColumn {
       }
     }
 
-    /** Null if there are none. */
+    /** Builds the column, or returns null if no values were added. */
     @Nullable NumberColumn build(int documentCount) {
       if (documents.isEmpty()) {
         return null;

@@ -3,16 +3,17 @@ package io.hydrion.module.search.index;
 /** A cursor over the documents of a segment that have a term, and over its occurrences in each. */
 public final class Postings {
   /*
-   * All numbers are varints. A list is the count of its postings, then the postings in blocks of 32.
-   * A full block begins with how far it advances the document number, and its length, so that it
-   * can be skipped.
+   * All numbers are varints. A posting list is the number of postings, followed by the postings in
+   * blocks of 32. A full block begins with its total document number delta and its length in bytes,
+   * so that it can be skipped.
    *
-   * A posting is the distance from the previous document, the length of the occurrences, and these.
-   * An occurrence is twice the distance from the previous position, plus 1 if the number of its
-   * field follows. Else it is in the same field as the previous one, or in field 0.
+   * A posting is the delta from the previous document number, the byte length of the occurrences,
+   * and the occurrences. An occurrence is twice the delta from the previous position, plus 1 if a
+   * field number follows. Without a field number, it is in the same field as the previous
+   * occurrence, or in field 0 if it is the first.
    */
 
-  /** The document after the last one. */
+  /** The sentinel document number that marks the end of a posting list. */
   public static final int END = Integer.MAX_VALUE;
 
   private static final int BLOCK = 32;
@@ -34,12 +35,15 @@ public final class Postings {
     occurrencesEnd = at;
   }
 
-  /** How many documents it has, deleted ones too. */
+  /** Returns the number of documents in this posting list, including deleted ones. */
   public int count() {
     return count;
   }
 
-  /** Moves to the first document from a number on, which must be beyond the current one. */
+  /**
+   * Advances to the first document numbered {@code target} or higher. The target must be past the
+   * current document.
+   */
   public int advance(int target) {
     at = occurrencesEnd;
     while (passed < count) {
@@ -66,7 +70,10 @@ public final class Postings {
     return END;
   }
 
-  /** Moves before the first occurrence in the current document, and returns their size in bytes. */
+  /**
+   * Rewinds to before the term's first occurrence in the current document, and returns the encoded
+   * size of all its occurrences in bytes.
+   */
   public int rewind() {
     at = occurrencesStart;
     field = 0;
@@ -107,7 +114,7 @@ public final class Postings {
     }
   }
 
-  /** Writes lists, one after the other. */
+  /** Encodes posting lists, one after another. */
   static final class Writer {
     private final ByteColumn.Builder lists = new ByteColumn.Builder();
     private final ByteSink occurrences = new ByteSink();
@@ -138,7 +145,7 @@ public final class Postings {
       position = 0;
     }
 
-    /** Adds the current posting of another list, under a new number. */
+    /** Copies the current posting of another posting list, giving it a new document number. */
     void copyPosting(int ofDocument, Postings from) {
       add(
           ofDocument,
@@ -161,7 +168,9 @@ public final class Postings {
       }
     }
 
-    /** Ends a list; false if it is empty, and has been left out. */
+    /**
+     * Finishes the current posting list. Returns false, and writes nothing, if the list is empty.
+     */
     boolean endList() {
       if (count == 0) {
         return false;
@@ -180,7 +189,7 @@ public final class Postings {
       return true;
     }
 
-    /** How many postings all lists have. */
+    /** Returns the total number of postings in all lists written. */
     long postings() {
       return postings;
     }

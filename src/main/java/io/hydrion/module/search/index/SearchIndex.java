@@ -24,41 +24,56 @@ import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The documents of one index. Thread-safe, if the updates of each key are serialized.
+ * The data of one search index. Thread-safe, provided that the updates of each key are serialized.
  *
- * <p>A write is seen by every snapshot that is taken after it. It does a little merging itself, and
- * leaves the rest to whoever calls {@link #merge} and {@link #link}. When that falls behind,
- * writers assist.
+ * <p>A write is visible to every later snapshot. Writes perform small segment merges themselves,
+ * and leave the remaining maintenance to the callers of {@link #merge} and {@link #link}. When that
+ * maintenance falls behind, writers help with it.
  */
 public final class SearchIndex {
-  /** How many documents the buffer collects, and how many bytes. A query may have to seal it. */
+  /**
+   * The maximum documents and bytes in the write buffer. It is kept small because a query may have
+   * to seal it into a segment.
+   */
   private static final int BUFFERED_MAX = 128;
 
   private static final int BUFFERED_BYTES_MAX = 256 * 1024;
 
-  /** The size of the merges that follow a seal at once, in bytes. They take under a millisecond. */
+  /**
+   * The maximum size in bytes of a merge that runs inline after the write buffer is sealed into a
+   * segment. Such merges take under a millisecond.
+   */
   private static final long QUICK_MERGE_BYTES = 48 * 1024;
 
-  /** The same once the buffer has been sealed so often without a call of {@link #merge}. */
+  /**
+   * The larger size limit for inline merges, which applies once the write buffer has been sealed
+   * more than {@link #UNATTENDED_SEALS_MAX} times without a background {@link #merge}.
+   */
   private static final long ASSISTED_MERGE_BYTES = 1 << 20;
 
   private static final int UNATTENDED_SEALS_MAX = 256;
 
-  /** By how many vectors the graphs may fall behind before writers assist. */
+  /**
+   * How far the backlog of vectors not yet linked into the HNSW graphs may grow before writers help
+   * to link them.
+   */
   private static final int BACKLOG_MAX = 1024;
 
   /**
-   * How indexing has gone.
+   * Indexing statistics.
    *
-   * @param added how many documents have been added, also as new versions of others
-   * @param failures how often a document was left out because of its values
+   * @param added the number of documents indexed, including updates
+   * @param failures the number of times a document was rejected because of its values
    */
   public record History(long added, long failures, String lastError, String lastKey) {}
 
-  /** A definition, with the vectors of its fields. */
+  /** An index definition, together with the vector index of each vector field. */
   private record Schema(IndexDefinition definition, Map<Integer, VectorIndex> vectors) {}
 
-  /** Where a key's document was found; without a segment, it was in the buffer. */
+  /**
+   * The location of a key's document in the index. A null segment means that it is in the write
+   * buffer.
+   */
   private record Location(@Nullable IndexSegment segment, int document, long fingerprint) {}
 
   private final LongConsumer memory;
@@ -99,10 +114,10 @@ public final class SearchIndex {
   private History failures = new History(0, 0, "", "");
 
   /**
-   * An empty index.
+   * Creates an empty index.
    *
-   * @param memory is told by how many bytes it grows or shrinks
-   * @param indexesOfKey counts the indexes that cover a key, with this one
+   * @param memory receives each change in the index's size, in bytes
+   * @param indexesOfKey counts the indexes that cover a key, including this one
    */
   public SearchIndex(
       IndexDefinition definition, LongConsumer memory, ToIntFunction<byte[]> indexesOfKey) {
@@ -132,7 +147,10 @@ public final class SearchIndex {
     return Map.copyOf(vectors);
   }
 
-  /** Takes a definition with more fields, for the documents that are written later. */
+  /**
+   * Switches to an index definition with additional fields. It applies only to documents written
+   * afterwards.
+   */
   public synchronized void extend(IndexDefinition definition) {
     schema = new Schema(definition, vectors(definition, schema.vectors));
     latest = null;
@@ -143,10 +161,11 @@ public final class SearchIndex {
   // ---- writes
 
   /**
-   * Makes the index agree with a key. A document with a value that does not fit is left out.
+   * Updates the index to reflect a key's current content. A document with a value that is invalid
+   * for its field is not indexed.
    *
    * @param content null if the key is gone, or has another type
-   * @throws NoMemoryException when the heap is full; the index is then out of date
+   * @throws NoMemoryException if the heap is full; the index is then out of date
    */
   public void update(byte[] key, @Nullable DocumentContent content) {
     Schema current = schema;
@@ -184,7 +203,10 @@ public final class SearchIndex {
     failures = new History(0, failures.failures + 1, error, name);
   }
 
-  /** Returns whether it has sealed the buffer. */
+  /**
+   * Replaces or removes a key's indexed document. Returns whether the write buffer was sealed into
+   * a segment as a result.
+   */
   private boolean replace(
       long label,
       @Nullable Location before,
@@ -222,7 +244,10 @@ public final class SearchIndex {
     }
   }
 
-  /** What finds a vector in a saved graph, so it is the same in every process. */
+  /**
+   * Returns the hash that identifies a document's vector in a saved HNSW graph. It must be the same
+   * in every process.
+   */
   private static long identity(DocumentAnalysis document, byte[] vector) {
     long seed = MurmurHash2.hash64(ByteBuffer.wrap(document.key()), 0, document.key().length, 0);
     return MurmurHash2.hash64(ByteBuffer.wrap(vector), 0, vector.length, seed);
@@ -259,8 +284,9 @@ public final class SearchIndex {
   }
 
   /**
-   * Reports the change in size. What a merge that is due will free counts as free already: else
-   * eviction would go on until that merge has been done.
+   * Reports the change in the index's size to memory accounting. Memory that a pending merge will
+   * free already counts as free, because eviction would otherwise continue until that merge
+   * finishes.
    */
   @GuardedBy("this")
   private void charge() {
@@ -295,7 +321,7 @@ public final class SearchIndex {
 
   // ---- reads
 
-  /** The documents as they are now. */
+  /** Returns a point-in-time snapshot of the index that includes all completed writes. */
   public IndexSnapshot snapshot() {
     IndexSnapshot snapshot = latest;
     if (snapshot != null) {
@@ -318,7 +344,10 @@ public final class SearchIndex {
     return snapshot;
   }
 
-  /** A snapshot with just one key, as it is now; the caller keeps that from changing. */
+  /**
+   * Returns an index snapshot that contains only the current document of one key. The caller must
+   * prevent concurrent changes to the key.
+   */
   public IndexSnapshot snapshotOf(byte[] key, DocumentContent content) {
     Schema current = schema;
     List<SegmentView> one = List.of();
@@ -331,7 +360,10 @@ public final class SearchIndex {
     return new IndexSnapshot(one, current.vectors);
   }
 
-  /** Whether a document of a snapshot is still the same; the caller keeps its key from changing. */
+  /**
+   * Returns whether a document found in a snapshot is still up to date. The caller must prevent
+   * concurrent changes to its key.
+   */
   public boolean isCurrent(IndexSegment segment, int document) {
     DocumentTable documents = segment.documents();
     if (!segment.isRetired() && !segment.isDeleted(document)) {
@@ -345,7 +377,10 @@ public final class SearchIndex {
     return locate(DocumentAnalysis.labelOf(key)) != null;
   }
 
-  /** The segments are searched without the lock: only the caller can delete this key's document. */
+  /**
+   * Finds a key's live document. The segments are searched without the lock, because only the
+   * caller can delete this key's document.
+   */
   private @Nullable Location locate(long label) {
     Iterator<IndexSegment> sealed;
     synchronized (this) {
@@ -369,7 +404,9 @@ public final class SearchIndex {
     return new History(added, failures.failures, failures.lastError, failures.lastKey);
   }
 
-  /** The heap that it takes, with the deleted documents that have not been merged away. */
+  /**
+   * Returns the index's heap usage, including deleted documents that merges have not yet removed.
+   */
   public synchronized IndexSize size() {
     IndexSize sum = new IndexSize(bufferedBytes, 0, 0, 0, vectorBytes());
     for (IndexSegment segment : segments) {
@@ -386,7 +423,7 @@ public final class SearchIndex {
     return bytes;
   }
 
-  /** By the numbers of their fields. */
+  /** Returns the vector indexes, keyed by field number. */
   public Map<Integer, VectorIndex> vectors() {
     return schema.vectors;
   }
@@ -402,15 +439,16 @@ public final class SearchIndex {
   }
 
   /**
-   * Does one merge, which may take a second, and needs as much memory as its result.
+   * Performs one segment merge, which may take a second and needs as much memory as the merged
+   * segment.
    *
    * @param isIdle whether to merge even for a small gain
-   * @return false if none is due, or the heap is too full for it
+   * @return false if no merge is due, or the heap is too full for it
    */
   public boolean merge(boolean isIdle) {
     synchronized (this) {
       unattendedSeals = 0;
-      charge(); // the graphs may have changed
+      charge(); // the vector graphs may have changed size
     }
     return merge(Long.MAX_VALUE, isIdle ? SegmentMerge.Policy.IDLE : SegmentMerge.Policy.BUSY);
   }
@@ -453,7 +491,7 @@ public final class SearchIndex {
     }
   }
 
-  /** How many vectors wait for {@link #link}. */
+  /** Returns the number of vectors that {@link #link} has yet to process in the HNSW graphs. */
   public int backlog() {
     int backlog = 0;
     for (VectorIndex vectors : schema.vectors.values()) {
@@ -462,17 +500,24 @@ public final class SearchIndex {
     return backlog;
   }
 
-  /** Makes writers assist once the backlog grows much beyond its least size from now on. */
+  /**
+   * Makes writers help with linking vectors into the HNSW graphs once the backlog grows well beyond
+   * the smallest size seen by this method.
+   */
   public void limitBacklog() {
     backlogAllowed = Math.min(backlogAllowed, backlog() + BACKLOG_MAX);
   }
 
-  /** Lifts that limit, while a scan adds the vectors of all keys. */
+  /**
+   * Removes the limit on the backlog of unlinked vectors, for use while a scan indexes all keys.
+   */
   public void allowBacklog() {
     backlogAllowed = Integer.MAX_VALUE;
   }
 
-  /** Links or frees one vector of each graph; false if there was none. */
+  /**
+   * Links or frees one pending vector in each HNSW graph. Returns false if there was nothing to do.
+   */
   public boolean link() {
     boolean hasWorked = false;
     for (VectorIndex vectors : schema.vectors.values()) {
@@ -485,7 +530,7 @@ public final class SearchIndex {
     return hasWorked;
   }
 
-  /** How often {@link #link} has changed a graph. */
+  /** Returns the number of {@link #link} calls that have changed an HNSW graph. */
   public synchronized long linkSteps() {
     return linkSteps;
   }

@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Makes the first segment of some documents. */
+/** Builds a new index segment from buffered documents. */
 final class SegmentBuilder {
   private static final class Term {
     final byte[] bytes;

@@ -8,17 +8,23 @@ import org.jspecify.annotations.Nullable;
  * {@link #catchUp} need the index's monitor; {@link #run} needs none.
  */
 final class SegmentMerge {
-  /** When a merge is due. */
+  /** The thresholds that decide when index segments are merged. */
   enum Policy {
     BUSY(4, 5),
 
-    /** Nothing is being written, so it is worth more work to have few and tight segments. */
+    /**
+     * The merge policy for an index without writes, where extra work to get fewer and more compact
+     * segments is worthwhile.
+     */
     IDLE(1.5, 32);
 
-    /** A merge makes each document's segment at least so much larger, so there are few of them. */
+    /**
+     * The minimum ratio of a merged segment's size to that of its largest input. It limits how
+     * often each document is rewritten.
+     */
     private final double growth;
 
-    /** A segment is rewritten once one part in so many is deleted. */
+    /** A segment is rewritten once deleted documents make up {@code 1/waste} of its size. */
     private final int waste;
 
     Policy(double growth, int waste) {
@@ -40,7 +46,10 @@ final class SegmentMerge {
   private final List<SegmentView> sources;
   private final long bytes;
 
-  /** For each source and document, its number in the result, or -1. */
+  /**
+   * For each input segment, maps its document numbers to those in the merged segment, or to -1 for
+   * deleted documents.
+   */
   private final int[][] newNumbers;
 
   private SegmentMerge(List<IndexSegment> segments) {
@@ -49,7 +58,10 @@ final class SegmentMerge {
     newNumbers = new int[segments.size()][];
   }
 
-  /** A merge that is due, of the newest segments if there is a choice; null if there is none. */
+  /**
+   * Selects the next merge that is due, preferring the newest segments. Returns null if no merge is
+   * due.
+   */
   static @Nullable SegmentMerge choose(List<IndexSegment> segments, long bytesMax, Policy policy) {
     for (int last = segments.size() - 1; last >= 0; last--) {
       int first = -1;
@@ -80,7 +92,7 @@ final class SegmentMerge {
     return sources.stream().map(SegmentView::segment).toList();
   }
 
-  /** About the size of the result. */
+  /** Returns the estimated size of the merged segment in bytes. */
   long bytes() {
     return bytes;
   }
@@ -148,7 +160,7 @@ final class SegmentMerge {
     int[] next = new int[dictionaries.length];
     while (true) {
       int least = -1;
-      long withLeast = 0; // a bit for each source
+      long withLeast = 0; // bit mask of the input segments that have the smallest term
       for (int i = 0; i < next.length; i++) {
         if (next[i] < dictionaries[i].size()) {
           int order =
@@ -186,7 +198,10 @@ final class SegmentMerge {
     return builder.build(documentCount);
   }
 
-  /** Repeats in the result the deletions that were made during {@link #run}. */
+  /**
+   * Applies to the merged segment the deletions that the input segments received during {@link
+   * #run}.
+   */
   void catchUp(IndexSegment result) {
     if (sources.stream()
         .anyMatch(view -> view.size() - view.deletions() > view.segment().liveCount())) {

@@ -5,18 +5,18 @@ import java.util.BitSet;
 import java.util.List;
 
 /**
- * A segment at some moment.
+ * A point-in-time view of an index segment.
  *
- * @param deletions how many of its documents had been deleted
- * @param length the sum of the other documents' lengths
- * @param expiryRank the rank of the soonest expiry time among those
+ * @param deletions the number of documents deleted when the view was taken
+ * @param length the total length of the live documents
+ * @param expiryRank the position of the first live document in the sorted column of expiry times
  */
 public record SegmentView(IndexSegment segment, int deletions, double length, int expiryRank) {
   public boolean isLive(int document) {
     return deletions == 0 || !segment.isDeleted(document, deletions);
   }
 
-  /** A new set of the documents that had not been deleted. */
+  /** Returns a new bit set of the documents that are live in this view. */
   public BitSet liveDocuments() {
     BitSet live = new BitSet(size());
     live.set(0, size());
@@ -29,18 +29,21 @@ public record SegmentView(IndexSegment segment, int deletions, double length, in
     return live;
   }
 
-  /** How many documents it has, deleted ones too. */
+  /** Returns the number of documents in the segment, including deleted ones. */
   public int size() {
     return segment.documents().size();
   }
 
-  /** The live document with a label; -1 if there is none. */
+  /** Returns the number of the live document with this label (key hash), or -1 if there is none. */
   public int find(long label) {
     int document = segment.documents().find(label);
     return document >= 0 && isLive(document) ? document : -1;
   }
 
-  /** Adds the keys of the documents that expire up to a time, until the list has so many. */
+  /**
+   * Adds the keys of documents that have expired by {@code now}, until the list has {@code
+   * countMax} entries.
+   */
   void addExpired(long now, List<byte[]> keys, int countMax) {
     NumberColumn times = segment.numbers(DocumentAnalysis.EXPIRY_COLUMN);
     if (times != null) {

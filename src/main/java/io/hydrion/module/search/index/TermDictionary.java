@@ -8,7 +8,10 @@ import java.util.function.IntPredicate;
 public final class TermDictionary {
   private final ByteColumn terms;
 
-  /** The {@link #head} of each. Most comparisons need no more, and so miss the cache less often. */
+  /**
+   * The first eight bytes of each term; see {@link #head}. They decide most comparisons, which
+   * reduces CPU cache misses.
+   */
   private final long[] heads;
 
   TermDictionary(ByteColumn terms) {
@@ -17,7 +20,9 @@ public final class TermDictionary {
     Arrays.setAll(heads, i -> head(terms.page(i), terms.offset(i), terms.length(i)));
   }
 
-  /** The first eight bytes of a term, as an unsigned number that sorts as they do. */
+  /**
+   * Packs the first eight bytes of a term into a long whose unsigned order matches the byte order.
+   */
   static long head(byte[] bytes, int offset, int length) {
     long head = 0;
     for (int i = 0; i < Long.BYTES; i++) {
@@ -44,7 +49,7 @@ public final class TermDictionary {
         : compare(i, other.terms.page(j), other.terms.offset(j), other.terms.length(j));
   }
 
-  /** The index of a term; if it is not there, -1 less the place for it. */
+  /** Returns the index of a term, or {@code -1 - insertionPoint} if it is absent. */
   public int find(byte[] term) {
     long head = head(term, 0, term.length);
     int low = 0;
@@ -66,7 +71,10 @@ public final class TermDictionary {
     return -1 - low;
   }
 
-  /** Passes on the index of each term that begins with a prefix, as long as more are wanted. */
+  /**
+   * Calls the predicate with the index of each term that starts with the prefix, until it returns
+   * false.
+   */
   public void forEachWithPrefix(byte[] prefix, IntPredicate wantsMore) {
     int found = find(prefix);
     int i = found < 0 ? -1 - found : found;

@@ -6,8 +6,8 @@
  *
  * <p>The index's monitor guards the buffer, the list of segments and the marks. A query holds it
  * only to take an {@link io.hydrion.module.search.index.IndexSnapshot}, which no write changes.
- * Vectors are beside the segments, in a {@code VectorIndex} for each field, under the labels of
- * their keys.
+ * Vectors are stored outside the segments, in one {@code VectorIndex} per field, and are identified
+ * by a hash of their key called the label.
  */
 @NullMarked
 package io.hydrion.module.search.index;

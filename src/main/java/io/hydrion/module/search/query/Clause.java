@@ -11,27 +11,30 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** A part of a query. Where it has {@code fields}, those are numbers of TEXT fields; null: any. */
+/**
+ * A node of a parsed search query. A {@code fields} component holds the numbers of the TEXT fields
+ * to search, or null for all of them.
+ */
 public sealed interface Clause {
-  /** Finds all documents, or none. */
+  /** A query clause that matches all documents or none. */
   enum Constant implements Clause {
     ALL,
     NOTHING
   }
 
-  /** A term of the dictionary; see {@link IndexTerms}. */
+  /** Matches documents that contain one exact index term; see {@link IndexTerms}. */
   record Term(String term, @Nullable BitSet fields) implements Clause {}
 
   /** Any of the words in a group of synonyms. For the score, they all count as the same word. */
   record Synonyms(String group, List<String> words, @Nullable BitSet fields) implements Clause {}
 
-  /** Any of the terms that match a pattern. */
+  /** Matches documents that contain any term that fits a pattern, such as a prefix or wildcard. */
   record Expansion(TermPattern pattern, @Nullable BitSet fields) implements Clause {}
 
   /**
-   * All of some clauses.
+   * Matches documents that match all subclauses.
    *
-   * @param slop how many other words may lie between theirs
+   * @param slop the maximum number of other words between the matched words
    */
   record And(List<Clause> clauses, int slop, boolean isInOrder) implements Clause {
     public And(List<Clause> clauses) {
@@ -43,24 +46,30 @@ public sealed interface Clause {
     }
   }
 
-  /** Any of some clauses. */
+  /** Matches documents that match at least one subclause. */
   record Or(List<Clause> clauses) implements Clause {}
 
-  /** The documents that a clause does not find. */
+  /** Matches documents that do not match the subclause. */
   record Not(Clause clause) implements Clause {}
 
-  /** All documents, with the score of a clause where that matches. */
+  /**
+   * An optional clause ({@code ~}). It matches all documents, and adds the subclause's score to
+   * those that match it.
+   */
   record Maybe(Clause clause) implements Clause {}
 
-  /** A clause whose score is multiplied. */
+  /** Multiplies a subclause's score by a weight. */
   record Boost(Clause clause, double weight) implements Clause {}
 
-  /** The numbers between two bounds. */
+  /** Matches documents whose numeric field lies between two bounds. */
   record Range(IndexField field, Bound min, Bound max) implements Clause {}
 
-  /** An end of a range. */
+  /** The inclusive or exclusive lower or upper bound of a numeric range. */
   record Bound(double value, boolean isExcluded) {
-    /** A number, after a parenthesis if it is excluded; null for any other text. */
+    /**
+     * Parses a range bound: a number, prefixed with an opening parenthesis if exclusive. Returns
+     * null if the text is invalid.
+     */
     public static @Nullable Bound of(String text) {
       boolean isExcluded = text.startsWith("(");
       double value = Datum.of(text.substring(isExcluded ? 1 : 0)).toNumber();
@@ -68,7 +77,7 @@ public sealed interface Clause {
     }
   }
 
-  /** The places within a distance of one. */
+  /** Matches documents whose geo field lies within a radius of a point. */
   record Circle(IndexField field, double longitude, double latitude, double meters)
       implements Clause {
     private static final Map<String, Double> METERS =
@@ -96,7 +105,10 @@ public sealed interface Clause {
     }
   }
 
-  /** The documents with some labels; see {@link DocumentAnalysis#labelOf}. */
+  /**
+   * Matches the documents whose labels (key hashes) are in a set; see {@link
+   * DocumentAnalysis#labelOf}.
+   */
   record Labels(LongSet labels) implements Clause {}
 
   /** The documents with a vector within a query's radius. */

@@ -31,14 +31,23 @@ import org.jspecify.annotations.Nullable;
 final class ClauseCompiler {
   /** A clause that is ready to run. */
   interface Source {
-    /** A new matcher for the segment at an index; null if it would find nothing. */
+    /**
+     * Creates a matcher for the segment at the given position in the snapshot, or returns null if
+     * nothing in it can match.
+     */
     @Nullable ClauseMatcher open(int segment);
   }
 
-  /** Up to so many postings, the deleted ones are counted rather than estimated. */
+  /**
+   * For posting lists up to this length, deleted documents are counted exactly rather than
+   * estimated.
+   */
   private static final int COUNTED_MAX = 64;
 
-  /** A range with one in so many documents or more is tested where needed, rather than listed. */
+  /**
+   * A numeric range that matches at least {@code 1/WIDE_RANGE} of the documents is tested per
+   * candidate, instead of being materialized as a set.
+   */
   private static final int WIDE_RANGE = 8;
 
   private final List<SegmentView> views;
@@ -65,9 +74,10 @@ final class ClauseCompiler {
   }
 
   /**
-   * Prepares a clause.
+   * Compiles a query clause.
    *
-   * @param needsPositions whether it is within a phrase or a limit on distances
+   * @param needsPositions whether word positions are needed, because the clause is inside a phrase
+   *     or a SLOP constraint
    */
   Source compile(Clause clause, boolean needsPositions) {
     budget.spend(views.size());
@@ -105,7 +115,10 @@ final class ClauseCompiler {
     return sources;
   }
 
-  /** Every document counts as having a word once. */
+  /**
+   * Creates a matcher for all documents of a segment. Each is scored as if it contained one query
+   * term once.
+   */
   private ClauseMatcher all(int segment) {
     DocumentTable table = views.get(segment).segment().documents();
     return ClauseMatcher.scan(
@@ -217,7 +230,10 @@ final class ClauseCompiler {
     };
   }
 
-  /** Finds the documents with any of some words. Its score is the sum of their frequencies. */
+  /**
+   * Creates a matcher for documents that contain any of the given words, scored by the sum of the
+   * words' frequencies.
+   */
   private @Nullable ClauseMatcher anyWord(
       IndexSegment in, List<String> words, @Nullable BitSet fields) {
     List<ClauseMatcher> parts = new ArrayList<>();
@@ -233,7 +249,10 @@ final class ClauseCompiler {
     return UnionMatcher.of(parts, false);
   }
 
-  /** Beyond the limit of expansions, all documents are still found, but with the same score. */
+  /**
+   * Expands a pattern into its matching terms. If they exceed the expansion limit, all matching
+   * documents are still found, but get a constant score.
+   */
   private Source expansion(Clause.Expansion clause, boolean needsPositions) {
     TermPattern pattern = clause.pattern();
     Set<String> terms = new TreeSet<>();
@@ -274,7 +293,10 @@ final class ClauseCompiler {
     };
   }
 
-  /** Passes on the index of each matching term, as long as more are wanted. */
+  /**
+   * Calls the predicate with the dictionary index of each term that matches the pattern, until it
+   * returns false.
+   */
   private void forEachTerm(TermPattern pattern, TermDictionary dictionary, IntPredicate wantsMore) {
     ByteColumn terms = dictionary.terms();
     dictionary.forEachWithPrefix(

@@ -7,11 +7,14 @@ import java.util.BitSet;
 import java.util.function.IntPredicate;
 import java.util.function.IntToDoubleFunction;
 
-/** A cursor over the documents of one segment that a clause finds, deleted ones too. */
+/**
+ * A cursor over the documents of one segment that match a query clause, including deleted
+ * documents.
+ */
 abstract class ClauseMatcher {
   static final int END = Postings.END;
 
-  /** About how many documents it finds. */
+  /** The estimated number of documents that this matcher finds. */
   final int cost;
 
   /** The current document; -1 before the first. */
@@ -21,7 +24,10 @@ abstract class ClauseMatcher {
     this.cost = cost;
   }
 
-  /** Moves to the first match from a number on, unless it is there or beyond already. */
+  /**
+   * Moves to the first matching document numbered {@code target} or higher. Does nothing if the
+   * cursor is already at or past the target.
+   */
   final int seek(int target) {
     if (document < target) {
       document = advance(target);
@@ -29,23 +35,31 @@ abstract class ClauseMatcher {
     return document;
   }
 
-  /** The first match from a number on, which is beyond the current one; {@link #END} if none. */
+  /**
+   * Returns the first matching document numbered {@code target} or higher, or {@link #END}. The
+   * target must be past the current document.
+   */
   abstract int advance(int target);
 
-  /** What it adds to the score of the current document. */
+  /** Returns this clause's contribution to the current document's score. */
   double score() {
     return 0;
   }
 
-  /** Adds the positions of its words in the current document, in any order. */
+  /**
+   * Adds the positions of this clause's words in the current document to the list, in any order.
+   */
   void addPositions(IntArrayList to) {}
 
-  /** How far apart its words are in the current document; 1 if they are adjacent. */
+  /**
+   * Returns how far apart this clause's words are in the current document, or 1 if they are
+   * adjacent.
+   */
   double spread() {
     return 1;
   }
 
-  /** The documents of a set. */
+  /** Creates a matcher over a fixed set of documents, with a constant score. */
   static ClauseMatcher of(BitSet documents, double score) {
     return new ClauseMatcher(documents.cardinality()) {
       @Override
@@ -61,7 +75,10 @@ abstract class ClauseMatcher {
     };
   }
 
-  /** The documents that pass a test, of so many. It is asked in ascending order. */
+  /**
+   * Creates a matcher that tests documents 0 to {@code size - 1} against a predicate, in ascending
+   * order.
+   */
   static ClauseMatcher scan(
       int size, IntPredicate test, IntToDoubleFunction scores, Budget budget) {
     return new ClauseMatcher(size) {
@@ -82,12 +99,12 @@ abstract class ClauseMatcher {
     };
   }
 
-  /** The same documents, with the score multiplied. */
+  /** Returns a matcher for the same documents, with scores multiplied by {@code weight}. */
   final ClauseMatcher times(double weight) {
     return rescored((match, score) -> weight * score);
   }
 
-  /** The same documents, with a score that is computed from this matcher's. */
+  /** Returns a matcher for the same documents, with scores transformed by {@code weigher}. */
   final ClauseMatcher rescored(TermMatcher.Weigher weigher) {
     ClauseMatcher inner = this;
     return new ClauseMatcher(cost) {

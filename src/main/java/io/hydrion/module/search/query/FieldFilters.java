@@ -17,7 +17,7 @@ import java.util.Set;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** Reads the clauses of a query that are about tags, numbers, places and vectors. */
+/** Parses the tag, numeric, geo and vector clauses of a search query. */
 final class FieldFilters {
   private static final Bound LOWEST = new Bound(Double.NEGATIVE_INFINITY, false);
   private static final Bound HIGHEST = new Bound(Double.POSITIVE_INFINITY, false);
@@ -29,10 +29,10 @@ final class FieldFilters {
   private final List<VectorQuery> vectorQueries;
 
   /**
-   * Reads from a text.
+   * Creates a parser over the query text.
    *
-   * @param counter is called for each tag
-   * @param vectorQueries gets those that are read
+   * @param counter called once for each tag parsed
+   * @param vectorQueries collects the vector queries parsed
    */
   FieldFilters(
       QueryText in, QueryOptions options, Runnable counter, List<VectorQuery> vectorQueries) {
@@ -43,9 +43,10 @@ final class FieldFilters {
   }
 
   /**
-   * Reads what is in braces or brackets.
+   * Parses a field filter in braces or brackets.
    *
-   * @param field gives the field once its type is known; null: the clause finds nothing
+   * @param field resolves the field once the filter's type is known; if it returns null, the clause
+   *     matches nothing
    */
   Clause parse(Function<Type, @Nullable IndexField> field) {
     if (in.accept("{")) {
@@ -61,7 +62,8 @@ final class FieldFilters {
     }
     List<String> words = new ArrayList<>();
     while (words.size() <= 4 && !in.accept("]")) {
-      words.add(words.size() < 3 ? in.numericArgument() : in.argument()); // the fourth is a unit
+      // A geo filter ends with a unit.
+      words.add(words.size() < 3 ? in.numericArgument() : in.argument());
       if (words.size() == 1 && SHAPES.contains(Bytes.upper(words.getFirst()))) {
         throw new CommandError("GEOSHAPE queries are not supported");
       }
@@ -102,7 +104,10 @@ final class FieldFilters {
     throw in.syntaxError();
   }
 
-  /** Reads the parameter with a query's vector. */
+  /**
+   * Parses the {@code $parameter} that holds the query vector, and registers a vector query for the
+   * field.
+   */
   VectorQuery vector(IndexField field) {
     in.expect("$");
     vectorQueries.add(new VectorQuery(field, in.parameter()));
@@ -122,7 +127,10 @@ final class FieldFilters {
     return tags.size() == 1 ? tags.getFirst() : new Clause.Or(tags);
   }
 
-  /** Unlike Redis, it takes most punctuation as part of the tag, also without a backslash. */
+  /**
+   * Parses one tag of a tag filter. Unlike in Redis, most punctuation is part of the tag even
+   * without a backslash.
+   */
   private Clause tag(@Nullable IndexField field) {
     boolean isWildcard = in.peek() == 'w' && in.peek(1) == '\'' && in.accept("w");
     boolean isSuffix = !isWildcard && in.accept("*");

@@ -7,11 +7,17 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 
-/** The documents that all of some matchers find, with their words near enough to each other. */
+/**
+ * Matches the documents found by all child matchers, subject to any limits on word distance and
+ * order.
+ */
 final class IntersectionMatcher extends ClauseMatcher {
   private final List<ClauseMatcher> parts;
 
-  /** The rarest first: it proposes documents, and the others skip to them. */
+  /**
+   * The child matchers, most selective first. The first proposes candidate documents, and the
+   * others skip ahead to them.
+   */
   private final ClauseMatcher[] byCost;
 
   private final Clause.And clause;
@@ -54,7 +60,10 @@ final class IntersectionMatcher extends ClauseMatcher {
     return candidate;
   }
 
-  /** Fills the first lists of positions, one for each part that has any; returns how many. */
+  /**
+   * Reads the current document's word positions into one sorted list per child matcher that has
+   * any, and returns the number of lists filled.
+   */
   private int readPositions() {
     int count = 0;
     for (ClauseMatcher part : parts) {
@@ -72,8 +81,8 @@ final class IntersectionMatcher extends ClauseMatcher {
   }
 
   /**
-   * Slides a window with one position of each list through the document. As in Redis, one word may
-   * stand for two parts.
+   * Checks the SLOP and INORDER constraints by sliding a window that holds one word position per
+   * subclause through the document. As in Redis, one word may satisfy two subclauses.
    */
   private boolean isNear() {
     int count = readPositions();
@@ -104,7 +113,10 @@ final class IntersectionMatcher extends ClauseMatcher {
     return true;
   }
 
-  /** The root of the sum of the squares of the least distances between consecutive parts. */
+  /**
+   * Returns the Euclidean norm of the minimum word distances between consecutive subclauses in the
+   * current document.
+   */
   @Override
   double spread() {
     double sum = 0;

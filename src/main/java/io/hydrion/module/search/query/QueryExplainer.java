@@ -21,7 +21,7 @@ public final class QueryExplainer {
     this.budget = budget;
   }
 
-  /** A line for each clause, each with its line break. */
+  /** Returns the FT.EXPLAIN output for a query, with one newline-terminated line per clause. */
   public static String explain(SearchQuery query, IndexDefinition definition, Budget budget) {
     QueryExplainer explainer = new QueryExplainer(definition, budget);
     VectorQuery nearest = query.nearest();

@@ -30,10 +30,11 @@ public final class QueryOptions {
   String payload = "";
 
   /**
-   * The defaults.
+   * Creates query options with default values.
    *
-   * @param prefixLengthMin a shorter prefix, suffix or infix finds nothing
-   * @param expansionsMax up to so many terms of a pattern are scored
+   * @param prefixLengthMin the minimum length of a prefix, suffix or infix pattern; shorter ones
+   *     match nothing
+   * @param expansionsMax the maximum number of terms per pattern that are scored individually
    */
   public QueryOptions(int dialect, int prefixLengthMin, int expansionsMax) {
     this.dialect = dialect;
@@ -41,7 +42,10 @@ public final class QueryOptions {
     this.expansionsMax = expansionsMax;
   }
 
-  /** Reads the next option, if it is one of these. */
+  /**
+   * Parses the next argument if it is a query option such as PARAMS or DIALECT, and returns whether
+   * it was.
+   */
   public boolean parse(StepArguments in) {
     if (in.accept("PARAMS")) {
       parseParameters(in.counted("PARAMS"));
@@ -110,7 +114,10 @@ public final class QueryOptions {
     throw new CommandError("No such parameter " + StepArguments.quote(name));
   }
 
-  /** The value of the parameter that a word names with a dollar sign; else the word itself. */
+  /**
+   * Resolves an argument of the form {@code $name} to the value of that query parameter. Any other
+   * argument is returned unchanged.
+   */
   public String resolve(String word) {
     return word.startsWith("$") ? parameters.getOrDefault(word.substring(1), word) : word;
   }

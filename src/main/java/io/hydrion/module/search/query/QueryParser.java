@@ -44,7 +44,7 @@ public final class QueryParser {
   private static final int DEPTH_MAX = 128;
   private static final int CLAUSES_MAX = 32_768;
 
-  /** About the heap that a clause takes until the query ends, in bytes. */
+  /** The estimated heap bytes that each clause uses until the query ends. */
   private static final int CLAUSE_BYTES = 256;
 
   private final QueryText in;
@@ -316,7 +316,7 @@ public final class QueryParser {
     return isLegacy ? run(word) : word(word);
   }
 
-  /** The plain words that follow a first one. */
+  /** Parses a sequence of plain words, whose first word has already been read. */
   private @Nullable Clause run(String first) {
     List<@Nullable Clause> parts = new ArrayList<>();
     parts.add(word(first));
@@ -333,7 +333,7 @@ public final class QueryParser {
     return join(parts, this::near);
   }
 
-  /** A word, with its stem and its synonyms. */
+  /** Builds a clause that matches a word, its stem or its synonyms. */
   private @Nullable Clause word(String written) {
     String word = TextTokenizer.fold(written);
     if (isStopWord(word)) {
@@ -380,7 +380,7 @@ public final class QueryParser {
     return new Clause.Term(IndexTerms.word(""), within);
   }
 
-  /** Exactly these words, one after the other. */
+  /** Builds a clause that matches an exact phrase. */
   private @Nullable Clause phrase(String text) {
     if (text.isEmpty()) {
       return emptyText();
@@ -401,7 +401,7 @@ public final class QueryParser {
     }
     String word = in.acceptHere("''") || in.acceptHere("\"\"") ? "" : in.word();
     in.expect("%".repeat(distance));
-    // Going from a word to its stem counts as one edit.
+    // In fuzzy matching, reducing a word to its stem counts as one edit.
     Clause stems =
         distance == 1
             ? new Clause.Term(IndexTerms.stem(TextTokenizer.fold(word)), fields)
@@ -432,7 +432,7 @@ public final class QueryParser {
 
   // ---- fields
 
-  /** Reads what follows an at sign. */
+  /** Parses a field-restricted clause, starting after its at sign. */
   private @Nullable Clause field() {
     int offset = in.offset() - 1;
     List<String> names = new ArrayList<>();
@@ -469,7 +469,10 @@ public final class QueryParser {
     return clause;
   }
 
-  /** In dialect 1, a field covers the alternatives after it, up to one with a field of its own. */
+  /**
+   * Parses the "|"-separated alternatives after a field name. In dialect 1, the field applies to
+   * all of them, until an alternative names its own field.
+   */
   private @Nullable Clause alternatives() {
     List<@Nullable Clause> parts = new ArrayList<>();
     int end;
@@ -495,7 +498,10 @@ public final class QueryParser {
     return numbers;
   }
 
-  /** In dialect 1, a field that is unknown or of another type finds nothing, and is null here. */
+  /**
+   * Looks up a field of the given type. An unknown or mistyped field is an error, except in dialect
+   * 1, where this returns null and the clause matches nothing.
+   */
   private @Nullable IndexField find(int offset, String name, Type type) {
     if (!isLegacy) {
       return require(offset, name, type);

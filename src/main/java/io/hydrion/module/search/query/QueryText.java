@@ -6,12 +6,15 @@ import io.hydrion.module.search.text.TextTokenizer;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.util.text.Printable;
 
-/** A position in the text of a query, and the ways to read its smallest parts. */
+/** The lexer for search queries: a position in the query text, and methods that read its tokens. */
 final class QueryText {
   /** What {@link #peek} gives at the end; no byte has this value. */
   static final char END = 0x100;
 
-  /** The punctuation that has a meaning between clauses. Any other separates words. */
+  /**
+   * The punctuation characters that are query operators. All other punctuation just separates
+   * words.
+   */
   private static final String OPERATORS = "()[]{}|@:\"'~-*%$=";
 
   private final String text;
@@ -20,7 +23,7 @@ final class QueryText {
   private int at;
   private String lastWord = "";
 
-  /** Whether the last {@link #argument} was a parameter. */
+  /** Whether the last {@link #argument} was given as a {@code $name} parameter reference. */
   private boolean wasParameter;
 
   QueryText(String text, QueryOptions options, Budget budget) {
@@ -46,7 +49,10 @@ final class QueryText {
         "%s at offset %d near %s".formatted(problem, offset, Printable.abbreviate(near, 100)));
   }
 
-  /** The byte so far ahead. */
+  /**
+   * Returns the byte {@code ahead} positions past the current one, or {@link #END}, without
+   * consuming it.
+   */
   char peek(int ahead) {
     return at + ahead < text.length() ? text.charAt(at + ahead) : END;
   }
@@ -59,7 +65,9 @@ final class QueryText {
     return peek(0);
   }
 
-  /** Skips what separates clauses, and returns the next byte. */
+  /**
+   * Skips whitespace and non-operator punctuation, and returns the next byte without consuming it.
+   */
   char peekOperator() {
     while (peek() != END && !isWordAt(0) && (OPERATORS.indexOf(peek(0)) < 0 || isStray())) {
       at++;
@@ -67,7 +75,10 @@ final class QueryText {
     return peek(0);
   }
 
-  /** Whether the next byte is an apostrophe, or an equals sign that is no arrow. */
+  /**
+   * Returns whether the next byte only looks like an operator: an apostrophe that opens no quoted
+   * string, or an equals sign that is not part of {@code =>}.
+   */
   private boolean isStray() {
     return peek(0) == '='
         ? peek(1) != '>'
@@ -82,12 +93,14 @@ final class QueryText {
     return c != END && (TextTokenizer.isWordByte(c) || (c == '\\' && peek(ahead + 1) != END));
   }
 
-  /** Skips blanks, and then these characters if they follow, in any case. */
+  /** Skips whitespace, then consumes the symbol if it comes next, ignoring case. */
   boolean accept(String symbol) {
     return peek() != END && acceptHere(symbol);
   }
 
-  /** The same without skipping blanks. */
+  /**
+   * Consumes the symbol if it is at the current position, ignoring case. Does not skip whitespace.
+   */
   boolean acceptHere(String symbol) {
     boolean follows = text.regionMatches(true, at, symbol, 0, symbol.length());
     at += follows ? symbol.length() : 0;
@@ -118,7 +131,7 @@ final class QueryText {
     return end;
   }
 
-  /** Reads a name, without its backslashes. */
+  /** Reads a name, and removes its backslash escapes. */
   String name() {
     int start = at;
     while (isWordAt(0)) {
@@ -147,11 +160,11 @@ final class QueryText {
       throw syntaxError();
     }
     String value = options.parameter(name());
-    budget.reserve(value.length()); // each use may copy it
+    budget.reserve(value.length()); // each use of a parameter may copy its value
     return value;
   }
 
-  /** Reads what stands between the quote that follows and the next such one, with backslashes. */
+  /** Reads a quoted string, and returns its content with backslash escapes left in place. */
   String quoted() {
     char quote = peek(0);
     int length = 1;
@@ -179,7 +192,10 @@ final class QueryText {
     return pattern;
   }
 
-  /** Reads up to one of some characters, or to the end, with backslashes. */
+  /**
+   * Reads up to the first unescaped character in {@code stops}, or to the end. Backslash escapes
+   * are left in place.
+   */
   String until(String stops) {
     int start = at;
     while (peek(0) != END && stops.indexOf(peek(0)) < 0) {

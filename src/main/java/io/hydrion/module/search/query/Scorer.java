@@ -7,29 +7,32 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How relevant a document is. BM25STD is Okapi BM25 with k1 = 1.2 and b = 0.75 (Robertson and
+ * The relevance scoring functions. BM25STD is Okapi BM25 with k1 = 1.2 and b = 0.75 (Robertson and
  * Zaragoza, "The Probabilistic Relevance Framework", 2009). Only words count, not tags or numbers.
  */
 public enum Scorer {
   BM25STD,
-  /** BM25STD, divided by the best score of the query. Whoever knows that divides. */
+  /**
+   * BM25STD divided by the query's best score. The caller performs the division once the best score
+   * is known.
+   */
   BM25STD_NORM,
-  /** The hyperbolic tangent of a fraction of BM25STD. */
+  /** BM25STD, scaled down by a factor and normalized with the hyperbolic tangent. */
   BM25STD_TANH,
-  /** Redis's older formula, which ignores a document's own length. */
+  /** Redis's legacy BM25 variant, which ignores the individual document's length. */
   BM25,
-  /** A word's frequency is relative to that of the document's most frequent one. */
+  /** TF-IDF, with term frequency normalized by that of the document's most frequent term. */
   TFIDF,
-  /** A word's frequency is relative to the document's length. */
+  /** TF-IDF, with term frequency normalized by document length. */
   TFIDF_DOCNORM,
-  /** The sum of the frequencies; of alternatives, the greatest. */
+  /** Scores by the sum of the term frequencies, taking only the maximum among OR alternatives. */
   DISMAX,
-  /** The document's own score. */
+  /** Uses only the score assigned to the document, regardless of the query's terms. */
   DOCSCORE,
   /** 1 / (1 + the number of bits in which the payloads of document and query differ). */
   HAMMING;
 
-  private static final double K1 = 1.2f; // as Redis rounds it
+  private static final double K1 = 1.2f; // float precision, to match Redis's scores
 
   static Scorer of(String name) {
     return Arrays.stream(values())
@@ -38,7 +41,10 @@ public enum Scorer {
         .orElseThrow(() -> new CommandError("No such scorer " + Printable.abbreviate(name, 100)));
   }
 
-  /** The inverse document frequency of a term that some of all documents have. */
+  /**
+   * Returns the inverse document frequency of a term that occurs in {@code having} out of {@code
+   * all} documents.
+   */
   double idf(double having, long all) {
     return switch (this) {
       case BM25STD, BM25STD_NORM, BM25STD_TANH ->
@@ -48,7 +54,9 @@ public enum Scorer {
     };
   }
 
-  /** What a term adds to a document's score, before its {@link #idf}. */
+  /**
+   * Returns a term's contribution to a document's score, before multiplication by its {@link #idf}.
+   */
   double weigh(double frequency, DocumentTable table, int document, double averageLength) {
     return switch (this) {
       case BM25STD, BM25STD_NORM, BM25STD_TANH -> {

@@ -16,13 +16,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A whole query.
+ * A parsed search query.
  *
- * @param nearest if not null, only the k nearest of the filter's documents match
- * @param yields the vector queries whose distances have names
+ * @param nearest the KNN clause, if any, which keeps only the k nearest of the documents that pass
+ *     the filter
+ * @param yields the vector queries whose distances are returned under a name
  */
 public record SearchQuery(Clause filter, @Nullable VectorQuery nearest, List<VectorQuery> yields) {
-  /** The same among the documents that some more clauses find. */
+  /** Returns a copy of this query whose filter also requires the given clauses. */
   public SearchQuery and(List<Clause> more) {
     return more.isEmpty()
         ? this
@@ -81,7 +82,7 @@ public record SearchQuery(Clause filter, @Nullable VectorQuery nearest, List<Vec
     return fields == null ? lastText : fields.length() - 1;
   }
 
-  /** Tells whether the query looks for a word, which is in lower case. */
+  /** Returns a predicate that tests whether this query searches for a given lower-case word. */
   public Predicate<String> words(IndexDefinition definition, QueryOptions options, Budget budget) {
     Set<String> terms = new HashSet<>();
     Set<String> groups = new HashSet<>();

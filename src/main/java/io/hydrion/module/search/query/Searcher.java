@@ -25,13 +25,15 @@ import org.jspecify.annotations.Nullable;
 
 /** Runs a query on a snapshot. */
 public final class Searcher {
-  /** About how many vectors are compared between two reports of a vector index. */
+  /**
+   * The approximate number of vectors that a vector search compares between two progress callbacks.
+   */
   private static final int VECTORS_PER_CHECK = 256;
 
-  /** What a vector takes while a query has it as a candidate or a result, in bytes. */
+  /** The heap bytes that a query uses per vector candidate or result. */
   private static final int CANDIDATE_BYTES = 64;
 
-  /** Leaves documents out, whatever the query says. */
+  /** Restricts which documents a search may return, independently of the query. */
   public interface Scope {
     Scope ALL = (documents, document) -> true;
 
@@ -46,10 +48,13 @@ public final class Searcher {
   private final ClauseCompiler compiler;
   private final ClauseCompiler.Source filter;
 
-  /** For the name of a vector query, the bits of each label's distance. */
+  /**
+   * The distances found by each named vector query: a map from document label (key hash) to the
+   * bits of a double.
+   */
   private final Map<String, Long2LongOpenHashMap> distances = new HashMap<>();
 
-  /** Looks up the query's terms, and the vectors within its ranges. */
+  /** Prepares a search by looking up the query's terms and running its vector range clauses. */
   public Searcher(
       IndexSnapshot snapshot,
       IndexDefinition definition,
@@ -94,12 +99,15 @@ public final class Searcher {
     return sets;
   }
 
-  /** A cursor over a set of documents for each segment. */
+  /** Returns a cursor over the given documents, specified as one bit set per segment. */
   Matches matchesIn(List<BitSet> sets) {
     return new Matches(segment -> ClauseMatcher.of(sets.get(segment), 0), Scope.ALL);
   }
 
-  /** The distance that a vector query with a name has found for a label. */
+  /**
+   * Returns the distance that the named vector query found for a document, or MISSING if it found
+   * none.
+   */
   public Datum distance(String name, long label) {
     Long2LongOpenHashMap found = distances.get(name);
     return found != null && found.containsKey(label)
@@ -113,7 +121,7 @@ public final class Searcher {
     BiFunction<@Nullable LabelFilter, Runnable, List<VectorIndex.Match>> search =
         (among, check) ->
             vectors(nearest).nearest(nearest.vector, nearest.k, nearest.ef, among, check);
-    // Mostly the nearest of all vectors are in the snapshot and in scope, and need no filter.
+    // Try an unfiltered KNN search first: its results are usually all in the snapshot and in scope.
     if (query.filter() == Clause.Constant.ALL && snapshot.count() > 1) {
       LongSet found = run(nearest, null, search);
       if (found
@@ -174,7 +182,9 @@ public final class Searcher {
     boolean test(int segment, int document);
   }
 
-  /** Whether the snapshot has a label, and its document passes a test. */
+  /**
+   * Returns whether the snapshot has a document with this label (key hash) that passes the test.
+   */
   private boolean locate(long label, Located located) {
     for (int segment = 0; segment < snapshot.segments().size(); segment++) {
       int document = snapshot.segments().get(segment).find(label);
@@ -185,7 +195,7 @@ public final class Searcher {
     return false;
   }
 
-  /** The documents among which vectors are searched. */
+  /** The set of documents that a filtered vector search may return. */
   private final class Allowed implements LabelFilter {
     private final List<BitSet> bySegment = new ArrayList<>();
     private long count;
@@ -280,12 +290,12 @@ public final class Searcher {
       return requireNonNull(view).segment();
     }
 
-    /** The position of its segment in the snapshot. */
+    /** Returns the position in the snapshot of the current match's segment. */
     public int segmentIndex() {
       return segment;
     }
 
-    /** The number of the match in its segment. */
+    /** Returns the current match's document number within its segment. */
     public int document() {
       return requireNonNull(matcher).document;
     }

@@ -11,12 +11,14 @@ import java.util.BitSet;
 import java.util.List;
 
 /**
- * Splits the matches of a query into those that sort first by a NUMERIC field, and the rest. Each
- * of the rest sorts strictly after all of the best. A column knows the order of its numbers, so
- * most of them are never read.
+ * Splits a query's matches into the top N by a NUMERIC field, and the rest, which all sort strictly
+ * after the top N. Numeric columns are presorted, so most values are never read.
  */
 public final class Shortlist {
-  /** If at most one in so many documents matches, reading all their numbers is cheaper. */
+  /**
+   * If at most {@code 1/SPARSE} of a segment's documents match, reading each match's value is
+   * cheaper than walking the sorted column.
+   */
   private static final int SPARSE = 64;
 
   private final Searcher searcher;
@@ -24,18 +26,22 @@ public final class Shortlist {
   private final int column;
   private final Budget budget;
 
-  /** Numbers are multiplied by this, so that the least one sorts first. */
+  /**
+   * 1 for ascending order, or -1 for descending. Values are multiplied by it, so that the smallest
+   * product always sorts first.
+   */
   private final int sign;
 
-  /** The documents of each segment. */
+  /** The top-ranked matches, as one bit set per segment. */
   private final List<BitSet> best = new ArrayList<>();
 
   private final List<BitSet> rest;
   private final double cutoff;
 
   /**
-   * Selects so many matches, at least one, and all that tie with the last of them. Matches without
-   * a number belong to the rest. The query must not have a KNN clause.
+   * Selects the top {@code count} matches, plus any that tie with the last of them. The count must
+   * be at least 1. Matches without a value in the field are never selected. The query must not have
+   * a KNN clause.
    */
   public Shortlist(
       Searcher searcher,
@@ -63,7 +69,10 @@ public final class Shortlist {
     }
   }
 
-  /** Some matches of a segment, which include its first so many and their ties. */
+  /**
+   * Returns a subset of a segment's matches that includes at least its top {@code count} and their
+   * ties.
+   */
   private BitSet candidates(SegmentView view, BitSet matches, long count) {
     NumberColumn numbers = view.segment().numbers(column);
     if (numbers == null) {
@@ -108,7 +117,7 @@ public final class Shortlist {
         keys[at++] = sortKey(i, document);
       }
     }
-    Arrays.sort(keys); // NaN comes last
+    Arrays.sort(keys); // missing values (NaN) sort last
     budget.release((long) Double.BYTES * size);
     double last = keys[(int) count - 1];
     return Double.isNaN(last) ? Double.POSITIVE_INFINITY : last;
@@ -119,12 +128,12 @@ public final class Shortlist {
     return sign * views.get(segment).segment().number(column, document);
   }
 
-  /** The matches that sort first, in the order in which they were written, and without scores. */
+  /** Returns the top-ranked matches, in indexing order and without scores. */
   public Searcher.Matches best() {
     return searcher.matchesIn(best);
   }
 
-  /** The other matches, in the order in which they were written, and without scores. */
+  /** Returns the matches outside the top N, in indexing order and without scores. */
   public Searcher.Matches rest() {
     return searcher.matchesIn(rest);
   }
@@ -133,12 +142,12 @@ public final class Shortlist {
     return rest.stream().mapToLong(BitSet::cardinality).sum();
   }
 
-  /** Whether a match with this number would be among the best. */
+  /** Returns whether a match with this sort value would be among the top N. */
   public boolean admits(double number) {
     return sign * number <= cutoff;
   }
 
-  /** Whether a document has the last number that {@link #admits} accepts. */
+  /** Returns whether a document's sort value equals the cutoff value of the top N. */
   public boolean isLast(IndexSegment segment, int document) {
     return sign * segment.number(column, document) == cutoff;
   }

@@ -7,9 +7,9 @@ import it.unimi.dsi.fastutil.ints.IntArrayList;
 import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
 
-/** The documents that have a term, in any field or in one of some. */
+/** Matches the documents that contain a term, optionally only in certain fields. */
 final class TermMatcher extends ClauseMatcher {
-  /** The score of a document that has the term so often, counted with the weights of its fields. */
+  /** Computes a document's score from a term's frequency in it, weighted by field. */
   interface Weigher {
     double weigh(int document, double frequency);
   }
@@ -68,14 +68,14 @@ final class TermMatcher extends ClauseMatcher {
     for (rewind(); nextOccurrence(); ) {
       frequency += definition.weight(postings.field());
     }
-    return frequency > 0 ? weigher.weigh(document, frequency) : 0; // a tag has no occurrences
+    return frequency > 0 ? weigher.weigh(document, frequency) : 0; // tags do not affect the score
   }
 
   @Override
   void addPositions(IntArrayList to) {
     for (rewind(); nextOccurrence(); ) {
       if (to.size() == to.elements().length) {
-        budget.reserve(2L * to.size()); // it grows by half
+        budget.reserve(2L * to.size()); // the int list is about to grow by 50 %
       }
       to.add(postings.position());
     }

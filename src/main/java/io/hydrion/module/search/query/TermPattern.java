@@ -9,14 +9,17 @@ import java.util.Arrays;
 
 /** A pattern for words, or for the tags of a field. Used by one thread at a time. */
 public final class TermPattern {
-  /** How the text of a pattern is meant. */
+  /** The ways in which a pattern can match a term. */
   enum Kind {
     PREFIX,
     SUFFIX,
     INFIX,
     /** An asterisk stands for any characters, a question mark for one; a backslash escapes. */
     WILDCARD,
-    /** Up to some insertions, deletions and substitutions of characters: Levenshtein's distance. */
+    /**
+     * Matches terms within a maximum Levenshtein distance (character insertions, deletions and
+     * substitutions).
+     */
     FUZZY
   }
 
@@ -35,9 +38,9 @@ public final class TermPattern {
   private final IntArrayList characters = new IntArrayList();
 
   /**
-   * Makes a pattern.
+   * Creates a term pattern.
    *
-   * @param space what its terms begin with; see {@link IndexTerms}
+   * @param space the namespace prefix of the terms to match; see {@link IndexTerms}
    */
   TermPattern(Kind kind, String space, String text, int distanceMax) {
     this.kind = kind;
@@ -72,7 +75,9 @@ public final class TermPattern {
     start = Bytes.of(space + text.substring(0, fixed));
   }
 
-  /** What all its terms begin with; it must not be changed. */
+  /**
+   * Returns the prefix shared by all terms that match this pattern. The caller must not modify it.
+   */
   byte[] start() {
     return start;
   }
@@ -95,7 +100,7 @@ public final class TermPattern {
     return kind == Kind.FUZZY ? isNear(budget) : fitsWildcards(budget);
   }
 
-  /** Makes a number of each character, from the bytes that it has in UTF-8. */
+  /** Decodes UTF-8 bytes into one int per character. */
   private void decode(byte[] bytes, int from, int to) {
     characters.clear();
     for (int at = from; at < to; ) {
@@ -107,7 +112,10 @@ public final class TermPattern {
     }
   }
 
-  /** After a mismatch, the last asterisk takes one more character. */
+  /**
+   * Matches the decoded term against the wildcard pattern. On a mismatch, it backtracks and lets
+   * the last asterisk consume one more character.
+   */
   private boolean fitsWildcards(Budget budget) {
     int[] word = characters.elements();
     int next = 0;
@@ -158,7 +166,7 @@ public final class TermPattern {
     return row[pattern.length] <= distanceMax;
   }
 
-  /** As FT.EXPLAIN shows it. */
+  /** Returns this pattern as FT.EXPLAIN shows it. */
   String describe(IndexDefinition definition) {
     String shown =
         switch (kind) {

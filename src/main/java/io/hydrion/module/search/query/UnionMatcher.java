@@ -4,9 +4,9 @@ import it.unimi.dsi.fastutil.ints.IntArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The documents that any of some matchers finds. */
+/** Matches the documents found by at least one child matcher. */
 final class UnionMatcher extends ClauseMatcher {
-  /** A binary heap by current document. */
+  /** The child matchers, in a min-heap ordered by their current document number. */
   private final ClauseMatcher[] heap;
 
   private final boolean takesBestScore;
@@ -18,9 +18,9 @@ final class UnionMatcher extends ClauseMatcher {
   }
 
   /**
-   * Null if there are no parts.
+   * Creates the union of the given matchers, or returns null if the list is empty.
    *
-   * @param takesBestScore false: it adds the scores up
+   * @param takesBestScore true to use the highest child score, false to add the scores up
    */
   static @Nullable ClauseMatcher of(List<ClauseMatcher> parts, boolean takesBestScore) {
     if (parts.size() < 2) {
@@ -57,7 +57,10 @@ final class UnionMatcher extends ClauseMatcher {
     return score(0);
   }
 
-  /** The matchers at the current document are the top of the heap. */
+  /**
+   * Combines the scores of the child matchers in a heap subtree that are on the current document.
+   * Those matchers are always at the top of the heap.
+   */
   private double score(int at) {
     if (at >= heap.length || heap[at].document != document) {
       return 0;

@@ -18,13 +18,13 @@ public final class VectorQuery {
   int ef;
   double epsilon;
 
-  /** What replies call the distance; empty: they do not show it. */
+  /** The field name under which replies return the vector distance, or empty to omit it. */
   String name = "";
 
   /**
-   * A query with the field's defaults.
+   * Creates a vector query with the field's default options.
    *
-   * @throws CommandError unless the blob is a vector of the field
+   * @throws CommandError if the blob is not a valid vector for the field
    */
   public VectorQuery(IndexField field, String blob) {
     IndexField.VectorOptions options = requireNonNull(field.vector());
@@ -45,7 +45,7 @@ public final class VectorQuery {
   }
 
   /**
-   * Sets an option, named in any case.
+   * Sets a vector query option. Its name is case-insensitive.
    *
    * @throws CommandError when there is no such option, or the value is invalid
    */
@@ -56,7 +56,8 @@ public final class VectorQuery {
       case "EF_RUNTIME" -> ef = integer(option, value);
       case "EPSILON" -> epsilon = number(option, value);
       case "AS", "YIELD_DISTANCE_AS" -> name = value;
-      // These tell Redis how to be fast. Here each shard gives its k best, and chooses its method.
+      // Ignore Redis's tuning hints. Each cluster shard always returns its k best results, and
+      // chooses its own search method.
       case "HYBRID_POLICY", "BATCH_SIZE", "SHARD_K_RATIO" -> {}
       default ->
           throw new CommandError(

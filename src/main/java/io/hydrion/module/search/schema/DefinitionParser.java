@@ -85,7 +85,7 @@ final class DefinitionParser {
                 in.counted(option).stream().map(TextTokenizer::fold).collect(Collectors.toSet());
         case "NOFREQS", "NOFIELDS", "NOOFFSETS", "NOHL", "MAXTEXTFIELDS", "SKIPINITIALSCAN" ->
             flags.add(IndexOptions.Flag.valueOf(option));
-        case "INDEXALL" -> { // every index here can list all its documents
+        case "INDEXALL" -> { // no effect: every index can list all its documents
           if (!in.accept("ENABLE") && !in.accept("DISABLE")) {
             throw new CommandError("Invalid argument for `INDEXALL`, use ENABLE/DISABLE");
           }
@@ -201,7 +201,10 @@ final class DefinitionParser {
     throw new CommandError("Invalid field type for field " + StepArguments.quote(name));
   }
 
-  /** Reads a flag that the type has. Any other word is the next field. */
+  /**
+   * Consumes the next argument if it is a valid flag for the field type. Otherwise returns null,
+   * because the argument starts the next field.
+   */
   private static @Nullable Flag flag(StepArguments in, Type type) {
     Set<Flag> flags = EnumSet.of(Flag.SORTABLE, Flag.UNF, Flag.NOINDEX, Flag.INDEXMISSING);
     switch (type) {
@@ -247,7 +250,7 @@ final class DefinitionParser {
         case "M", "EF_CONSTRUCTION", "EF_RUNTIME" ->
             numbers.put(option, positive(in, keyword, Integer.MAX_VALUE));
         case "EPSILON" -> epsilon = Math.max(0, in.number(keyword));
-        case "INITIAL_CAP", "BLOCK_SIZE" -> in.count(keyword); // memory is taken as it is needed
+        case "INITIAL_CAP", "BLOCK_SIZE" -> in.count(keyword); // ignored: memory grows on demand
         default -> throw StepArguments.bad(keyword, "Unknown argument");
       }
     }

@@ -26,29 +26,36 @@ import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What an index keeps of one document. {@link #read} copies the values and takes their fingerprint.
- * Only if that is new, {@link #analyze} makes terms, numbers and vectors of them. From then on it
- * does not change.
+ * The data that a search index extracts from one document. {@link #read} copies the values and
+ * computes their fingerprint. Only if the fingerprint has changed does {@link #analyze} convert
+ * them into terms, numbers and vectors. After that, the object is not modified.
  */
 public final class DocumentAnalysis {
-  /** The column of numbers with the time at which a document has to be read again. */
+  /**
+   * The numeric column that holds the time at which each document or one of its indexed fields
+   * expires, so that it must be reindexed.
+   */
   public static final int EXPIRY_COLUMN = 0;
 
-  /** The column with the documents' own scores, and that with their payloads. */
+  /** The numeric column for document scores, and the string column for document payloads. */
   public static final int SCORE_COLUMN = 1;
 
   public static final int PAYLOAD_COLUMN = 1;
   static final int FIRST_FIELD_COLUMN = 2;
 
-  /** The most that the key and the indexed values of a document may have together, in bytes. */
+  /** The maximum combined size of a document's key and indexed values, in bytes. */
   public static final int BYTES_MAX = 8 << 20;
 
   /**
-   * The most words, stems and tags of a document: its writer holds a lock while they are sorted.
+   * The maximum number of words, stems and tags per document. It is limited because the writer
+   * holds a lock while they are sorted.
    */
   private static final int TERMS_MAX = 300_000;
 
-  /** The steps that a FILTER may take, besides one for each byte that it reads. */
+  /**
+   * The base work limit for evaluating an index's FILTER, in budget steps. Each byte read adds one
+   * step to the limit.
+   */
   private static final int FILTER_STEPS = 1 << 19;
 
   private static final int DIVISOR_MAX = 16;
@@ -57,19 +64,19 @@ public final class DocumentAnalysis {
   /** Building a segment takes up to this many times the size of its documents. */
   private static final int SEALING_FACTOR = 4;
 
-  /** The field of a term that has no position. */
+  /** The placeholder field number for terms that have no position in a text, such as tags. */
   public static final int NO_FIELD = -1;
 
   /** The number of positions that are skipped between the strings of a JSON array. */
   private static final int VALUE_GAP = 99;
 
-  /** Shorter words get no stem. */
+  /** The minimum word length for stemming. */
   private static final int STEMMED_MIN = 4;
 
-  /** What an occurrence of a term takes here besides its text, in bytes. */
+  /** The heap overhead per term occurrence in bytes, excluding the term's text. */
   private static final int TERM_BYTES = 64;
 
-  /** A longer value of a TAG is kept in its column only if the field is SORTABLE. */
+  /** The maximum length of a TAG value stored in an index column, unless the field is SORTABLE. */
   private static final int COLUMN_LENGTH_MAX = 256;
 
   private final IndexDefinition definition;
@@ -81,12 +88,15 @@ public final class DocumentAnalysis {
   private long bytes;
   private long checkedBytes;
 
-  /** By what the limits are divided; 0 until that has been needed. */
+  /**
+   * The divisor applied to the document size limits when many indexes cover the key. 0 until it is
+   * first needed.
+   */
   private int divisor;
 
   private StemLanguage language;
 
-  /** By field, until they have been analyzed. */
+  /** The raw values of each field, kept until they have been analyzed. */
   private List<List<Datum>> values = new ArrayList<>();
 
   private final List<String> terms = new ArrayList<>();
@@ -111,7 +121,10 @@ public final class DocumentAnalysis {
     sortKeys = new byte[numbers.length][];
   }
 
-  /** The number that stands for a key in this process: a hash with a secret seed. */
+  /**
+   * Returns a key's label: the hash that identifies the key within search indexes. Its secret seed
+   * differs between processes.
+   */
   public static long labelOf(byte[] key) {
     return SeededHash.of(key);
   }
@@ -149,8 +162,9 @@ public final class DocumentAnalysis {
   }
 
   /**
-   * Two indexes of a key each have the full limits. More share twice these, since one write pays
-   * for all.
+   * Returns whether a document exceeds a size limit. If one or two indexes cover the key, each gets
+   * the full limit. More indexes share twice the limit, because a single write has to update them
+   * all.
    */
   private boolean exceeds(long amount, int limit) {
     if (divisor == 0 && amount > limit / DIVISOR_MAX) {
@@ -194,7 +208,8 @@ public final class DocumentAnalysis {
   private void read(IndexField field, DocumentContent content) {
     List<Datum> found = content.values(field.path(), this::take);
     values.add(found);
-    if (!found.isEmpty() || field.has(Flag.INDEXMISSING)) { // else FT.ALTER changes nothing for it
+    // So FT.ALTER need not reindex documents without the field.
+    if (!found.isEmpty() || field.has(Flag.INDEXMISSING)) {
       mix(field.number());
       mix(new Datum.Items(found));
     }
@@ -209,7 +224,10 @@ public final class DocumentAnalysis {
     }
   }
 
-  /** Keeps a value in its column if that gives exactly what a query would load from the key. */
+  /**
+   * Stores the value of a non-SORTABLE field in an index column, provided that the column can
+   * reproduce exactly what a query would load from the key.
+   */
   private void readUnsortable(IndexField field, Datum first, DocumentContent content) {
     boolean isJson = definition.options().isJson();
     if (field.type() == Type.NUMERIC) {
@@ -277,9 +295,9 @@ public final class DocumentAnalysis {
   // ---- analysis
 
   /**
-   * Makes terms, numbers and vectors of the values.
+   * Converts the document's values into terms, numbers and vectors.
    *
-   * @throws CommandError when a value does not fit its field, or there are too many terms; the
+   * @throws CommandError if a value is invalid for its field, or there are too many terms; the
    *     document is then not indexed
    */
   public void analyze() {
@@ -308,7 +326,10 @@ public final class DocumentAnalysis {
     values = List.of();
   }
 
-  /** Adds the items of an array, or else the value; nulls are left out. A vector is one value. */
+  /**
+   * Adds a value to the list, flattening an array into its items and skipping nulls. An array that
+   * represents one vector is not flattened.
+   */
   private static void flatten(Datum value, boolean isVector, List<Datum> to) {
     if (value instanceof Datum.Items list
         && (!isVector
@@ -388,7 +409,7 @@ public final class DocumentAnalysis {
       if (field.type() == Type.GEO) {
         column[i] = (double) place(field, text(field, value));
       } else {
-        column[i] = value.toNumber() + 0.0; // -0 is 0
+        column[i] = value.toNumber() + 0.0; // adding 0.0 turns -0.0 into 0.0
         if (Double.isNaN(column[i])
             || (definition.options().isJson() && value instanceof Datum.Text)) {
           throw invalid(field, "it is not a number");
@@ -438,22 +459,24 @@ public final class DocumentAnalysis {
     return label;
   }
 
-  /** A hash of all that the index keeps of the document, with a secret seed. */
+  /**
+   * Returns a hash of the document's indexed content, used to detect changes. The seed is secret.
+   */
   public long fingerprint() {
     return fingerprint;
   }
 
-  /** About the heap that this takes without its vectors, in bytes. */
+  /** Returns the estimated heap size of this analyzed document in bytes, excluding its vectors. */
   public int bytes() {
     return (int) bytes;
   }
 
-  /** The number of its words, each counted with the weight of its field. */
+  /** Returns the document length used for scoring: its word count, weighted by field. */
   public float length() {
     return length;
   }
 
-  /** The occurrences of its terms, by rising position. */
+  /** Returns the document's term occurrences, ordered by position. */
   public List<String> terms() {
     return terms;
   }
@@ -463,12 +486,14 @@ public final class DocumentAnalysis {
     return places.getInt(2 * occurrence);
   }
 
-  /** How many words precede an occurrence, in all fields. */
+  /**
+   * Returns the position of a term occurrence: the number of words before it, across all fields.
+   */
   public int positionOf(int occurrence) {
     return places.getInt(2 * occurrence + 1);
   }
 
-  /** How many columns its definition has. */
+  /** Returns the number of columns in the index definition used to analyze this document. */
   public int columns() {
     return numbers.length;
   }
@@ -481,12 +506,15 @@ public final class DocumentAnalysis {
     return column < sortKeys.length ? sortKeys[column] : null;
   }
 
-  /** Whether it has a value that its column cannot show, which must be read from the key. */
+  /**
+   * Returns whether the document has a value that the index column cannot represent, so that
+   * queries must read it from the key.
+   */
   public boolean isOmitted(int column) {
     return omitted.get(column);
   }
 
-  /** Hands over the vectors of each field. */
+  /** Returns the document's vectors by field, and drops this object's reference to them. */
   public List<List<byte[]>> takeVectors() {
     List<List<byte[]>> taken = vectors;
     vectors = List.of();

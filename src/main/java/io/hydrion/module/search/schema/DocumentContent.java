@@ -5,29 +5,34 @@ import java.util.List;
 import java.util.function.LongConsumer;
 
 /**
- * The value of a key, a hash or a JSON document, while the key is locked. Before it copies
- * anything, it tells {@code memory} how many bytes, which may throw.
+ * Read access to a key's hash or JSON document, valid while the key is locked. Before copying data,
+ * methods report its size in bytes to the {@code memory} callback, which may throw.
  */
 public interface DocumentContent {
-  /** When something does not expire. */
+  /** The expiry time that means "never expires". */
   long NEVER = Long.MAX_VALUE;
 
   /**
-   * What is indexed of a path: a hash's field as a text, or all matches in JSON. There, an array is
-   * a list, a boolean is its text, and an object is {@link Datum.None#MISSING}.
+   * Returns the values to index for a path: a hash field as a string, or all matches of a JSON
+   * path. A JSON array becomes a list, a boolean becomes its text, and an object becomes {@link
+   * Datum.None#MISSING}.
    */
   List<Datum> values(String path, LongConsumer memory);
 
   /**
-   * What a reply shows of a path, as {@link Load.Kind#FIELD} describes it.
+   * Loads the value of a path for a reply, as described by {@link Load.Kind#FIELD}.
    *
-   * @param showsAll whether it shows all matches in JSON, as dialect 3 does, or the first
+   * @param showsAll whether to return all matches of a JSON path, as dialect 3 does, or only the
+   *     first
    */
   Datum load(String path, boolean showsAll, LongConsumer memory);
 
-  /** What a reply shows of the whole, as names and values in turn. */
+  /** Loads the whole document for a reply, as alternating names and values. */
   List<Datum> loadAll(boolean showsAll, LongConsumer memory);
 
-  /** When the key expires, or a field that has been read, in ms since the epoch. */
+  /**
+   * Returns the earliest expiry time of the key and of the fields read so far, in milliseconds
+   * since the epoch.
+   */
   long expiresAt();
 }

@@ -82,13 +82,16 @@ public final class IndexDefinition {
     return byName.get(name);
   }
 
-  /** The path of the attribute with a name. Any other name is a path itself. */
+  /**
+   * Resolves an attribute name to its hash field or JSON path. A name that is not in the schema is
+   * returned unchanged.
+   */
   public String pathOf(String name) {
     IndexField field = field(name);
     return field != null ? field.path() : name;
   }
 
-  /** The groups that each word is in. */
+  /** Returns the IDs of the synonym groups that each word belongs to. */
   public Map<String, List<String>> synonyms() {
     return synonyms;
   }
@@ -98,18 +101,23 @@ public final class IndexDefinition {
     return wordsByGroup.getOrDefault(group, List.of());
   }
 
-  /** The weight of the field with a number. */
+  /** Returns the scoring weight of the field with the given number. */
   public float weight(int field) {
-    return field < weights.length ? weights[field] : 1; // a newer definition may have more
+    return field < weights.length ? weights[field] : 1; // FT.ALTER may have added the field since
   }
 
-  /** About the heap that its parsed expressions and paths take, in bytes. */
+  /**
+   * Returns the estimated heap size of this definition's parsed expressions and paths, in bytes.
+   */
   public long parsedBytes() {
     long pathLength = paths.keySet().stream().mapToLong(String::length).sum();
     return Formula.heapBytes(options.filterText().length()) + PATH_FACTOR * pathLength;
   }
 
-  /** A path of the schema, parsed; null for any other. */
+  /**
+   * Returns the parsed form of a JSON path used in the schema, or null if the schema does not use
+   * that path.
+   */
   @Nullable JsonPath jsonPath(String text) {
     return paths.get(text);
   }

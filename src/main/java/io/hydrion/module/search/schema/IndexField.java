@@ -6,14 +6,14 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An attribute of an index's schema.
+ * An attribute in an index's schema.
  *
- * @param number its place in the schema, from 0
- * @param path the field of a hash, or a JSON path
- * @param name what queries call it
- * @param weight how much a word of this TEXT counts
- * @param separator what separates the tags of a TAG; 0: nothing
- * @param vector only of a VECTOR
+ * @param number the zero-based position in the schema
+ * @param path the hash field or JSON path
+ * @param name the name used in queries
+ * @param weight the scoring weight of words in a TEXT field
+ * @param separator the tag separator of a TAG field, or 0 for none
+ * @param vector the options of a VECTOR field; otherwise null
  */
 public record IndexField(
     int number,
@@ -25,7 +25,7 @@ public record IndexField(
     char separator,
     @Nullable VectorOptions vector) {
 
-  /** What its values are. */
+  /** The type of an indexed field. */
   public enum Type {
     TEXT,
     TAG,
@@ -34,7 +34,7 @@ public record IndexField(
     VECTOR
   }
 
-  /** Its options without an argument, in the order of FT.INFO. */
+  /** The field options that take no argument, in the order that FT.INFO lists them. */
   public enum Flag {
     CASESENSITIVE,
     SORTABLE,
@@ -47,9 +47,9 @@ public record IndexField(
   }
 
   /**
-   * How vectors are kept and found.
+   * The storage and search options of a VECTOR field.
    *
-   * @param hasGraph true for HNSW, which the other numbers are for; false for FLAT
+   * @param hasGraph true for HNSW, false for FLAT; the remaining parameters apply only to HNSW
    */
   public record VectorOptions(
       VectorSpace space,
@@ -63,17 +63,19 @@ public record IndexField(
     return flags.contains(flag);
   }
 
-  /** Its column among the numbers, or among the sort keys. */
+  /**
+   * Returns the index of this field's column among a segment's numeric columns or sort key columns.
+   */
   public int column() {
     return DocumentAnalysis.FIRST_FIELD_COLUMN + number;
   }
 
-  /** Whether it is sorted and grouped in lower case. */
+  /** Returns whether this field's values are lower-cased for sorting and grouping. */
   public boolean isFolded() {
     return (type == Type.TEXT || type == Type.TAG) && has(Flag.SORTABLE) && !has(Flag.UNF);
   }
 
-  /** A tag as the index has it. */
+  /** Converts a tag to its indexed form, which is lower case unless the field is CASESENSITIVE. */
   public String normalize(String tag) {
     return has(Flag.CASESENSITIVE) ? tag : TextTokenizer.fold(tag);
   }

@@ -8,11 +8,12 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What FT.CREATE says before SCHEMA. A name of a field is empty if there is none.
+ * The FT.CREATE options that precede SCHEMA. The language, score and payload field names are empty
+ * if unset.
  *
- * @param prefixes at least one, which may be empty
- * @param filterText the source of {@code filter}
- * @param stopWords in lower case
+ * @param prefixes the key prefixes; there is at least one, which may be the empty string
+ * @param filterText the source text of {@code filter}
+ * @param stopWords the stop words, in lower case
  */
 public record IndexOptions(
     boolean isJson,
@@ -27,14 +28,17 @@ public record IndexOptions(
     Set<String> stopWords,
     Set<Flag> flags) {
 
-  /** The stop words of an index that names none. */
+  /** The default stop words, used when FT.CREATE has no STOPWORDS option. */
   public static final Set<String> STOP_WORDS =
       Set.of(
           "a", "is", "the", "an", "and", "are", "as", "at", "be", "but", "by", "for", "if", "in",
           "into", "it", "no", "not", "of", "on", "or", "such", "that", "their", "then", "there",
           "these", "they", "this", "to", "was", "will", "with");
 
-  /** The options without an argument. Those that save Redis memory change no posting here. */
+  /**
+   * The FT.CREATE options that take no argument. Redis's memory-saving options, such as NOFREQS, do
+   * not change how postings are stored in Hydrion.
+   */
   public enum Flag {
     NOFREQS,
     NOFIELDS,

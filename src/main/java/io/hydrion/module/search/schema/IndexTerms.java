@@ -1,11 +1,14 @@
 package io.hydrion.module.search.schema;
 
-/** The names of terms. All kinds share one dictionary, where a term's first byte tells its kind. */
+/**
+ * Encodes index terms. Words, stems, tags and missing-field markers share one dictionary, in which
+ * a term's first byte identifies its kind.
+ */
 public final class IndexTerms {
-  /** What precedes a word of any TEXT field. */
+  /** The term dictionary prefix for words from any TEXT field. */
   public static final String WORDS = "w";
 
-  /** What precedes a stem. */
+  /** The term dictionary prefix for word stems. */
   public static final String STEMS = "+";
 
   private static final String TAGS = "t";
@@ -17,17 +20,20 @@ public final class IndexTerms {
     return WORDS.concat(word);
   }
 
-  /** The term of the words that have a stem, and are longer than it. */
+  /**
+   * Returns the dictionary term for a stem. It covers the stem's longer word forms, but not a word
+   * that equals the stem.
+   */
   public static String stem(String stem) {
     return STEMS.concat(stem);
   }
 
-  /** What precedes the tags of a field. */
+  /** Returns the term dictionary prefix for a field's tags. */
   public static String tags(IndexField field) {
     return TAGS + number(field);
   }
 
-  /** The term of the documents that lack a field. */
+  /** Returns the dictionary term that marks documents in which a field is missing. */
   public static String missing(IndexField field) {
     return MISSING + number(field);
   }
@@ -41,7 +47,10 @@ public final class IndexTerms {
     return !term.startsWith(TAGS) && !term.startsWith(MISSING);
   }
 
-  /** The number of the field of a term that is not {@linkplain #isText text}. */
+  /**
+   * Returns the field number encoded in a tag term or missing-field term. Not valid for {@linkplain
+   * #isText text} terms.
+   */
   public static int fieldOf(String term) {
     return term.charAt(1) << 8 | term.charAt(2);
   }

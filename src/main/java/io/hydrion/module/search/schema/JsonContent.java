@@ -17,16 +17,19 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongConsumer;
 
-/** A JSON document as the content of a key. */
+/** Gives a search index access to the JSON document stored at a key. */
 public record JsonContent(Json document, long expiresAt, IndexDefinition definition)
     implements DocumentContent {
-  /** Far fewer than for a command: an index has many paths, and runs them for each document. */
+  /**
+   * The base work limit for evaluating one JSON path. It is far lower than for a JSON command,
+   * because an index evaluates many paths for every document.
+   */
   private static final long STEPS_FREE = 1 << 17;
 
-  /** What a value takes besides its text, in bytes. */
+  /** The heap overhead per value in bytes, excluding its text. */
   private static final int VALUE_BYTES = 16;
 
-  /** Larger integers lose digits as doubles. */
+  /** The limit up to which a double represents every integer exactly. */
   private static final double EXACT_MAX = 0x1p53;
 
   /** Unlike the JSON commands, search reads {@code $name} as {@code $.name}. */
@@ -102,9 +105,13 @@ public record JsonContent(Json document, long expiresAt, IndexDefinition definit
     return List.of(Datum.of("$"), new Datum.Text(load("$", showsAll, memory).toBytes()));
   }
 
-  /** None for a name that is no path. */
+  /**
+   * Returns the matches of a JSON path, or an empty list if the text is a plain name rather than a
+   * path.
+   */
   private List<Json> matches(String text, LongConsumer memory) {
-    JsonPath path = text.contains("?") ? null : definition.jsonPath(text); // filters have state
+    // Paths with filters are not thread-safe.
+    JsonPath path = text.contains("?") ? null : definition.jsonPath(text);
     if (path == null && !text.startsWith("$") && definition.jsonPath(text) == null) {
       return List.of();
     }

@@ -1,5 +1,5 @@
 /**
- * What an index is, and what it keeps of a document. An {@link
+ * Search index definitions, and the analysis of documents for indexing. An {@link
  * io.hydrion.module.search.schema.IndexDefinition} is made from the commands that create it. With
  * it, a {@link io.hydrion.module.search.schema.DocumentAnalysis} turns the {@link
  * io.hydrion.module.search.schema.DocumentContent} of a key into terms, numbers and vectors.

@@ -19,14 +19,17 @@ import java.util.Iterator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** FT.AGGREGATE. The steps run on the node that was asked, over the rows of all shards. */
+/**
+ * Implements FT.AGGREGATE. In a cluster, the node that received the command runs the pipeline over
+ * the rows of all cluster shards.
+ */
 final class AggregateJob implements QueryJob {
-  /** More rows than any memory holds. */
+  /** A row count that means "no limit". */
   private static final long ALL = Integer.MAX_VALUE;
 
   private static final long CURSOR_COUNT = 1000;
 
-  /** What a row of a part takes in the lists that hold it, in bytes. */
+  /** The list overhead in bytes for each row of a cluster shard's result. */
   private static final int ROW_BYTES = 32;
 
   private final QueryCall call;
@@ -42,7 +45,7 @@ final class AggregateJob implements QueryJob {
   /**
    * Parses a query and its steps.
    *
-   * @param at the position of the query among the call's words
+   * @param at the position of the query among the command's arguments
    */
   AggregateJob(QueryCall call, int at, Cursors cursors) {
     this.call = call;
@@ -80,7 +83,10 @@ final class AggregateJob implements QueryJob {
             call, query, options, ResultOrder.of(query, ResultOrder.ANY), plan.loads(), addsScores);
   }
 
-  /** Reads a step, which must follow, and returns the words after it. */
+  /**
+   * Parses the next aggregation step, failing if there is none, and returns a cursor over the
+   * remaining arguments.
+   */
   static StepArguments step(AggregateSteps steps, QueryCall call, StepArguments in) {
     int start = in.position();
     if ((in.accept("APPLY") || in.accept("FILTER")) && in.hasNext()) {
@@ -157,7 +163,8 @@ final class AggregateJob implements QueryJob {
       if (!run.isStale() || call.isPartial()) {
         return reply;
       }
-      // The second run reads each key before the steps, so that a change cannot shorten its result.
+      // A document changed before its deferred values were loaded. Run again, loading each key
+      // before the pipeline steps, so that concurrent changes cannot shorten the result.
       call.budget.release(call.budget.bytes() - held);
     }
     return run(retrieval.stream(plan.leadingSort()));

@@ -26,7 +26,7 @@ import java.util.stream.Stream;
  * anew meanwhile, and after a crash the command can be repeated.
  */
 final class DocumentRemoval {
-  /** What queries get meanwhile. */
+  /** The error that queries receive while the index's documents are being deleted. */
   static final String UNDER_WAY = "ERR The index is being dropped";
 
   private static final int KEYS_PER_ROUND = 256;
@@ -54,10 +54,10 @@ final class DocumentRemoval {
   }
 
   /**
-   * Begins, under the locks of all shards.
+   * Starts deleting an index's documents. The caller holds all shard locks.
    *
-   * @param live an index that has been built
-   * @param drop removes it from the catalog, and replies
+   * @param live the index, which must be fully built
+   * @param drop the handler that finally removes the index from the catalog and replies
    */
   static void start(
       Request request, RespWriter out, Indexes indexes, LiveIndex live, CommandHandler drop) {
@@ -75,8 +75,8 @@ final class DocumentRemoval {
   }
 
   /**
-   * The same for all shards: it searches for a page of keys and deletes them, as the client could,
-   * until none is left.
+   * Starts deleting an index's documents across the cluster. It repeatedly searches for a page of
+   * keys and deletes them, as a client could, until none are left.
    */
   static void startInCluster(
       Request request, QueryRunner queries, Cluster cluster, String index, CommandHandler drop) {
@@ -161,7 +161,10 @@ final class DocumentRemoval {
     }
   }
 
-  /** A round that has failed, or has been refused, leaves an index with the other documents. */
+  /**
+   * Rebuilds the index from the remaining documents if a round of deletions has failed or was
+   * rejected.
+   */
   private void reopenIfStoppedAfter(int round) {
     if (rounds == round) {
       indexes.reopen(registration::equals);

@@ -30,15 +30,19 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
 /**
- * The files with the links of HNSW graphs, which spare a restart the work of finding them. They are
- * only hints: one that is old, damaged or missing costs time, but no answer. Thread-safe.
+ * Saves the links of HNSW graphs to files, so that a restart need not recompute them. The files are
+ * only a cache: a stale, damaged or missing file costs time, but does not affect results.
+ * Thread-safe.
  */
 final class GraphFiles {
   static final String DIRECTORY = "search-graphs";
 
   private static final Logger LOG = LogManager.getLogger(GraphFiles.class);
 
-  /** Between snapshots, a graph is saved once a twentieth has changed, and so many vectors. */
+  /**
+   * Between RDB snapshots, an HNSW graph is saved once at least this many vectors, and at least a
+   * twentieth of all its vectors, have changed.
+   */
   private static final int CHANGES_MIN = 1000;
 
   private static final int CHANGED_SHARE = 20;
@@ -66,7 +70,7 @@ final class GraphFiles {
     context.onPurge(this::purge);
   }
 
-  /** Gives the saved links to the graphs of an index that has got all its keys. */
+  /** Loads the saved links into an index's HNSW graphs, after all keys have been indexed. */
   void adopt(LiveIndex live) {
     graphs(live)
         .forEach(
@@ -113,7 +117,10 @@ final class GraphFiles {
     return settings.get(APPENDONLY) || !settings.get(SAVE).isEmpty();
   }
 
-  /** Saves the graphs that have changed much, unless it has looked for those a short while ago. */
+  /**
+   * Saves the HNSW graphs that have changed substantially. Does nothing if the last check was
+   * recent.
+   */
   synchronized void saveIfDue() {
     long now = context.server().clock().monotonicMillis();
     if (now - checkedMillis >= INTERVAL_MILLIS && persists()) {
@@ -127,7 +134,7 @@ final class GraphFiles {
     }
   }
 
-  /** Saves the graphs that have changed at all, if the server keeps its keys, and then no more. */
+  /** Saves all changed HNSW graphs if persistence is enabled, and disables further saves. */
   synchronized void close() {
     if (persists()) {
       trySave(live -> 1);
@@ -144,7 +151,10 @@ final class GraphFiles {
     }
   }
 
-  /** A file has hashes of keys and vectors, which may have been deleted since. */
+  /**
+   * Rewrites the graph files for DISK.PURGE, because they may contain hashes of deleted keys and
+   * vectors.
+   */
   private synchronized void purge() throws IOException {
     deleteAllBut(Set.of());
     if (persists()) {
@@ -183,7 +193,7 @@ final class GraphFiles {
       }
       disk.rename(temporary, file);
     } finally {
-      disk.delete(temporary); // on a full disk, it would take the space of the log
+      disk.delete(temporary); // a leftover file could take disk space that the AOF needs
     }
   }
 

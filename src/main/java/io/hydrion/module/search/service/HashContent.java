@@ -11,12 +11,17 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongConsumer;
 
-/** A hash as the content of a key, without the fields that have expired by some time. */
+/**
+ * Gives a search index access to the hash stored at a key, hiding fields that have expired by a
+ * given time.
+ */
 final class HashContent implements DocumentContent {
-  /** What a value takes besides its bytes. */
+  /** The heap overhead per value in bytes, excluding its content. */
   private static final int VALUE_BYTES = 48;
 
-  /** A hash with more fields is not searched for the time at which its last one expires. */
+  /**
+   * The maximum number of fields for which a hash is scanned to find when its last field expires.
+   */
   private static final int SEARCHED_MAX = 1024;
 
   private final HashValue hash;

@@ -31,7 +31,10 @@ import java.util.stream.Stream;
  * FT.HYBRID: a text query and a vector query, whose best matches are fused, and then aggregated.
  */
 final class HybridJob implements QueryJob {
-  /** What the vector query calls its distance here; no client can ask for that. */
+  /**
+   * The internal property name for the vector distance. It starts with a NUL character, to keep it
+   * apart from clients' property names.
+   */
   private static final String DISTANCE = "\0distance";
 
   private static final int K = 10;
@@ -118,7 +121,8 @@ final class HybridJob implements QueryJob {
         vectorScoreName = in.next("YIELD_SCORE_AS");
       } else if (!hasFilter && in.accept("FILTER")) {
         hasFilter = true;
-        // After a count, the query is followed by hints on how to be fast.
+        // In the count-prefixed form of FILTER, the query is followed by tuning hints, which are
+        // ignored.
         filter =
             in.isAtInteger()
                 ? new StepArguments(in.counted("FILTER"), 0).next("FILTER")

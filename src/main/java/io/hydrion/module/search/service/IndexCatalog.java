@@ -10,18 +10,19 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The changes that commands make to the indexes of one database, as functions of the catalog's
- * entries. An entry is an FT.CREATE, followed by any FT.ALTER, FT.SYNUPDATE and FT.ALIASADD.
+ * Computes the new catalog entries for commands that change the search indexes of one database. An
+ * entry is an FT.CREATE command, followed by any FT.ALTER, FT.SYNUPDATE and FT.ALIASADD commands.
  *
- * @param isCopy whether the command has been accepted elsewhere. An index that cannot be built here
- *     is then kept all the same, so that it can be seen and dropped.
+ * @param isCopy whether the command was already accepted elsewhere, as in replication. If so, an
+ *     index that cannot be built on this server is still recorded, so that it can be listed and
+ *     dropped.
  */
 record IndexCatalog(List<CatalogEntry> entries, int database, boolean isCopy) {
   static final String ALIAS_ADD = "FT.ALIASADD";
 
   private static final int INDEXES_MAX = 4096;
 
-  /** The most bytes that the commands of an index may have. */
+  /** The maximum total size in bytes of the commands that define one index. */
   static final int BYTES_MAX = 1 << 20;
 
   static List<String> aliases(CatalogEntry entry) {
@@ -31,7 +32,7 @@ record IndexCatalog(List<CatalogEntry> entries, int database, boolean isCopy) {
         .toList();
   }
 
-  /** The commands that decide what an index has. */
+  /** Returns the commands that define an index's content, leaving out FT.ALIASADD. */
   static List<List<String>> withoutAliases(CatalogEntry entry) {
     return entry.commands().stream().filter(words -> !isAlias(words)).toList();
   }
@@ -56,7 +57,7 @@ record IndexCatalog(List<CatalogEntry> entries, int database, boolean isCopy) {
     return own().filter(entry -> aliases(entry).contains(alias)).findAny();
   }
 
-  /** The index with a name, or else with that alias. */
+  /** Looks up an index by name, falling back to aliases. */
   Optional<CatalogEntry> find(String name) {
     return named(name).or(() -> aliased(name));
   }
@@ -96,14 +97,18 @@ record IndexCatalog(List<CatalogEntry> entries, int database, boolean isCopy) {
     return new CommandError("The definition of an index, with its synonyms, may have at most 1 MB");
   }
 
-  /** Whether an index has got this FT.ALTER or FT.SYNUPDATE before. */
+  /**
+   * Returns whether this exact FT.ALTER or FT.SYNUPDATE command has already been applied to the
+   * index.
+   */
   boolean has(List<String> command) {
     CatalogEntry entry = require(command.get(1));
     return entry.commands().contains(addressed(command, entry));
   }
 
   /**
-   * Adds such a command. Applications repeat their synonyms at each start, which changes nothing.
+   * Appends an FT.ALTER or FT.SYNUPDATE to an index's catalog entry. A repeated FT.SYNUPDATE is
+   * ignored, because applications resend their synonyms at each start.
    */
   List<CatalogEntry> extend(List<String> command) {
     CatalogEntry entry = require(command.get(1));

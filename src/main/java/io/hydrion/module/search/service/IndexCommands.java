@@ -39,17 +39,24 @@ import org.jspecify.annotations.Nullable;
 public final class IndexCommands {
   private static final Logger LOG = LogManager.getLogger(IndexCommands.class);
 
-  /** How much of the scan for a new index is done at once: a few hundred documents. */
+  /**
+   * The amount of scan work done synchronously when an index is created: enough for a few hundred
+   * documents.
+   */
   private static final int QUICK_SCAN_WORK = 32_768;
 
-  /** Each write compares its key with the prefixes of all indexes. */
+  /**
+   * The maximum number of key prefixes per index. It is limited because every write is checked
+   * against the prefixes of all indexes.
+   */
   private static final int PREFIXES_MAX = 256;
 
   private static final long WAIT_NANOS = 2_000_000;
 
   /**
-   * The names under which Redis replicates these commands, without their {@code FT.} or {@code
-   * _FT.}, and what they stand for. They do nothing where those would fail because it is done.
+   * Maps the names under which Redis replicates index commands to the public command names, both
+   * without {@code FT.} or {@code _FT.}. The replicated variants are idempotent: they do nothing,
+   * instead of failing, if the change is already applied.
    */
   private static final Map<String, String> REPLICATED =
       Map.of(
@@ -74,10 +81,11 @@ public final class IndexCommands {
   }
 
   /**
-   * What repeats a command of a replication stream on another server, and may be sent twice.
+   * Returns the idempotent variant of an index command from a replication stream, which can safely
+   * be sent to another server twice.
    *
-   * @param name in any case
-   * @return null if it changes no index
+   * @param name the command name, case-insensitive
+   * @return null if the command does not change an index
    */
   public static @Nullable String idempotentName(String name) {
     String bare = Bytes.upper(name).replaceFirst("^_?FT\\.", ".");
@@ -161,7 +169,10 @@ public final class IndexCommands {
     return rows;
   }
 
-  /** Since version 8.4, a Redis that imports slots propagates the source's indexes in this form. */
+  /**
+   * Handles FT._RESTOREIFNX, with which Redis 8.4 and later propagate the source node's indexes
+   * when importing slots.
+   */
   private void restore(Request request, RespWriter out) {
     if (!request.isCopying()) {
       throw new CommandError(
@@ -187,7 +198,10 @@ public final class IndexCommands {
         catalog -> catalog.add(entry));
   }
 
-  /** Only spell checking reads dictionaries, so a migration loses nothing that would work here. */
+  /**
+   * Ignores a replicated FT.DICTADD or FT.DICTDEL. Dictionaries are used only by spell checking,
+   * which is unsupported, so a migration from Redis loses nothing usable.
+   */
   private void skipDictionary(Request request, RespWriter out) {
     if (!request.isCopying()) {
       throw new CommandError("ERR Dictionaries for spell checking are not supported");
@@ -197,7 +211,10 @@ public final class IndexCommands {
     out.integer(0);
   }
 
-  /** Whether the command succeeds if what it asks for has been done. */
+  /**
+   * Returns whether the command is an idempotent variant, which succeeds even if its change is
+   * already applied.
+   */
   private static boolean isIdempotent(Request request) {
     return request.command().name().contains("ft._");
   }
@@ -264,7 +281,10 @@ public final class IndexCommands {
     scanBriefly(request, words.get(1));
   }
 
-  /** A small database is in its index when the reply comes. All shards are locked. */
+  /**
+   * Runs the start of an index's scan synchronously, so that a small database is fully indexed
+   * before the reply. The caller holds all shard locks.
+   */
   private void scanBriefly(Request request, String name) {
     if (context.isLoading() || request.suspension().waits()) {
       return;

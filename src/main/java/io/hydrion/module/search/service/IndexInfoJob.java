@@ -23,11 +23,14 @@ import java.util.Map;
 import java.util.function.ToDoubleFunction;
 import java.util.function.ToLongFunction;
 
-/** FT.INFO. In a cluster, its figures are the sums over all shards. */
+/** Implements FT.INFO. In a cluster, the statistics are summed over all cluster shards. */
 final class IndexInfoJob implements QueryJob {
   private static final double MB = 1 << 20;
 
-  /** The numbers of a part, in their order. The last error and its key follow. */
+  /**
+   * The statistics that each cluster shard reports for FT.INFO, in wire order. The last indexing
+   * error and its key follow them.
+   */
   private enum Figure {
     DOCUMENTS,
     ADDED,
@@ -57,7 +60,7 @@ final class IndexInfoJob implements QueryJob {
   @Override
   public List<Datum[]> part() {
     LiveIndex live = call.live;
-    double progress = live.progress(); // first: once that is 1, the snapshot has all keys
+    double progress = live.progress(); // before the snapshot, so 100 % implies all keys
     boolean isSettled = !live.upkeep.isWritten && live.upkeep.isSettled;
     IndexSnapshot snapshot = call.snapshotSoFar();
     IndexSize size = live.index().size();
@@ -268,7 +271,7 @@ final class IndexInfoJob implements QueryJob {
     return words;
   }
 
-  /** A map of names and values in turn, in their order. */
+  /** Builds an insertion-ordered map from alternating names and values. */
   static Map<String, Object> map(Object... pairs) {
     Map<String, Object> map = new LinkedHashMap<>();
     for (int i = 0; i < pairs.length; i += 2) {
@@ -277,7 +280,10 @@ final class IndexInfoJob implements QueryJob {
     return map;
   }
 
-  /** Writes maps, lists, longs and doubles as such, and anything else as its text. */
+  /**
+   * Writes maps, lists, longs and doubles as the corresponding RESP types, and anything else as a
+   * string.
+   */
   static void write(Object value, RespWriter out) {
     switch (value) {
       case Map<?, ?> map -> {

@@ -30,10 +30,12 @@ import org.jspecify.annotations.Nullable;
 
 /** Passes the commands that read an index to the {@link QueryRunner}. Thread-safe. */
 final class IndexQueries {
-  /** What a word takes as a string besides its bytes. */
+  /** The heap overhead in bytes of holding one argument as a String. */
   private static final int WORD_BYTES = 48;
 
-  /** How much an event loop works on a query: about half a millisecond. */
+  /**
+   * The work limit for running a query on an event loop, in budget steps: about half a millisecond.
+   */
   private static final long INLINE_STEPS = 50_000;
 
   private final ModuleContext context;
@@ -46,7 +48,10 @@ final class IndexQueries {
     server = context.server();
   }
 
-  /** The first so many arguments, which are reserved until the command ends. */
+  /**
+   * Returns the first {@code count} arguments as strings, and reserves their memory until the
+   * command ends.
+   */
   static List<String> words(Request request, int count) {
     request.budget().reserve(wordBytes(request));
     List<String> words = new ArrayList<>(count);
@@ -67,14 +72,15 @@ final class IndexQueries {
     if (found != null) {
       return found.require();
     }
-    // Frameworks look for either Redis 8's wording or the older one, so the text contains both.
+    // Client frameworks detect a missing index by either Redis 8's error message or the older one,
+    // so the message contains both.
     CommandError older = IndexCatalog.noSuchIndex(name);
     throw request.command().name().equals("ft.info")
         ? older
         : new CommandError("No such index " + older.getMessage());
   }
 
-  /** The handler of a command that covers all shards of a cluster. */
+  /** Creates the handler for a search command that fans out to all cluster shards. */
   CommandHandler onAllShards(Function<QueryCall, QueryJob> parser) {
     return (request, out) -> {
       Cluster cluster = context.cluster();
@@ -97,7 +103,10 @@ final class IndexQueries {
     };
   }
 
-  /** The handler of one that needs only the definition. */
+  /**
+   * Creates the handler for a search command that runs locally, because it needs only the index
+   * definition.
+   */
   CommandHandler onThisNode(Function<QueryCall, Reply> task) {
     return (request, out) -> run(request, out, index(request), null, true, task, onThisNode(task));
   }
@@ -126,7 +135,10 @@ final class IndexQueries {
             });
   }
 
-  /** Replies the next page of a cursor. It runs only once, since a read cannot begin again. */
+  /**
+   * Replies with the next page of a cursor. Unlike other queries, a cursor read is never restarted,
+   * because it consumes rows.
+   */
   void read(
       Request request,
       RespWriter out,
@@ -144,7 +156,9 @@ final class IndexQueries {
   }
 
   /**
-   * @param parsedBytes about what the query makes of its words, and a cursor may keep
+   * Runs a query and writes its reply.
+   *
+   * @param parsedBytes the estimated heap size of the parsed arguments, which a cursor may retain
    */
   private static void reply(
       Supplier<Reply> compute, QueryCall call, long parsedBytes, RespWriter out) {
@@ -160,7 +174,10 @@ final class IndexQueries {
 
   // ---- clusters
 
-  /** The rows of a part: for each, its width and its bytes. */
+  /**
+   * Encodes this node's result rows for the coordinating node, each as its value count followed by
+   * its bytes.
+   */
   private static Reply answer(List<Datum[]> rows, FanOut.Part part, QueryCall call) {
     part.confirm();
     return out -> {
@@ -189,9 +206,9 @@ final class IndexQueries {
   }
 
   /**
-   * Reads what {@link #answer} has written.
+   * Decodes the result rows that another node wrote with {@link #answer}.
    *
-   * @param memory is told the size of each row
+   * @param memory receives the heap size of each row
    */
   static List<Datum[]> rows(byte[] reply, LongConsumer memory) {
     List<?> items = (List<?>) requireNonNull(new RespReader(reply, reply.length).next());

@@ -12,12 +12,15 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A pass over the keys of a database, which brings those that an index covers into it. It goes in
- * short steps, and any thread may do one. The place within a shard is guarded by the shard's lock.
- * Keys that change meanwhile reach the index anyway, and one that comes twice costs little.
+ * Scans a database and indexes the keys that a search index covers. The scan runs in short steps,
+ * which any thread may perform. Its position within a shard is guarded by that shard's lock. Keys
+ * written during the scan are indexed by their writers, and indexing a key twice is cheap.
  */
 final class IndexScan {
-  /** The work of a step, which takes about 300 µs. A bucket and a key each count as 1. */
+  /**
+   * The work units per scan step, which takes about 300 µs. Each hash bucket and each key counts as
+   * one unit.
+   */
   private static final int STEP = 2048;
 
   private static final int DOCUMENT_WORK = 64;
@@ -44,23 +47,26 @@ final class IndexScan {
     cursors = new long[keyspace.shardCount()];
   }
 
-  /** How many of the schema's first fields were complete before this pass; 0 for a new index. */
+  /**
+   * Returns the number of leading schema fields that were already fully indexed before this scan,
+   * or 0 for a new index.
+   */
   int readyFields() {
     return readyFields;
   }
 
-  /** From 0 to 1. */
+  /** Returns the completed fraction of the scan, from 0 to 1. */
   double progress() {
     return (double) slotsDone.get() / Slots.COUNT;
   }
 
-  /** A shard that needs a step; null if the pass is complete. */
+  /** Returns a shard that is not fully scanned yet, or null if the scan is complete. */
   @Nullable Shard nextShard() {
     long shards = unfinishedShards();
     return shards == 0 ? null : keyspace.shard(Long.numberOfTrailingZeros(shards));
   }
 
-  /** The shards that need a step, one bit each. */
+  /** Returns a bit mask of the shards that are not fully scanned yet. */
   long unfinishedShards() {
     long shards = 0;
     for (int i = 0; i < slots.length(); i++) {
@@ -70,8 +76,9 @@ final class IndexScan {
   }
 
   /**
-   * Claims a shard that needs a step, until {@link #release}; null if none is free. Two threads
-   * that took turns at one shard would keep its clients from the lock.
+   * Claims an unfinished shard until {@link #release}, or returns null if none is available. Claims
+   * are exclusive because two scan threads alternating on one shard would starve its clients of the
+   * lock.
    */
   @Nullable Shard claim() {
     for (long rest = unfinishedShards(); rest != 0; rest &= rest - 1) {
@@ -87,7 +94,10 @@ final class IndexScan {
     claimed.getAndUpdate(shards -> shards & ~(1L << shard.index()));
   }
 
-  /** Does a step in a shard whose lock the caller holds, and returns how much work it was. */
+  /**
+   * Scans the next batch of keys in a shard, and returns the work units used. The caller holds the
+   * shard's lock.
+   */
   long step(Shard shard, long now) {
     int index = shard.index();
     Partition partition = shard.partition(live.database());

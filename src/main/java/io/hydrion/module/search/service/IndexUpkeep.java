@@ -17,26 +17,32 @@ import org.jspecify.annotations.Nullable;
  * first index. During a long build, further threads read keys too. Thread-safe.
  */
 final class IndexUpkeep {
-  /** For so long it works on one index before it turns to the next. */
+  /** The time slice that the maintenance thread spends on one index before moving to the next. */
   private static final long TURN_NANOS = 5_000_000;
 
-  /** An index that has had no write for so long is cleaned thoroughly. */
+  /**
+   * The time without writes after which an index counts as idle, and its segments are merged more
+   * aggressively.
+   */
   private static final long IDLE_NANOS = 100_000_000;
 
   private static final long BUSY_PAUSE_NANOS = 5_000_000;
   private static final long SECOND_NANOS = 1_000_000_000;
 
-  /** How long a build waits for eviction. */
+  /** The maximum time that an index build waits for eviction to free memory. */
   private static final long STARVED_NANOS_MAX = SECOND_NANOS;
 
   /** About how long a thread that waits for a shard's lock needs to wake up and take it. */
   private static final long HANDOVER_NANOS = 100_000;
 
-  /** Segments are sealed and merged one at a time, which limits what more threads can gain. */
+  /**
+   * The default number of index build threads. It is small because segments are sealed and merged
+   * one at a time, so more threads gain little.
+   */
   private static final int DEFAULT_THREADS =
       Math.clamp(Runtime.getRuntime().availableProcessors() / 2, 1, 4);
 
-  /** The further threads of builds. Only the main thread of the upkeep uses this list. */
+  /** The helper threads for index builds. Only the main index maintenance thread uses this list. */
   private final List<Thread> builders = new ArrayList<>();
 
   private final ModuleContext context;
@@ -53,7 +59,7 @@ final class IndexUpkeep {
     graphs = new GraphFiles(context, indexes::all);
   }
 
-  /** Makes the thread look for work, and starts it if necessary. */
+  /** Wakes the index maintenance thread, starting it if necessary. */
   synchronized void wake() {
     if (thread == null && !isClosed) {
       thread = Thread.ofPlatform().daemon().name("hydrion-search").start(this::run);
@@ -70,7 +76,7 @@ final class IndexUpkeep {
     }
   }
 
-  /** Ends the thread, and saves the graphs. */
+  /** Stops the index maintenance thread, and saves the HNSW graphs. */
   void close() {
     synchronized (this) {
       isClosed = true;
@@ -109,7 +115,7 @@ final class IndexUpkeep {
     builders.forEach(builder -> Uninterruptibles.run(builder::join));
   }
 
-  /** Gives an index a turn; false if it had nothing to do. */
+  /** Runs one time slice of maintenance on an index. Returns false if there was nothing to do. */
   private boolean tend(LiveIndex live) {
     LiveIndex.Upkeep state = live.upkeep;
     long began = System.nanoTime();
@@ -127,7 +133,7 @@ final class IndexUpkeep {
       index.allowBacklog();
       boolean hasBuilt = build(live, scan, began);
       evictIfOverLimit();
-      boolean hasMerged = index.merge(!hasBuilt); // small segments take more than large ones
+      boolean hasMerged = index.merge(!hasBuilt); // merging small segments frees memory
       state.starvedNanos = hasMerged ? 0 : state.starvedNanos;
       return hasBuilt || hasMerged;
     } else if (!state.hasReadGraphs) {
@@ -142,7 +148,7 @@ final class IndexUpkeep {
     state.isLinked = state.isLinked || index.backlog() == 0;
     boolean isIdle = began - state.writtenNanos >= IDLE_NANOS;
     hasWorked |= index.merge(isIdle);
-    evictIfOverLimit(); // a merge may keep more than was estimated
+    evictIfOverLimit(); // a merge may free less memory than was estimated
 
     state.isSettled = isIdle && !hasWorked && index.backlog() == 0;
     return hasWorked;
@@ -183,7 +189,7 @@ final class IndexUpkeep {
       // The wait is limited because a script may hold the lock for long.
       if (server.keyspace().tryUnderLocks(1L << shard.index(), TURN_NANOS, step)
           && shard.isContended()) {
-        LockSupport.parkNanos(HANDOVER_NANOS); // the lock is not fair
+        LockSupport.parkNanos(HANDOVER_NANOS); // let waiting clients take the unfair lock
       }
     } finally {
       scan.release(shard);

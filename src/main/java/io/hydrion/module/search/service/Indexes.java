@@ -32,23 +32,32 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
-/** The indexes of a server, which it keeps equal to the catalog and to the keys. Thread-safe. */
+/**
+ * Manages a server's search indexes, keeping them in sync with the catalog and with the keys.
+ * Thread-safe.
+ */
 final class Indexes implements KeyListener {
   private static final Logger LOG = LogManager.getLogger(Indexes.class);
 
-  /** A value of {@link Registration#retryAtBytes}. */
+  /**
+   * The value of {@link Registration#retryAtBytes} for an index that is never rebuilt
+   * automatically.
+   */
   private static final long NEVER = Long.MAX_VALUE;
 
-  /** A write analyzes its key once for each of its indexes, under the key's lock. */
+  /**
+   * The maximum number of indexes that may cover one key. A write analyzes the key once per index
+   * while holding the key's lock.
+   */
   static final int PER_KEY_MAX = 32;
 
   private record Name(int database, String name) {}
 
   /**
-   * An entry of the catalog, with its index or the reason why it has none.
+   * A catalog entry, with its index or the error that explains why the index is unavailable.
    *
-   * @param prefixes those of its keys, none of which begins with another
-   * @param retryAtBytes the index is built again once so much memory is free
+   * @param prefixes the index's key prefixes, none of which starts with another
+   * @param retryAtBytes the free memory at which a failed index is rebuilt
    */
   record Registration(
       CatalogEntry entry,
@@ -56,7 +65,7 @@ final class Indexes implements KeyListener {
       @Nullable LiveIndex live,
       String error,
       long retryAtBytes) {
-    /** The index; else it fails with the error. */
+    /** Returns the index, or throws the recorded error if the index is unavailable. */
     LiveIndex require() {
       if (live == null) {
         throw new CommandError(error);
@@ -94,7 +103,7 @@ final class Indexes implements KeyListener {
         });
   }
 
-  /** Those that have been built, or are being built. */
+  /** Returns all indexes that are built or being built. */
   List<LiveIndex> all() {
     return all;
   }
@@ -103,7 +112,7 @@ final class Indexes implements KeyListener {
    * The index with a name or an alias in a client's database; null if there is none.
    *
    * @param writes whether the command changes the index's keys
-   * @throws CommandError unless the user may access all keys that the index could have
+   * @throws CommandError unless the user may access all keys that the index could cover
    */
   @Nullable Registration find(Request request, String name, boolean writes) {
     Registration found = byNameOrAlias.get(new Name(request.db().index(), name));
@@ -113,7 +122,7 @@ final class Indexes implements KeyListener {
     return found;
   }
 
-  /** Whether no index or alias has a name in a client's database. */
+  /** Returns whether the name matches neither an index nor an alias in the client's database. */
   boolean isUnknown(Request request, String name) {
     return !byNameOrAlias.containsKey(new Name(request.db().index(), name));
   }
@@ -142,7 +151,7 @@ final class Indexes implements KeyListener {
     }
   }
 
-  /** The same keys, with each covered by only one prefix. */
+  /** Removes key prefixes that are already covered by a shorter prefix in the list. */
   private static List<String> withoutNested(List<String> prefixes) {
     List<String> outer = new ArrayList<>();
     for (String prefix : prefixes.stream().sorted().toList()) {
@@ -175,7 +184,7 @@ final class Indexes implements KeyListener {
         .orElse(null);
   }
 
-  // ---- following the catalog
+  // ---- applying catalog changes
 
   private synchronized void follow(List<CatalogEntry> entries) {
     Map<Name, Registration> old = new HashMap<>(registrations);
@@ -198,7 +207,10 @@ final class Indexes implements KeyListener {
     return new Name(entry.database(), entry.name());
   }
 
-  /** SKIPINITIALSCAN holds only while the index is new: nothing remembers which keys it skipped. */
+  /**
+   * Creates the index for a catalog entry. SKIPINITIALSCAN applies only to a new index and not to a
+   * rebuild, because the skipped keys are not recorded.
+   */
   private Registration open(CatalogEntry entry, boolean isNew) {
     try {
       IndexDefinition definition = IndexDefinition.of(entry.commands());
@@ -250,7 +262,10 @@ final class Indexes implements KeyListener {
     return words.getFirst().equals("FT.ALTER") && !words.get(2).equalsIgnoreCase("SKIPINITIALSCAN");
   }
 
-  /** Shows the registrations to commands, and then closes the indexes that they have replaced. */
+  /**
+   * Makes the current set of indexes visible to commands, and then closes the indexes that were
+   * removed or replaced.
+   */
   @GuardedBy("this")
   private void publish(List<Registration> gone) {
     Map<Name, Registration> names = new HashMap<>(registrations);
@@ -278,9 +293,9 @@ final class Indexes implements KeyListener {
     }
   }
 
-  // ---- indexes without data
+  // ---- failed and suspended indexes
 
-  /** Closes an index that has missed a key, or has no room for more. */
+  /** Closes an index that has failed to index a key, or has run out of memory. */
   void fail(LiveIndex live, Throwable cause) {
     boolean lacksMemory = cause instanceof NoMemoryException || cause instanceof OutOfMemoryError;
     String error =
@@ -298,7 +313,10 @@ final class Indexes implements KeyListener {
     return server.budget().limit() - server.budget().data();
   }
 
-  /** Closes an index, whose queries then get an error; null if it has been closed already. */
+  /**
+   * Closes an index, so that its queries get the given error. Returns its new registration, or null
+   * if the index was already closed.
+   */
   synchronized @Nullable Registration suspend(LiveIndex live, String error, long retryAtBytes) {
     Registration before = registrations.get(new Name(live.database(), live.name()));
     if (before == null || before.live != live) {
@@ -310,12 +328,12 @@ final class Indexes implements KeyListener {
     return next;
   }
 
-  /** Whether nothing has replaced a registration. */
+  /** Returns whether this is still the current registration of its index. */
   synchronized boolean has(Registration registration) {
     return registration.equals(registrations.get(nameOf(registration.entry)));
   }
 
-  /** Builds anew the indexes of some registrations. */
+  /** Rebuilds the indexes whose registrations match the predicate. */
   synchronized void reopen(Predicate<Registration> which) {
     List<Registration> gone = registrations.values().stream().filter(which).toList();
     gone.forEach(each -> registrations.put(nameOf(each.entry), open(each.entry, false)));
@@ -324,20 +342,23 @@ final class Indexes implements KeyListener {
     }
   }
 
-  /** Tries again to build those that have failed for lack of memory, if there is more now. */
+  /** Rebuilds the indexes that failed for lack of memory, if enough is free now. */
   void retry() {
     long free = freeBytes();
     reopen(each -> each.retryAtBytes <= free);
   }
 
-  // ---- following the keys
+  // ---- applying key changes
 
   @Override
   public boolean wants(int database, Entry key, String event) {
     return byPrefix.find(database, key.keyBytes(), key.keyOffset(), key.keyLength()) != null;
   }
 
-  /** While the server loads, the indexes stay empty: the scan afterwards is cheaper. */
+  /**
+   * Updates the indexes that cover a changed key. While the server loads data, the indexes stay
+   * empty, because one scan afterwards is cheaper.
+   */
   @Override
   public void keyChanged(KeyChange change, ChangeOrigin origin) {
     byte[] key = change.key().bytes();
@@ -351,10 +372,12 @@ final class Indexes implements KeyListener {
         }
         live.update(key, change.shard(), origin.nowMillis());
         upkeep.noteWrite(live);
-        // Eviction follows only after the command, which may write thousands of documents.
+        // Check the heap now: eviction runs only after the command, which may write thousands of
+        // documents.
         if (server.budget().machineExcess() > server.budget().work().limit() / 2
             && Heap.isExhausted()) {
-          // Any index that stayed open would fill the heap again, at the cost of more collections.
+          // Close all of the key's indexes. Any left open would fill the heap again and cause more
+          // garbage collections.
           for (IndexesByPrefix.Match each = first; each != null; each = each.outer()) {
             fail(each.live(), NoMemoryException.forData(0));
           }

@@ -30,7 +30,7 @@ final class IndexesByPrefix {
     }
   }
 
-  /** By database, and then by prefix. */
+  /** The key prefixes of all indexes, sorted by database and then by prefix. */
   private final Match[] sorted;
 
   IndexesByPrefix(Collection<Indexes.Registration> registrations) {

@@ -23,7 +23,9 @@ import java.util.function.Consumer;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
-/** An index with the keys that it follows, and how far it has been built. Thread-safe. */
+/**
+ * A search index attached to the keys of a database, together with its build progress. Thread-safe.
+ */
 final class LiveIndex {
   private final Keyspace keyspace;
   private final int database;
@@ -36,39 +38,46 @@ final class LiveIndex {
   private volatile IndexDefinition definition;
   private volatile int scannedFields;
 
-  /** Null once all keys are in the index. */
+  /**
+   * The latest scan that indexes existing keys, which may have finished. Null if none was started.
+   */
   private volatile @Nullable IndexScan scan;
 
-  /** What the background thread keeps track of. */
+  /** The background maintenance state of this index. */
   final Upkeep upkeep = new Upkeep();
 
-  /** The state of an index's upkeep. Only the background thread writes it, unless that is said. */
+  /**
+   * The maintenance state of an index. Only the background thread writes it, except where noted.
+   */
   static final class Upkeep {
-    /** Set by writers, and cleared when the thread has noticed. */
+    /**
+     * Whether the index has new writes. Writers set this flag, and the maintenance thread clears
+     * it.
+     */
     volatile boolean isWritten = true;
 
-    /** Whether nothing has been left to do since the last write. */
+    /** Whether all index maintenance has been completed since the last write. */
     volatile boolean isSettled;
 
-    /** Whether the saved graphs have been read, so that they may be replaced. */
+    /** Whether the saved HNSW graph files have been read, so that they may be overwritten. */
     volatile boolean hasReadGraphs;
 
-    /** Whether the vectors of the latest scan have all been linked. */
+    /** Whether all vectors from the latest scan have been linked into the HNSW graphs. */
     volatile boolean isLinked = true;
 
-    /** How many links and removals the saved graphs have; guarded by {@link GraphFiles}. */
+    /** The HNSW graphs' change count when they were last saved. Guarded by {@link GraphFiles}. */
     long savedSteps;
 
     long writtenNanos;
 
-    /** Since when the scan has been waiting for memory; 0: it is not. */
+    /** The time at which the scan began waiting for memory, or 0 if it is not waiting. */
     long starvedNanos;
   }
 
   /**
-   * An empty index, which has yet to {@link #rescan}.
+   * Creates an empty index. Call {@link #rescan} to index the existing keys.
    *
-   * @param onFailure is told when a key could not be indexed, so that the index is out of date
+   * @param onFailure called when a key could not be indexed, leaving the index out of date
    */
   LiveIndex(
       ServerContext server,
@@ -101,7 +110,7 @@ final class LiveIndex {
     return definition;
   }
 
-  /** Counts the commands that read it. */
+  /** Returns the counter of commands that have queried this index. */
   LongAdder uses() {
     return uses;
   }
@@ -114,13 +123,19 @@ final class LiveIndex {
     return scannedFields;
   }
 
-  /** Begins to read all keys. Queries that use only the first so many fields need not wait. */
+  /**
+   * Starts a scan that reindexes all keys. Queries that use only the first {@code readyFields}
+   * schema fields need not wait for it.
+   */
   void rescan(int readyFields) {
     scan = new IndexScan(keyspace, this, readyFields);
     upkeep.isWritten = true;
   }
 
-  /** Takes more fields or synonyms. A query that sees a new field also sees its scan. */
+  /**
+   * Switches to a definition with additional fields or synonyms. Any rescan is published first, so
+   * a query that sees a new field also sees the scan it must wait for.
+   */
   void extend(IndexDefinition next, boolean rescans) {
     index.extend(next);
     if (rescans) {
@@ -137,7 +152,10 @@ final class LiveIndex {
     return current != null && current.progress() < 1 ? current : null;
   }
 
-  /** From 0 to 1. Queries can run before that, once only vectors are left to link. */
+  /**
+   * Returns the index's build progress, from 0 to 1. Queries can already run when the only
+   * remaining work is linking vectors into the HNSW graphs.
+   */
   double progress() {
     long vectors = index.vectors().values().stream().mapToLong(VectorIndex::size).sum();
     boolean isLinking = scan() != null || !upkeep.isLinked;
@@ -147,9 +165,10 @@ final class LiveIndex {
   }
 
   /**
-   * Announces an update that others may follow under the same locks. A snapshot is isolated from it
-   * if it is taken under the locks of the {@link #compoundShards}, and no such write has come since
-   * before those were asked for.
+   * Records an index update that is part of a compound write: a transaction, script or multi-key
+   * command. A snapshot is isolated from compound writes if it is taken under the locks of the
+   * {@link #compoundShards}, and the compound write count has not changed since before that mask
+   * was read.
    */
   void beginCompoundWrite(Shard shard) {
     compoundShards.getAndUpdate(shards -> shards | 1L << shard.index());
@@ -160,12 +179,18 @@ final class LiveIndex {
     return compoundWrites.get();
   }
 
-  /** The shards in which such writes may still be under way, one bit each. */
+  /**
+   * Returns a bit mask of the shards where a transaction, script or multi-key command may still be
+   * updating this index.
+   */
   long compoundShards() {
     return compoundShards.get();
   }
 
-  /** Notes that none is in some shards, whose locks the caller holds. */
+  /**
+   * Records that no transaction, script or multi-key write is in progress in the given shards. The
+   * caller holds their locks.
+   */
   void endCompoundWrites(long shards) {
     if (shards != 0) {
       compoundShards.getAndUpdate(known -> known & ~shards);
@@ -176,7 +201,7 @@ final class LiveIndex {
     return definition.options().covers(key, offset, length);
   }
 
-  /** Makes the index agree with a key that it covers. The caller holds the lock of its shard. */
+  /** Reindexes a key that this index covers. The caller holds the lock of the key's shard. */
   void update(byte[] key, Shard shard, long now) {
     try {
       read(key, shard, now, content -> index.update(key, content));
@@ -186,7 +211,8 @@ final class LiveIndex {
   }
 
   /**
-   * Lends the content of a key to a reader: null if it is gone, has expired or has another type.
+   * Passes a key's content to a callback, which must not retain it. Passes null if the key is gone,
+   * has expired or has another type.
    */
   void read(byte[] key, Shard shard, long now, Consumer<@Nullable DocumentContent> reader) {
     Partition partition = shard.partition(database);

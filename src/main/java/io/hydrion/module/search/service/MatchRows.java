@@ -14,14 +14,14 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The values that an aggregation loads of some matches. A key is read only if the columns do not
- * have its whole row.
+ * Produces an aggregation's input rows from query matches. It reads a document's key only if the
+ * index columns lack some of the required values.
  */
 final class MatchRows implements RowSource {
-  /** The texts of a row may have this many bytes without being reserved. */
+  /** The bytes of strings that one row may hold without a memory reservation. */
   private static final int UNRESERVED_BYTES_MAX = 16 * 1024;
 
-  /** The most that the readers keep of decoded texts together, in bytes. */
+  /** The maximum total size in bytes of the decoded strings cached by all attribute readers. */
   private static final int SHARED_BYTES_MAX = 2 << 20;
 
   private final Retrieval retrieval;
@@ -29,13 +29,19 @@ final class MatchRows implements RowSource {
   private final Searcher searcher;
   private final Searcher.Matches matches;
 
-  /** The indexes of the loads that are read at once. */
+  /** The positions of the row values that are loaded immediately. */
   private final int[] immediate;
 
-  /** The indexes of the loads for which a row gets a reference to its document. */
+  /**
+   * The positions of the row values whose loading is deferred. The row holds a document reference
+   * in their place.
+   */
   private final int[] deferred;
 
-  /** A reader for each load that is read at once from a column. */
+  /**
+   * The column reader for each row value that is loaded immediately from an index column; null for
+   * other values.
+   */
   private final @Nullable AttributeReader[] readers;
 
   private int openSegment = -1;
@@ -73,7 +79,10 @@ final class MatchRows implements RowSource {
     return matches.next() && call.hasTimeAfter(1);
   }
 
-  /** The row of the current match, or of one in the current batch; null if it no longer matches. */
+  /**
+   * Returns the row for the current match, or for a match in the current batch. Returns null if the
+   * document no longer matches the query.
+   */
   Datum @Nullable [] read(int document) {
     Datum[] values = call.isResumed() ? null : fromColumns(document);
     if (values == null) {

@@ -7,7 +7,10 @@ import io.hydrion.protocol.CommandError;
 import java.util.ArrayList;
 import java.util.List;
 
-/** FT.PROFILE: the reply of a search or an aggregation, with the time that each shard has taken. */
+/**
+ * FT.PROFILE: the reply of a search or an aggregation, with the time that each cluster shard has
+ * taken.
+ */
 record ProfileJob(QueryCall call, QueryJob inner, long beganNanos) implements QueryJob {
   static ProfileJob parse(QueryCall call, Cursors cursors) {
     long began = call.nanos();

@@ -32,8 +32,8 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One run of a command that reads an index: its time, its memory, and its way to the keys. Used by
- * one thread at a time; a cursor takes it from one command to the next.
+ * The context of one search command execution: its timeout, its memory budget and its access to
+ * keys. Used by one thread at a time; a cursor carries it from one command to the next.
  */
 final class QueryCall {
   static final String TIMED_OUT = "Timeout limit was reached";
@@ -60,7 +60,7 @@ final class QueryCall {
   private @Nullable IndexSnapshot snapshot;
   private long now;
 
-  /** The highest number of a field that the command uses, and at least 0. */
+  /** The highest schema field number that the command uses, or 0 if it uses none. */
   private int lastField;
 
   private int commands;
@@ -75,10 +75,11 @@ final class QueryCall {
   private long timeoutMillis = -1;
 
   /**
-   * Prepares a run, which must {@link #begin}.
+   * Creates the context for a search command. Call {@link #begin} before using it.
    *
-   * @param part what a coordinator asks of this node; null if a client asks
-   * @param again runs the command anew, if the index is dropped or replaced meanwhile
+   * @param part the slots that a coordinating node has requested from this node, or null if the
+   *     command comes from a client
+   * @param again reruns the command if the index is dropped or replaced meanwhile
    */
   QueryCall(
       ServerContext server,
@@ -99,9 +100,9 @@ final class QueryCall {
   }
 
   /**
-   * Begins the work for a command.
+   * Prepares this context for the next command, which is the query itself or a cursor read.
    *
-   * @param request is used only if the query is nested
+   * @param request used only if the query runs nested, as in a transaction or script
    */
   void begin(RunningQuery next, Request request, long nowMillis, CommandHandler restart) {
     commands++;
@@ -112,7 +113,10 @@ final class QueryCall {
     applyTimeout();
   }
 
-  /** An event loop limits the steps instead. */
+  /**
+   * Applies the query timeout to the budget. A query on an event loop has a work limit instead of a
+   * timeout.
+   */
   private void applyTimeout() {
     long millis = timeoutMillis >= 0 ? timeoutMillis : settings().get(SearchModule.SEARCH_TIMEOUT);
     boolean isOff = millis == 0 || place() == Place.EVENT_LOOP;
@@ -131,7 +135,10 @@ final class QueryCall {
     return query.place();
   }
 
-  /** Fails unless the command has exactly so many words. */
+  /**
+   * Throws a wrong-arity error unless the command has exactly {@code count} arguments, including
+   * its name.
+   */
   void requireWords(int count) {
     if (words.size() != count) {
       throw new CommandError(Errors.wrongArity(Bytes.lower(words.getFirst())));
@@ -176,17 +183,20 @@ final class QueryCall {
     return (double) budget.elapsedNanos() / 1e6;
   }
 
-  /** Whether this node answers for a document's slot. */
+  /** Returns whether this node is responsible for a document's hash slot in this query. */
   boolean includes(DocumentTable documents, int document) {
     return part == null || part.contains(documents.slot(document));
   }
 
-  /** Whether another node may have a document too. */
+  /**
+   * Returns whether a document's slot is being migrated, so that another node may return the
+   * document too.
+   */
   boolean isShared(DocumentTable documents, int document) {
     return part != null && part.isMoving(documents.slot(document));
   }
 
-  /** Whether {@link #isShared} holds for any slot. */
+  /** Returns whether any slot in this query is being migrated; see {@link #isShared}. */
   boolean hasSharedSlots() {
     return part != null && part.hasMovingSlots();
   }
@@ -206,7 +216,10 @@ final class QueryCall {
     }
   }
 
-  /** Counts matches, and tells whether more may be read. If not, the result is partial. */
+  /**
+   * Counts matches read, and returns whether the timeout allows reading more. If not, marks the
+   * result as partial.
+   */
   boolean hasTimeAfter(int matches) {
     if (partialAfterNanos != Long.MAX_VALUE && (matchesRead += matches) >= MATCHES_PER_CLOCK_READ) {
       matchesRead = 0;
@@ -215,7 +228,10 @@ final class QueryCall {
     return !isPartial;
   }
 
-  /** Notes that a shard has run out of time, or fails if this node wants a complete result. */
+  /**
+   * Marks the result as partial because a cluster shard timed out, or throws if partial results are
+   * not allowed.
+   */
   void acceptPartialResult() {
     if (!allowsPartialResult) {
       throw new CommandError(TIMED_OUT);
@@ -232,7 +248,10 @@ final class QueryCall {
     return isPartial ? List.of(TIMED_OUT) : List.of();
   }
 
-  /** Waits for the index or for other nodes. The default timeout does not count that time. */
+  /**
+   * Runs a task that waits for the index or for other nodes. The wait counts against an explicit
+   * TIMEOUT, but not against the default timeout.
+   */
   void prepare(Runnable step) {
     if (timeoutMillis >= 0) {
       step.run();
@@ -245,14 +264,17 @@ final class QueryCall {
     applyTimeout();
   }
 
-  /** Gives up on an event loop, so that the query begins again in the background. */
+  /**
+   * Returns the exception that aborts a query that would block an event loop, so that it restarts
+   * on a background thread.
+   */
   private static BudgetException wouldWait() {
     return BudgetException.tooManySteps();
   }
 
   // ---- the index and its keys
 
-  /** Notes that the command uses the field with a number. Call it before {@link #snapshot}. */
+  /** Records that the command uses a schema field. Must be called before {@link #snapshot}. */
   void use(int field) {
     lastField = Math.max(lastField, field);
   }
@@ -268,8 +290,8 @@ final class QueryCall {
   }
 
   /**
-   * Waits until the index has the fields that the command uses, for all keys. Within a transaction,
-   * it does the rest of the work.
+   * Waits until the fields that the command uses are indexed for all keys. Inside a transaction,
+   * the calling thread finishes the scan itself.
    */
   private void awaitBuild() {
     while (true) {
@@ -294,7 +316,10 @@ final class QueryCall {
     }
   }
 
-  /** All documents, without what has expired; the same for the whole run. */
+  /**
+   * Waits for the index build, and returns a snapshot without expired documents. The same snapshot
+   * is used for the whole query.
+   */
   IndexSnapshot snapshot() {
     if (snapshot == null) {
       prepare(this::awaitBuild);
@@ -302,7 +327,7 @@ final class QueryCall {
     return snapshotSoFar();
   }
 
-  /** The same without waiting for a build. */
+  /** Returns the query's index snapshot, without waiting for a running index build to finish. */
   IndexSnapshot snapshotSoFar() {
     if (snapshot == null) {
       prepare(this::takeSnapshot);
@@ -328,7 +353,10 @@ final class QueryCall {
     }
   }
 
-  /** One that has all or nothing of each transaction, script and command with several keys. */
+  /**
+   * Takes an index snapshot that contains either all or none of the changes of each transaction,
+   * script and multi-key command.
+   */
   private IndexSnapshot isolatedSnapshot() {
     for (boolean locksAll = false; ; locksAll = !locksAll) {
       long writes = live.compoundWrites();
@@ -337,7 +365,8 @@ final class QueryCall {
       Runnable take =
           () -> {
             taken[0] = live.index().snapshot();
-            live.endCompoundWrites(nested == null ? shards : 0); // its own transaction goes on
+            // A nested query's transaction is still open.
+            live.endCompoundWrites(nested == null ? shards : 0);
           };
       if (nested != null && nested.isNested()) {
         nested.worker().locks().holdMore(shards);
@@ -351,12 +380,15 @@ final class QueryCall {
         throw wouldWait();
       } else {
         budget.check();
-        LockSupport.parkNanos(WAIT_NANOS); // others need the locks that it has held meanwhile
+        LockSupport.parkNanos(WAIT_NANOS); // let other threads use the shard locks first
       }
     }
   }
 
-  /** The heap that only this still holds of its snapshot, in bytes. */
+  /**
+   * Returns the heap bytes of segments that the index has dropped, but that this query's snapshot
+   * still retains.
+   */
   long retiredBytes() {
     return snapshot == null ? 0 : snapshot.retiredBytes();
   }
@@ -367,7 +399,7 @@ final class QueryCall {
     }
   }
 
-  /** Runs a brief task under the lock of a slot's shard. */
+  /** Runs a short task under the lock of a slot's shard. */
   void underLock(int slot, Consumer<Shard> task) {
     Shard shard = server.keyspace().shardOfSlot(slot);
     if (nested != null && nested.isNested()) {

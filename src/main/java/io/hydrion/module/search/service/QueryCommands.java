@@ -29,7 +29,7 @@ import java.util.TreeMap;
 
 /** The commands that read an index, and FT.CONFIG. */
 final class QueryCommands {
-  /** The names that FT.CONFIG has for directives. */
+  /** Maps FT.CONFIG option names to configuration directives. */
   private static final Map<String, Directive<?>> OPTIONS =
       new TreeMap<>(
           Map.of(
@@ -74,7 +74,10 @@ final class QueryCommands {
     return row(name, arity, syntax).trait(CommandTrait.QUERY);
   }
 
-  /** Those that cover all shards have no fixed arity, since other nodes get more words. */
+  /**
+   * Returns the command definitions. Commands that fan out to all cluster shards have no fixed
+   * arity, because the forwarded form has extra arguments.
+   */
   List<CommandDefinition> table() {
     return List.of(
         query("FT.SEARCH", -3, WITH_OPTIONS)

@@ -5,27 +5,30 @@ import io.hydrion.protocol.RespWriter;
 import java.util.List;
 
 /**
- * A command that reads an index, after its words have been parsed. In a cluster, each shard
- * computes its {@link #part}, and the node that was asked makes the reply of all of them. A single
- * server is the case of one part.
+ * A parsed command that reads a search index. In a cluster, each cluster shard computes its {@link
+ * #part}, and the coordinating node merges the parts into the reply. A standalone server has a
+ * single part.
  */
 interface QueryJob {
-  /** What is left to do once a query has run. */
+  /** Writes the reply of a query that has finished running. */
   interface Reply {
     void writeTo(RespWriter out);
   }
 
-  /** What this node has to say, as rows of any widths. */
+  /** Computes this node's share of the result, as rows that may differ in length. */
   List<Datum[]> part();
 
   Reply finish(List<List<Datum[]>> parts);
 
-  /** The reply of a single server. */
+  /** Computes the whole reply locally, when no other nodes are involved. */
   default Reply whole() {
     return finish(List.of(part()));
   }
 
-  /** What other nodes are told besides the command, so that their own defaults do not matter. */
+  /**
+   * Returns extra arguments that pass this node's default options to other nodes, so that their own
+   * defaults do not apply.
+   */
   default List<String> defaults() {
     return List.of();
   }

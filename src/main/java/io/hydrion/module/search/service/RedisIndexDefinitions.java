@@ -13,7 +13,7 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Turns the index definitions in Redis's snapshots into commands.
+ * Turns the index definitions in Redis's RDB snapshots into commands.
  *
  * <p>It reads the encoding versions 21 (RediSearch 2.6), 22 and 23 (2.8 and 2.10, in Redis Stack
  * 7.2 and 7.4), 24 (Redis 8.0), 25 (8.2 and 8.4), 26 (8.6 and 8.8) and 27 (8.10). Only 24 has been
@@ -31,7 +31,10 @@ public final class RedisIndexDefinitions {
   private static final int VERSION_WITH_RERANK = 27;
   private static final int VERSION_MAX = 27;
 
-  /** The most memory for what is read, and what each string or entry costs beside its bytes. */
+  /**
+   * The memory limit for the decoded index definitions, and the overhead counted per string or
+   * entry, in bytes.
+   */
   private static final long BYTES_MAX = 64 << 20;
 
   private static final long ITEM_BYTES = 128;
@@ -58,7 +61,8 @@ public final class RedisIndexDefinitions {
   private static final int INDEX_MISSING = 0x200;
   private static final int TAG_CASE_SENSITIVE = 0x1;
 
-  // Names by their numbers in the file; for the types of fields, by the numbers of their bits.
+  // Space-separated names, indexed by their numeric codes in the RDB file. Field types are indexed
+  // by bit position.
   private static final String FIELD_TYPES = "TEXT NUMERIC GEO TAG VECTOR GEOSHAPE";
   private static final String ALGORITHMS = "FLAT HNSW TIERED SVS-VAMANA";
   private static final String VECTOR_TYPES = "FLOAT32 FLOAT64 BFLOAT16 FLOAT16 INT8 UINT8";
@@ -83,12 +87,12 @@ public final class RedisIndexDefinitions {
   }
 
   /**
-   * The commands that recreate aux data in database 0: for each index FT.CREATE, then FT.SYNUPDATE
-   * and FT.ALIASADD. They include options that we refuse. Other types than indexes give none, and
-   * are not read.
+   * Converts RediSearch's aux data in an RDB file into commands for database 0: for each index
+   * FT.CREATE, then FT.SYNUPDATE and FT.ALIASADD. The commands may include options that Hydrion
+   * rejects. Aux data of other types is not read, and gives no commands.
    *
-   * @param in the items after the marker that tells when they were written
-   * @throws IOException when the version is unknown, or the data is malformed or above 64 MB
+   * @param in the aux data, positioned after its "when" marker
+   * @throws IOException if the version is unknown, or the data is malformed or larger than 64 MB
    */
   public static List<List<String>> commands(ModuleInput in) throws IOException {
     if (!in.moduleName().equals(INDEXES)) {
@@ -144,7 +148,10 @@ public final class RedisIndexDefinitions {
     }
   }
 
-  /** Which keys are indexed, and where their language, score and payload come from. */
+  /**
+   * Reads the index's rule: which keys are indexed, and where their language, score and payload
+   * come from.
+   */
   private void rule(List<String> create) throws IOException {
     Collections.addAll(create, "ON", string());
     long prefixes = count();
@@ -164,7 +171,10 @@ public final class RedisIndexDefinitions {
     skip(in.version() >= VERSION_WITH_INDEX_ALL ? 1 : 0);
   }
 
-  /** The file has each term with its groups. */
+  /**
+   * Reads the synonyms, which the RDB file lists by term, and emits one FT.SYNUPDATE per synonym
+   * group.
+   */
   private void synonyms(String index) throws IOException {
     Map<String, List<String>> updates = new TreeMap<>();
     for (long terms = count(); terms > 0; terms--) {
@@ -192,10 +202,10 @@ public final class RedisIndexDefinitions {
     check(Long.bitCount(typeBit) == 1 && !has(options, DYNAMIC), "field of several types");
     String type = name(FIELD_TYPES, Long.numberOfTrailingZeros(typeBit), "field type");
     Collections.addAll(schema, name, type);
-    skip(1); // its place among the sortable fields
+    skip(1); // skip the field's position among the sortable fields
     switch (type) {
       case "TEXT" -> {
-        skip(1); // its place among the text fields
+        skip(1); // skip the field's position among the TEXT fields
         double weight = in.real();
         addIf(weight != 1, schema, "WEIGHT", text(weight));
         addIf(has(options, NO_STEM), schema, "NOSTEM");
@@ -225,22 +235,22 @@ public final class RedisIndexDefinitions {
   }
 
   private void vector(List<String> schema) throws IOException {
-    skip(1); // the bytes of a vector
+    skip(1); // skip the vector size in bytes
     String algorithm = name(ALGORITHMS, in.unsigned(), "vector algorithm");
-    if (algorithm.equals("TIERED")) { // a buffer in front of the real one
+    if (algorithm.equals("TIERED")) { // TIERED wraps the actual vector algorithm
       algorithm = name(ALGORITHMS, in.unsigned(), "vector algorithm");
-      skip(1); // a threshold
+      skip(1); // skip the tiered index's threshold
     }
     List<String> options = new ArrayList<>();
     Collections.addAll(options, "TYPE", name(VECTOR_TYPES, in.unsigned(), "vector type"));
     Collections.addAll(options, "DIM", number());
     Collections.addAll(options, "DISTANCE_METRIC", name(METRICS, in.unsigned(), "metric"));
-    skip(1); // whether the path can find several vectors
+    skip(1); // skip the flag for multi-value vector fields
     boolean hasEpsilon = in.version() >= VERSION_WITH_EPSILON;
     switch (algorithm) {
-      case "FLAT" -> skip(hasEpsilon ? 0 : 2); // the initial capacity and the size of a block
+      case "FLAT" -> skip(hasEpsilon ? 0 : 2); // skip INITIAL_CAP and BLOCK_SIZE
       case "HNSW" -> {
-        skip(hasEpsilon ? 0 : 1); // the initial capacity
+        skip(hasEpsilon ? 0 : 1); // skip INITIAL_CAP
         Collections.addAll(
             options, "M", number(), "EF_CONSTRUCTION", number(), "EF_RUNTIME", number());
         double epsilon = hasEpsilon ? in.real() : 0;
@@ -248,7 +258,7 @@ public final class RedisIndexDefinitions {
         skip(in.version() >= VERSION_WITH_RERANK ? 1 : 0);
       }
       case "SVS-VAMANA" -> {
-        skip(5); // its compression, degree, windows and reduced dimension
+        skip(5); // skip SVS-VAMANA's compression, degree, window sizes and reduced dimension
         in.real();
       }
       default -> throw malformed("vector algorithm");

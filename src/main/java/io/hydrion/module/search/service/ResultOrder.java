@@ -5,17 +5,18 @@ import io.hydrion.module.search.query.SearchQuery;
 import io.hydrion.module.search.query.VectorQuery;
 
 /**
- * The order of a query's matches.
+ * The sort order of a query's matches.
  *
- * @param property an attribute or the name of a distance; else one of the constants' own
+ * @param property the attribute or vector distance to sort by; empty if the order is not by
+ *     property
  */
 record ResultOrder(Kind kind, String property, boolean isDescending) {
-  /** The order in which the documents were written. */
+  /** No sorting: matches are returned in the order in which the documents were written. */
   static final ResultOrder ANY = new ResultOrder(Kind.ANY, "", false);
 
   static final ResultOrder BEST_FIRST = new ResultOrder(Kind.SCORE, "", false);
 
-  /** What decides. */
+  /** The criterion by which matches are sorted. */
   enum Kind {
     ANY,
     SCORE,
@@ -26,7 +27,7 @@ record ResultOrder(Kind kind, String property, boolean isDescending) {
     return new ResultOrder(Kind.PROPERTY, property, isDescending);
   }
 
-  /** The nearest first for a KNN query, and else another order. */
+  /** Returns nearest-first order for a KNN query, and {@code otherwise} for any other query. */
   static ResultOrder of(SearchQuery query, ResultOrder otherwise) {
     VectorQuery nearest = query.nearest();
     return nearest != null ? by(nearest.name(), false) : otherwise;

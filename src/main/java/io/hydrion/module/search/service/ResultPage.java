@@ -8,26 +8,30 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * Some matches of a query.
+ * A page of query results.
  *
- * @param total how many there are in all
- * @param bestScore the highest score of all
- * @param sharedKeys those of all matches that another node may have counted too
+ * @param total the total number of matches
+ * @param bestScore the highest score among all matches
+ * @param sharedKeys the keys of matches in migrating slots, which another node may have counted too
  * @param isPartial whether a timeout has left matches out
- * @param rows each has what the constants here name, and then the values that were asked for
+ * @param rows each row holds the key, score, distance and sort key, followed by the requested
+ *     values
  */
 record ResultPage(
     long total, double bestScore, List<Datum> sharedKeys, boolean isPartial, List<Datum[]> rows) {
   static final int KEY = 0;
   static final int SCORE = 1;
 
-  /** That of a KNN query. */
+  /** The position of the KNN distance in a result row. */
   static final int DISTANCE = 2;
 
   static final int SORT_KEY = 3;
   static final int VALUES = 4;
 
-  /** Adds it to the rows of a {@link QueryJob#part}. */
+  /**
+   * Appends this page to a node's {@link QueryJob#part}, as a header row followed by the result
+   * rows.
+   */
   List<Datum[]> addTo(List<Datum[]> part) {
     part.add(
         new Datum[] {
@@ -41,7 +45,7 @@ record ResultPage(
     return part;
   }
 
-  /** The page at an index of those that have been added to a part. */
+  /** Decodes page number {@code index} from a node's result rows, as written by {@link #addTo}. */
   static ResultPage of(List<Datum[]> part, int index) {
     Datum[] head = part.getFirst();
     int end = 1 + (int) head[3].toNumber();
@@ -55,7 +59,10 @@ record ResultPage(
             part.subList(1, end));
   }
 
-  /** Puts pages together, in no order. Of a key that is in two, the later counts. */
+  /**
+   * Concatenates result pages without sorting them. If a key appears in two pages, the later one
+   * wins.
+   */
   static ResultPage concat(List<ResultPage> pages) {
     Set<Datum> shared = new HashSet<>();
     List<Datum[]> rows = new ArrayList<>();

@@ -44,7 +44,7 @@ import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** Finds the matches of a query, puts them in order, and loads what is wanted of each. */
+/** Finds the matches of a query, sorts them, and loads the requested values of each. */
 final class Retrieval {
   /*
    * Matches come from a snapshot, but their contents from the keys, later. A key that has changed in
@@ -52,13 +52,16 @@ final class Retrieval {
    * the next match takes its place.
    */
 
-  /** What a match takes while it is among the best, in bytes. */
+  /** The heap bytes per match kept in the top-N ranking. */
   private static final int HIT_BYTES = 64;
 
   /** The units of work for finding and locking a key. */
   private static final int KEY_UNITS = 50;
 
-  /** A {@link Shortlist} pays once more than one in so many documents has matched. */
+  /**
+   * Top-N selection with a {@link Shortlist} pays off once more than {@code 1/SHORTLIST_SHARE} of
+   * the documents have matched.
+   */
   private static final int SHORTLIST_SHARE = 1024;
 
   final QueryCall call;
@@ -68,7 +71,7 @@ final class Retrieval {
   private final ResultOrder order;
   final List<Load> loads;
 
-  /** The index of the score among the loads, or -1. */
+  /** The position of the score among the values to load, or -1 if the score is not requested. */
   final int scoreLoad;
 
   private final boolean needsScores;
@@ -76,14 +79,17 @@ final class Retrieval {
   private @Nullable Predicate<String> queryWords;
 
   /**
-   * A match in a snapshot.
+   * A match in an index snapshot.
    *
-   * @param sequence how many matches were written before it
+   * @param sequence the match's position in indexing order, which breaks ties
    */
   private record Hit(
       IndexSegment segment, int document, long sequence, double score, Datum sortKey) {}
 
-  /** Prepares a query; a {@link Load.Kind#YIELD} that it does not have is loaded as missing. */
+  /**
+   * Prepares a query. A requested {@link Load.Kind#YIELD} value that the query does not produce is
+   * loaded as missing.
+   */
   Retrieval(
       QueryCall call,
       SearchQuery query,
@@ -119,7 +125,10 @@ final class Retrieval {
     return call.isPart() || !dropped.isEmpty() ? this::includes : Searcher.Scope.ALL;
   }
 
-  /** The attribute with a name, if a {@link Shortlist} by it can replace all matches; else null. */
+  /**
+   * Returns the named attribute if sorting by it can use a {@link Shortlist} instead of visiting
+   * all matches, or null otherwise.
+   */
   private @Nullable IndexField shortlistField(String name) {
     boolean needsAll = needsScores || query.nearest() != null || call.hasSharedSlots();
     IndexField field = !needsAll ? call.definition.field(name) : null;
@@ -134,8 +143,8 @@ final class Retrieval {
   // ---- pages
 
   /**
-   * What this node adds to a page. As a part, it gives all its matches up to the page's end, or all
-   * its k nearest; else just the page.
+   * Computes this node's contribution to a result page. For a coordinating node, that is all local
+   * matches up to the end of the page, or the local k nearest. Otherwise it is just the page.
    */
   ResultPage part(long offset, long count) {
     if (!call.isPart()) {
@@ -146,10 +155,10 @@ final class Retrieval {
   }
 
   /**
-   * Makes a page of the results of {@link #part}.
+   * Merges the nodes' results from {@link #part} into one page.
    *
-   * @param index which of each part's pages
-   * @param offset how many of their rows to skip
+   * @param index which page of each node's result to merge
+   * @param offset the number of merged rows to skip
    */
   ResultPage merge(List<List<Datum[]>> parts, int index, long offset, long count) {
     ResultPage all =
@@ -206,13 +215,13 @@ final class Retrieval {
     }
   }
 
-  /** The first so many of all matches. */
+  /** Collects the top N matches of a query, and counts all matches. */
   private final class Ranking {
     final List<Datum> sharedKeys = new ArrayList<>();
     long total;
     double bestScore;
 
-    /** The last one on top. */
+    /** The best matches so far, with the lowest-ranked at the head of the queue. */
     private final PriorityQueue<Hit> best =
         new PriorityQueue<>((a, b) -> compare(b.score, b.sortKey, b.sequence, a));
 
@@ -283,7 +292,10 @@ final class Retrieval {
     }
   }
 
-  /** Null if it has to be loaded, and the document no longer matches. */
+  /**
+   * Returns a match's sort key, loading it from the document's key if necessary. Returns null if
+   * the loaded document no longer matches.
+   */
   private @Nullable Datum sortKey(Searcher searcher, IndexSegment segment, int document) {
     Datum key = indexedSortKey(searcher, segment, document);
     if (key != null) {
@@ -296,7 +308,7 @@ final class Retrieval {
     return row == null ? null : row[SORT_KEY];
   }
 
-  /** Null if the index does not have it. */
+  /** Returns a match's sort key from the index, or null if the index does not store it. */
   private @Nullable Datum indexedSortKey(Searcher searcher, IndexSegment segment, int document) {
     if (order.kind() != ResultOrder.Kind.PROPERTY) {
       return Datum.None.MISSING;
@@ -315,9 +327,12 @@ final class Retrieval {
         : value;
   }
 
-  // ---- all matches
+  // ---- streaming all matches
 
-  /** Whether {@link #stream} will do, because no match depends on others. */
+  /**
+   * Returns whether {@link #stream} can be used, which requires that no match's inclusion or score
+   * depends on other matches.
+   */
   boolean canStream() {
     return query.nearest() == null
         && !call.hasSharedSlots()
@@ -325,10 +340,11 @@ final class Retrieval {
   }
 
   /**
-   * The {@link #values} of all matches, in no order. Each is loaded when it is asked for, and no
-   * longer counted afterwards.
+   * Streams the {@link #values} of all matches, unsorted. Each row is loaded on demand, and is no
+   * longer charged to the budget once returned.
    *
-   * @param sort what will be done with the rows first; those that it would drop may be skipped
+   * @param sort the sort that the consumer applies first, if any; rows that it would drop may be
+   *     skipped
    */
   RowSource stream(AggregatePlan.@Nullable LeadingSort sort) {
     return stream(searcher(call.snapshot()), sort, load -> false);
@@ -356,7 +372,10 @@ final class Retrieval {
     return new MatchRows(this, searcher, searcher.matches(scope()), isDeferred);
   }
 
-  /** Whether a plan needs the keys, but only for values that none of its steps reads. */
+  /**
+   * Returns whether reading the documents' keys can be deferred, because the aggregation needs them
+   * only for values that none of its steps uses.
+   */
   boolean canDefer(AggregatePlan plan) {
     int[] fromKeys = IntStream.range(0, loads.size()).filter(i -> needsKey(loads.get(i))).toArray();
     return fromKeys.length > 0
@@ -370,7 +389,10 @@ final class Retrieval {
         && columnField(load) == null;
   }
 
-  /** Streams the matches for a plan that {@link #canDefer} accepts. */
+  /**
+   * Streams the matches, deferring key reads until the returned rows are known. {@link #canDefer}
+   * must be true for the plan.
+   */
   DeferringSource streamDeferred(AggregatePlan plan) {
     Searcher searcher = searcher(call.snapshot());
     RowSource rows = stream(searcher, plan.leadingSort(), plan::isDeferrable);
@@ -413,7 +435,7 @@ final class Retrieval {
     return row == null ? null : values(row);
   }
 
-  /** What an aggregation has asked for, out of a row of a page. */
+  /** Extracts the values that an aggregation requested from a {@link ResultPage} row. */
   Datum[] values(Datum[] row) {
     Datum[] values = Arrays.copyOfRange(row, VALUES, row.length);
     if (scoreLoad >= 0) {
@@ -422,7 +444,10 @@ final class Retrieval {
     return values;
   }
 
-  /** The inverse of {@link #values}. The row has no key. */
+  /**
+   * Wraps an aggregation's values in a {@link ResultPage} row without a key. This is the inverse of
+   * {@link #values}.
+   */
   Datum[] pageRow(Datum[] values) {
     Datum[] row = new Datum[VALUES + values.length];
     Arrays.fill(row, Datum.None.MISSING);
@@ -435,7 +460,10 @@ final class Retrieval {
 
   // ---- rows
 
-  /** Null if the document no longer matches. */
+  /**
+   * Builds the result row for a match, reading the document's key if necessary. Returns null if the
+   * document no longer matches.
+   */
   private Datum @Nullable [] row(Searcher searcher, Hit hit, List<Load> wanted, boolean checksKey) {
     @Nullable Datum[] row = fromIndex(searcher, hit.segment, hit.document, hit.score, wanted);
     boolean[] matches = {true};
@@ -465,7 +493,10 @@ final class Retrieval {
     return whole;
   }
 
-  /** A row with nulls for what only the key has. */
+  /**
+   * Builds a result row from the index alone, leaving null for values that must be read from the
+   * document's key.
+   */
   private @Nullable Datum[] fromIndex(
       Searcher searcher, IndexSegment segment, int document, double score, List<Load> wanted) {
     DocumentTable documents = segment.documents();
@@ -487,7 +518,9 @@ final class Retrieval {
     return row;
   }
 
-  /** Null if only the key has it. */
+  /**
+   * Returns a requested value from the index, or null if it must be read from the document's key.
+   */
   @Nullable Datum indexedValue(Searcher searcher, IndexSegment segment, int document, Load load) {
     return switch (load.kind()) {
       case KEY -> new Datum.Text(segment.documents().keys().copy(document));
@@ -500,13 +533,17 @@ final class Retrieval {
     };
   }
 
-  /** The attribute whose column has what a reply shows of a load; null if there is none. */
+  /**
+   * Returns the attribute whose index column can supply a requested value exactly as replies show
+   * it, or null if there is none.
+   */
   @Nullable IndexField columnField(Load load) {
     IndexField field = load.kind() == Load.Kind.FIELD ? call.definition.field(load.name()) : null;
     if (field == null || !hasColumn(field) || showsAllMatches()) {
       return null;
     }
-    // Aggregations, whose matches have no order, compute with numbers; searches show their texts.
+    // Only aggregations (which retrieve matches unordered) can use a numeric column. FT.SEARCH
+    // needs the number's original text.
     return field.type() != IndexField.Type.NUMERIC || order.kind() == ResultOrder.Kind.ANY
         ? field
         : null;
@@ -525,7 +562,10 @@ final class Retrieval {
     return options.dialect() >= 3 && call.definition.options().isJson();
   }
 
-  /** Fills a row in, under its key's lock; false if the document no longer matches. */
+  /**
+   * Fills in the remaining values of a row while its key is locked. Returns false if the document
+   * no longer matches.
+   */
   private boolean complete(
       @Nullable Datum[] row, Hit hit, List<Load> wanted, DocumentContent content) {
     SearchIndex index = call.live.index();
@@ -570,7 +610,7 @@ final class Retrieval {
     };
   }
 
-  /** Tells whether the query looks for a word. */
+  /** Returns a predicate that tests whether the query searches for a given word. */
   Predicate<String> queryWords() {
     if (queryWords == null) {
       queryWords = query.words(call.definition, options, budget);

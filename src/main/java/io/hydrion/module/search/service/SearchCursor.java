@@ -6,9 +6,12 @@ import io.hydrion.module.search.aggregate.AggregatePage;
 import io.hydrion.module.search.aggregate.AggregateRun;
 import io.hydrion.protocol.CommandError;
 
-/** An aggregation that is read a page at a time. It belongs to whoever has taken it. */
+/**
+ * An aggregation that is read one page at a time. Only the command that has checked it out of
+ * {@link Cursors} may use it.
+ */
 final class SearchCursor implements Cursors.Cursor {
-  /** Clients keep IDs in doubles. */
+  /** The upper bound for cursor IDs, chosen so that clients can store them exactly in doubles. */
   private static final long ID_LIMIT = 1L << 53;
 
   final QueryCall call;
@@ -18,7 +21,7 @@ final class SearchCursor implements Cursors.Cursor {
   private long id;
   private long count;
 
-  /** What has been reserved for the segments that only its snapshot keeps. */
+  /** The memory reserved for dropped index segments that this cursor's snapshot keeps alive. */
   private long retiredBytes;
 
   SearchCursor(Cursors cursors, QueryCall call, AggregateRun run, long idleMillisMax) {
@@ -28,7 +31,9 @@ final class SearchCursor implements Cursors.Cursor {
     this.idleMillisMax = idleMillisMax;
   }
 
-  /** Computes the next page, of so many rows; 0 means as many as the last time. */
+  /**
+   * Computes the cursor's next page, with up to {@code rows} rows. 0 reuses the previous page size.
+   */
   QueryJob.Reply read(long rows) {
     count = rows == 0 ? count : rows;
     AggregatePage page = run.read(count);
@@ -54,7 +59,10 @@ final class SearchCursor implements Cursors.Cursor {
     return call.random().nextLong(1, ID_LIMIT);
   }
 
-  /** It ends with its index, or when it keeps more of an old index than there is memory for. */
+  /**
+   * Returns false if the index has been closed, or if no memory can be reserved for the old
+   * segments that this cursor retains.
+   */
   @Override
   public boolean isValid() {
     long retired = call.retiredBytes();

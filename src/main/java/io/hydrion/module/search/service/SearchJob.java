@@ -28,7 +28,7 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** FT.SEARCH. */
+/** Implements FT.SEARCH. */
 final class SearchJob implements QueryJob {
   private final QueryCall call;
   private final IndexDefinition definition;
@@ -38,10 +38,13 @@ final class SearchJob implements QueryJob {
   private final SearchQuery query;
   private final Retrieval retrieval;
 
-  /** By the names that the reply gives them, what RETURN asks for; null: everything. */
+  /** The fields requested with RETURN, keyed by their names in the reply. Null means all fields. */
   private @Nullable Map<String, String> returned;
 
-  /** The names of the loads. That of all fields has none, and the payload comes last. */
+  /**
+   * The reply names of the loaded values, in order. The list of all fields and the payload are
+   * loaded after them, and have no entry.
+   */
   private final SequencedSet<String> names = new LinkedHashSet<>();
 
   private @Nullable ResultOrder sortBy;
@@ -55,7 +58,7 @@ final class SearchJob implements QueryJob {
   /**
    * Parses a query and its options.
    *
-   * @param at the position of the query among the call's words
+   * @param at the position of the query among the command's arguments
    */
   SearchJob(QueryCall call, int at) {
     this.call = call;
@@ -132,7 +135,7 @@ final class SearchJob implements QueryJob {
     hasContent &= !fields.isEmpty();
   }
 
-  /** Reads one of the older ways to restrict a query. */
+  /** Parses a legacy FILTER, GEOFILTER or INKEYS option, if one comes next. */
   private boolean parseFilter(StepArguments in) {
     if (in.accept("FILTER")) {
       filters.add(
@@ -176,7 +179,7 @@ final class SearchJob implements QueryJob {
 
   private List<Load> loads() {
     Map<String, String> sources = new LinkedHashMap<>();
-    for (String distance : query.yieldNames()) { // they come first
+    for (String distance : query.yieldNames()) { // vector distances come first in the reply
       if (returned == null || distance.equals(returned.get(distance))) {
         sources.put(distance, distance);
       }
@@ -296,7 +299,7 @@ final class SearchJob implements QueryJob {
     }
   }
 
-  /** The names and values that the reply shows of a row. */
+  /** Returns a result row's field names and values for the reply. */
   private List<Datum> content(Datum[] row) {
     List<Datum> content = new ArrayList<>();
     Set<String> shown = new HashSet<>();

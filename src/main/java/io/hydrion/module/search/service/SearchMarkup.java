@@ -14,7 +14,10 @@ import org.jspecify.annotations.Nullable;
 
 /** The options HIGHLIGHT and SUMMARIZE of FT.SEARCH. */
 final class SearchMarkup {
-  /** The fields that each is for. None stands for all TEXT attributes, and null for no field. */
+  /**
+   * The fields to highlight and to summarize. An empty list means all TEXT attributes, and null
+   * means that the option is absent.
+   */
   private @Nullable List<String> highlighted;
 
   private @Nullable List<String> summarized;
@@ -23,7 +26,7 @@ final class SearchMarkup {
   private int words = 20;
   private String separator = "... ";
 
-  /** Reads the next option, if it is one of these. */
+  /** Parses a HIGHLIGHT or SUMMARIZE option if one comes next, and returns whether it did. */
   boolean parse(StepArguments in, IndexDefinition definition) {
     if (in.accept("HIGHLIGHT")) {
       highlighted = fields(in, definition);
@@ -61,7 +64,7 @@ final class SearchMarkup {
     return highlighted != null || summarized != null;
   }
 
-  /** What a reply shows of a field. */
+  /** Applies HIGHLIGHT and SUMMARIZE to a field's value, if they cover that field. */
   Datum apply(String name, Datum value, Predicate<String> matches, QueryCall call) {
     boolean isText =
         call.definition.fields().stream()

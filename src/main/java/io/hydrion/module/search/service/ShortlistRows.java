@@ -9,12 +9,15 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The rows for an aggregation that begins with a sort by a number. It gives those of a {@link
- * Shortlist}'s best matches. The rest follow only if that was not enough, because too few have a
- * number, or because keys have changed since the snapshot.
+ * The row source for an aggregation that starts by sorting on a numeric field. It produces the top
+ * matches of a {@link Shortlist}. The other matches follow only if those are not enough, because
+ * too few documents have the field, or because keys have changed since the snapshot.
  */
 final class ShortlistRows implements RowSource {
-  /** The list should have this many more matches than the sort keeps, in case keys change. */
+  /**
+   * The number of matches to select beyond the sort's limit, in case some keys change during the
+   * query.
+   */
   static final int SPARE = 8;
 
   private final Shortlist list;
@@ -23,7 +26,9 @@ final class ShortlistRows implements RowSource {
   private final MatchRows best;
   private final RowSource rest;
 
-  /** How many of the rows so far sort before all of the rest. */
+  /**
+   * The number of rows produced so far that sort before every match outside the top-N shortlist.
+   */
   private long admitted;
 
   private long skipped;

@@ -22,7 +22,8 @@ import io.hydrion.util.text.DoubleText;
 import java.util.List;
 
 /**
- * Auto-completion. A module adds {@link #TABLE}, and declares {@link SuggestionDictionary#TYPE}.
+ * The FT.SUG* auto-completion commands. To enable them, a module registers {@link #TABLE} and
+ * declares {@link SuggestionDictionary#TYPE}.
  */
 public final class SuggestionCommands {
   public static final List<CommandDefinition> TABLE =

@@ -17,7 +17,10 @@ public record Suggestion(byte[] text, String folded, float score, byte[] payload
       Comparator.comparing(Suggestion::folded)
           .thenComparing(Suggestion::text, Arrays::compareUnsigned);
 
-  /** This record, its string, three arrays and a node of the tree. */
+  /**
+   * The heap overhead per suggestion in bytes: this record, its string, three arrays and a tree
+   * node.
+   */
   private static final long OVERHEAD = 160;
 
   Suggestion(byte[] text, float score, byte[] payload) {
@@ -32,7 +35,10 @@ public record Suggestion(byte[] text, String folded, float score, byte[] payload
     return new String(chars);
   }
 
-  /** The heap that one takes, in bytes. Its folded form has about as many bytes as its text. */
+  /**
+   * Estimates the heap size of a suggestion in bytes, assuming that its lower-case form is as long
+   * as its text.
+   */
   public static long heapBytes(long textLength, long payloadLength) {
     return OVERHEAD + 2 * textLength + payloadLength;
   }

@@ -14,14 +14,18 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The suggestions of a key. In files it is Redis's {@code trietype0}: a count, and for each entry a
- * text, a score, from version 1 a payload, and from version 2 a number that we drop. Strings end
- * with a zero byte there. We write version 1, which every Redis reads.
+ * The auto-completion dictionary stored at a key. It is saved in Redis's {@code trietype0} format:
+ * a count, then for each entry a text, a score, a payload (since version 1) and a number that we
+ * ignore (since version 2). Saved strings end with a zero byte. We write version 1, which every
+ * Redis reads.
  */
 public final class SuggestionDictionary implements ObjectValue {
   public static final ObjectType TYPE = new ObjectType("trietype0", 1, new Loader());
 
-  /** The most bytes of a text. Redis ignores those of 256 characters or more. */
+  /**
+   * The maximum length of a suggestion in bytes. Redis ignores suggestions of 256 characters or
+   * more.
+   */
   public static final int TEXT_MAX = 4096;
 
   private static final long OVERHEAD = 32;
@@ -43,7 +47,7 @@ public final class SuggestionDictionary implements ObjectValue {
   }
 
   /**
-   * Adds a suggestion, or changes its score. The arrays are kept.
+   * Adds a suggestion, or changes its score. The arrays are retained without copying.
    *
    * @param text at most {@link #TEXT_MAX} bytes
    * @param isIncrement whether the score is added to the old one
@@ -66,7 +70,7 @@ public final class SuggestionDictionary implements ObjectValue {
     return true;
   }
 
-  /** Returns whether there was a suggestion with exactly this text. */
+  /** Removes the suggestion with exactly this text, and returns whether it existed. */
   public boolean remove(byte[] text) {
     Suggestion old = find(new Suggestion(text, 0, Bytes.EMPTY));
     if (old != null) {
@@ -78,14 +82,14 @@ public final class SuggestionDictionary implements ObjectValue {
   }
 
   /**
-   * The best suggestions that begin with a prefix in any case; ties in alphabetical order. As in
-   * Redis, a score is divided by the root of 1 + the difference between the text's characters and
-   * the prefix's bytes, and multiplied by e^-2 for a typo; the text that is the prefix in lower
-   * case starts from 2^31.
+   * Returns the best suggestions that start with a prefix, ignoring case, with ties in alphabetical
+   * order. As in Redis, each score is divided by sqrt(1 + d), where d is the difference between the
+   * text's length in characters and the prefix's length in bytes, and is multiplied by e^-2 for a
+   * typo. A text that equals the lower-cased prefix gets a base score of 2^31.
    *
    * @param isFuzzy whether one letter may be missing, added or wrong
-   * @param max at least 1
-   * @throws CommandError if it would have to look at more than half a million entries
+   * @param max the maximum number of results, at least 1
+   * @throws CommandError if the search would visit more than half a million entries
    */
   public List<Match> complete(byte[] prefix, boolean isFuzzy, long max) {
     return new SuggestionSearch(root, prefix, max).run(isFuzzy);

@@ -17,7 +17,9 @@ final class SuggestionSearch {
   /** The most subtrees that a search may visit. */
   private static final int STEPS_MAX = 500_000;
 
-  /** What finding the next letter after a prefix counts as. */
+  /**
+   * The work steps charged for finding the next letter that can follow a prefix in a fuzzy search.
+   */
   private static final int STEPS_PER_LETTER = 16;
 
   private static final double TYPO_FACTOR = Math.exp(-2);
@@ -44,7 +46,7 @@ final class SuggestionSearch {
     String prefix = query.folded();
     Suggestion same = SuggestionTree.ceiling(root, query);
     if (same != null && same.folded().equals(prefix)) {
-      offer(same); // it may score above its bound
+      offer(same); // an exact match may exceed its subtree's score bound
     }
     visit(root, prefix, 1, null);
     for (int i = 0; isFuzzy && i < prefix.length(); i++) {
@@ -53,7 +55,10 @@ final class SuggestionSearch {
     return List.copyOf(best);
   }
 
-  /** Drops the first letter of the tail, replaces it, and inserts one before it. */
+  /**
+   * Searches the prefixes with one typo at the start of {@code tail}: a deleted, replaced or
+   * inserted letter.
+   */
   private void visitTypos(String head, String tail) {
     String rest = tail.substring(1);
     visit(root, head + rest, TYPO_FACTOR, null);
@@ -71,9 +76,9 @@ final class SuggestionSearch {
   }
 
   /**
-   * Offers the entries of a tree that begin with a prefix.
+   * Considers the subtree's entries that start with a prefix as candidates for the result.
    *
-   * @param before an entry that precedes all of the tree, if one is known
+   * @param before an entry that sorts before the whole subtree, if one is known
    */
   private void visit(
       @Nullable SuggestionTree tree, String prefix, double factor, @Nullable Suggestion before) {
@@ -98,7 +103,7 @@ final class SuggestionSearch {
     }
   }
 
-  /** How much work it has done. */
+  /** Returns the number of work steps that this search has used. */
   int steps() {
     return steps;
   }

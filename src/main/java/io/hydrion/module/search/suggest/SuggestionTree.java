@@ -41,7 +41,10 @@ record SuggestionTree(
     return of(entry, priority, newLeft, newRight);
   }
 
-  /** The first entry that is not before a text; null: none. */
+  /**
+   * Returns the first entry whose text is greater than or equal to that of {@code from}, or null if
+   * there is none.
+   */
   static @Nullable Suggestion ceiling(@Nullable SuggestionTree tree, Suggestion from) {
     Suggestion found = null;
     for (SuggestionTree at = tree; at != null; ) {

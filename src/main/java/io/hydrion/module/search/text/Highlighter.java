@@ -7,25 +7,28 @@ import java.util.List;
 import java.util.function.LongConsumer;
 import java.util.function.Predicate;
 
-/** Marks the words of a query in a text, and cuts out the passages that have them. */
+/** Highlights a query's words in a text, and extracts the passages that contain them. */
 public final class Highlighter {
-  /** A passage's length is given in words, and measured in bytes. */
+  /** The assumed average word length, used to convert a passage length from words to bytes. */
   private static final int BYTES_PER_WORD = 6;
 
-  /** What surrounds a word that matches. */
+  /** The opening and closing tags placed around each highlighted word. */
   public record Tags(String open, String close) {
     public static final Tags NONE = new Tags("", "");
   }
 
   /**
-   * The shape of a summary.
+   * The options of SUMMARIZE.
    *
-   * @param words about how many each passage has
-   * @param separator follows each passage
+   * @param words the approximate number of words per passage
+   * @param separator the text appended to each passage
    */
   public record Summary(int passages, int words, String separator) {}
 
-  /** The matches from one index to before another. */
+  /**
+   * A passage, given as a range of matched words from {@code first} (inclusive) to {@code end}
+   * (exclusive).
+   */
   private record Passage(int first, int end) {}
 
   private final String text;
@@ -36,10 +39,10 @@ public final class Highlighter {
   private final StringBuilder out = new StringBuilder();
 
   /**
-   * Finds the matches.
+   * Finds the matching words in a text.
    *
-   * @param matches gets each word in lower case
-   * @param memory is told of bytes before they are taken, and may throw
+   * @param matches tests each word, in lower case
+   * @param memory receives the size of each allocation beforehand, and may throw
    */
   public Highlighter(String text, Predicate<String> matches, Tags tags, LongConsumer memory) {
     this.text = text;
@@ -54,13 +57,16 @@ public final class Highlighter {
     }
   }
 
-  /** The whole text, with tags. */
+  /** Returns the whole text with highlight tags around the matching words. */
   public String highlight() {
     write(0, new Passage(0, starts.size()), text.length(), "");
     return out.toString();
   }
 
-  /** The passages with the most matches, in the order of the text; without any, its beginning. */
+  /**
+   * Returns the passages with the most matches, in text order. If nothing matches, returns the
+   * beginning of the text.
+   */
   public String summarize(Summary summary) {
     int reach = (int) Math.min(text.length(), summary.words / 2L * BYTES_PER_WORD);
     if (starts.isEmpty()) {
@@ -90,7 +96,9 @@ public final class Highlighter {
     return out.toString();
   }
 
-  /** Where the context before an offset begins. Its first word may be cut, so it is left out. */
+  /**
+   * Returns where the context before a match starts, skipping a first word that may be truncated.
+   */
   private int cutBefore(int offset, int reach) {
     int at = Math.max(0, offset - reach);
     while (at < offset && isInWord(at)) {
@@ -102,7 +110,7 @@ public final class Highlighter {
     return at;
   }
 
-  /** Likewise, where the context after an offset ends. */
+  /** Returns where the context after a match ends, dropping a last word that may be truncated. */
   private int cutAfter(int offset, int reach) {
     int at = (int) Math.min(text.length(), (long) offset + reach);
     while (at > offset && isInWord(at - 1)) {
@@ -121,7 +129,8 @@ public final class Highlighter {
   private void write(int from, Passage passage, int to, String separator) {
     long tagBytes =
         (long) (passage.end - passage.first) * (tags.open.length() + tags.close.length());
-    memory.accept(3 * (tagBytes + to - from + separator.length())); // the buffer, and two copies
+    // The output buffer plus two copies of it.
+    memory.accept(3 * (tagBytes + to - from + separator.length()));
     int at = from;
     for (int i = passage.first; i < passage.end; i++) {
       out.append(text, at, starts.getInt(i)).append(tags.open);

@@ -41,18 +41,18 @@ public enum StemLanguage {
   SWEDISH,
   TURKISH;
 
-  /** A longer word is its own stem. In bytes. */
+  /** The maximum length in bytes of a word that is stemmed. Longer words are left unchanged. */
   private static final int WORD_MAX = 48;
 
   /**
-   * The latest stem for each hash of a word: some 3 MB. Threads race for it, which at worst costs a
-   * miss.
+   * A direct-mapped cache of recent stems, about 3 MB in size. It is unsynchronized, since a race
+   * costs at most a cache miss.
    */
   private static final @Nullable Stem[] RECENT = new Stem[1 << 15];
 
   private record Stem(StemLanguage language, String word, String stem) {}
 
-  /** The language of a name in any case; null if there is none. */
+  /** Returns the language with this name, ignoring case, or null if there is none. */
   public static @Nullable StemLanguage find(String name) {
     return Arrays.stream(values())
         .filter(language -> language.name().equalsIgnoreCase(name))
@@ -61,9 +61,9 @@ public enum StemLanguage {
   }
 
   /**
-   * As {@link #find}, for an argument.
+   * Parses a command's language argument.
    *
-   * @throws CommandError if there is none
+   * @throws CommandError if the language is not supported
    */
   public static StemLanguage of(String name) {
     StemLanguage language = find(name);

@@ -5,8 +5,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.hydrion.util.Bytes;
 
 /**
- * The words of a text, one after the other. Blanks and all punctuation but the underscore separate
- * them, unless a backslash precedes.
+ * Splits a text into words. Whitespace and all punctuation except the underscore separate words,
+ * unless escaped with a backslash.
  */
 public final class TextTokenizer {
   private final String text;
@@ -27,7 +27,9 @@ public final class TextTokenizer {
         || (c >= '0' && c <= '9');
   }
 
-  /** A text in lower case. Of one that is not UTF-8, only the ASCII letters change. */
+  /**
+   * Converts text to lower case. If the text is not valid UTF-8, only ASCII letters are converted.
+   */
   public static String fold(String text) {
     int bits = 0;
     for (int i = 0; i < text.length(); i++) {
@@ -43,7 +45,10 @@ public final class TextTokenizer {
     return Bytes.lower(text);
   }
 
-  /** Follows Unicode, as String does, but in linear time. */
+  /**
+   * Converts to lower case by the Unicode rules, like {@code String.toLowerCase}, but always in
+   * linear time.
+   */
   private static String lower(String characters) {
     StringBuilder lower = new StringBuilder(characters.length());
     boolean isInWord = false;
@@ -65,7 +70,7 @@ public final class TextTokenizer {
     return lower.toString();
   }
 
-  /** The characters that the bytes of a text stand for. */
+  /** Decodes a string that holds one UTF-8 byte per char into a regular Java string. */
   public static String decode(String text) {
     return new String(Bytes.of(text), UTF_8);
   }

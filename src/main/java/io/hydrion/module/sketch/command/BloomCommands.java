@@ -41,7 +41,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.function.IntFunction;
 
-/** Bloom filters: sets that take a few bits for an item, and may err by saying yes. */
+/**
+ * The BF.* commands. A Bloom filter is a set that needs only a few bits per item, but may report
+ * false positives.
+ */
 public final class BloomCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
@@ -108,7 +111,7 @@ public final class BloomCommands {
               .summary("Restores a chunk of a Bloom filter.")
               .run(bounded(BloomCommands::loadChunk)));
 
-  /** Higher rates are lowered to this one. */
+  /** The maximum Bloom filter error rate. Higher requested rates are clamped to it. */
   private static final double ERROR_RATE_MAX = 0.25;
 
   private static final int EXPANSION_MAX = 32_768;
@@ -117,7 +120,7 @@ public final class BloomCommands {
   private static final List<String> FIELDS =
       List.of("capacity", "size", "filters", "items", "expansion");
 
-  /** How to create a filter. */
+  /** The parameters for creating a Bloom filter, initialized from the server's settings. */
   private static final class Options {
     double errorRate;
     long capacity;
@@ -275,7 +278,7 @@ public final class BloomCommands {
 
   private record Figure(String label, long value) {}
 
-  /** The size is the one that the filter has in Redis. */
+  /** Returns one field of BF.INFO. The size is reported as the filter's size would be in Redis. */
   private static Figure figure(BloomValue filter, String name) {
     return switch (name) {
       case "capacity" -> new Figure("Capacity", filter.capacity());

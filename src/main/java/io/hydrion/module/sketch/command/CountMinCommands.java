@@ -30,7 +30,10 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Count-min sketches: how often each item has occurred, or more, in a fixed amount of memory. */
+/**
+ * The CMS.* commands. A count-min sketch estimates how often each item has occurred, in fixed
+ * memory, and never underestimates.
+ */
 public final class CountMinCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
@@ -83,7 +86,10 @@ public final class CountMinCommands {
     out.ok();
   }
 
-  /** In a row of 2 / error counters, an estimate is too high with a probability of a half. */
+  /**
+   * Implements CMS.INITBYPROB. A row of 2 / error counters exceeds the error bound with a
+   * probability of at most 1/2, so the depth is log2(1 / probability).
+   */
   private static void initByProbability(Request request, RespWriter out) {
     Entry entry = request.writeKey(1);
     require(!entry.exists(), KEY_EXISTS);
@@ -120,7 +126,8 @@ public final class CountMinCommands {
     for (int i = 2; i < request.argc(); i += 2) {
       long count =
           sketch.add(request.bytes(i), request.offset(i), request.length(i), request.longAt(i + 1));
-      if (count == CountMinValue.COUNT_MAX && !request.isReplaying()) { // a replay has not failed
+      // Overflow must not fail a replay.
+      if (count == CountMinValue.COUNT_MAX && !request.isReplaying()) {
         out.error("CMS: INCRBY overflow");
       } else {
         out.integer(count);
@@ -147,7 +154,7 @@ public final class CountMinCommands {
     require(
         weights < 0 || (count == weights - 3 && count == request.argc() - weights - 1),
         "CMS: wrong number of keys/weights");
-    Map<CountMinValue, Long> sources = new LinkedHashMap<>(); // one that is repeated is read once
+    Map<CountMinValue, Long> sources = new LinkedHashMap<>(); // merges repeated source keys
     try {
       for (int i = 0; i < count; i++) {
         long weight =

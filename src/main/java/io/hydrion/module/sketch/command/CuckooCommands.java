@@ -227,8 +227,8 @@ public final class CuckooCommands {
     require(
         filter.subFilterCount() < settings.get(CF_MAX_EXPANSIONS) || request.isReplaying(),
         "Maximum expansions reached");
-    // Redis checks only before the first item. Each item looks at every table, so we stop later
-    // too.
+    // Redis checks the expansion limit only before the first item. We also limit expansions within
+    // one command, because each item probes every table.
     int tablesMax =
         request.isReplaying()
             ? Integer.MAX_VALUE
@@ -288,7 +288,8 @@ public final class CuckooCommands {
   private static void info(Request request, RespWriter out) {
     CuckooValue filter = read(request);
     out.map(8);
-    field(out, "Size", 40 + 16L * filter.subFilterCount() + filter.dataLength()); // as in Redis
+    // The size Redis would report.
+    field(out, "Size", 40 + 16L * filter.subFilterCount() + filter.dataLength());
     field(out, "Number of buckets", filter.firstBuckets());
     field(out, "Number of filters", filter.subFilterCount());
     field(out, "Number of items inserted", filter.size());

@@ -14,7 +14,7 @@ import java.nio.ByteBuffer;
 import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
-/** What the commands of Bloom and cuckoo filters have in common. */
+/** Helpers shared by the Bloom and cuckoo filter commands. */
 final class FilterAccess {
   static final String NOT_FOUND = "ERR not found";
   static final String EXISTS = "ERR item exists";
@@ -22,12 +22,15 @@ final class FilterAccess {
   static final String BAD_CAPACITY = "Bad capacity";
   static final int CAPACITY_MAX = 1 << 30;
 
-  /** The cursor that comes with a header. Any other is the end of its chunk's bytes, plus this. */
+  /**
+   * The SCANDUMP cursor returned with the header chunk. Every later cursor is the chunk's end
+   * offset plus this value.
+   */
   static final int HEADER_CURSOR = 1;
 
   private FilterAccess() {}
 
-  /** The filter at a key that has been looked up; null also for another type. */
+  /** Returns the filter stored at a key, or null if the key is missing or holds another type. */
   static <T extends ScalableFilter> @Nullable T orNull(
       Request request, Entry entry, Class<T> type) {
     Object value =
@@ -35,7 +38,10 @@ final class FilterAccess {
     return type.isInstance(value) ? type.cast(value) : null;
   }
 
-  /** Stores a new filter. Its header is logged, since directives may differ where that is read. */
+  /**
+   * Stores a new filter. It is propagated as a LOADCHUNK of its header, because the default
+   * settings may differ on a replica or during AOF replay.
+   */
   static void storeNew(Request request, Entry entry, ScalableFilter filter, String loadCommand) {
     request.db().setObject(entry, filter, Partition.NEVER);
     request
@@ -46,7 +52,7 @@ final class FilterAccess {
         .bytes(filter.header());
   }
 
-  /** EXISTS and MEXISTS. */
+  /** Implements EXISTS and MEXISTS for Bloom and cuckoo filters. */
   static void exists(Request request, RespWriter out, Class<? extends ScalableFilter> type) {
     ScalableFilter filter = orNull(request, request.readKey(1), type);
     Quota quota = quota(request);
@@ -61,7 +67,10 @@ final class FilterAccess {
     }
   }
 
-  /** Replies the next cursor and chunk of SCANDUMP; false, without a reply, at the end. */
+  /**
+   * Replies with the next SCANDUMP cursor and chunk. At the end of the filter, writes nothing and
+   * returns false.
+   */
   static boolean replyChunk(ScalableFilter filter, long cursor, RespWriter out) {
     byte[] chunk = cursor == 0 ? filter.header() : filter.chunk(cursor - HEADER_CURSOR);
     if (chunk.length > 0) {
@@ -72,12 +81,15 @@ final class FilterAccess {
     return chunk.length > 0;
   }
 
-  /** The data of LOADCHUNK. */
+  /** Returns the data argument of BF.LOADCHUNK or CF.LOADCHUNK. */
   static ByteBuffer chunk(Request request) {
     return ByteBuffer.wrap(request.bytes(3), request.offset(3), request.length(3));
   }
 
-  /** The position of the value of an option of INSERT. */
+  /**
+   * Returns the argument index of the value that follows a BF.INSERT or CF.INSERT option, failing
+   * if the value is missing.
+   */
   static int valueAfter(Request request, int option) {
     requireArity(request, option + 1 < request.argc());
     return option + 1;

@@ -16,10 +16,11 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Adds the items of a command one by one, up to the first that fails. Only those before it are
- * logged, and its error is the last element of the reply.
+ * Adds a command's items to a sketch one by one, stopping at the first failure. Only the items
+ * before the failure are propagated to the AOF and replicas, and the error is the last element of
+ * the reply.
  *
- * @param <T> the outcome for an item
+ * @param <T> the result of adding one item
  */
 final class ItemBatch<T> {
   private final Request request;
@@ -30,8 +31,10 @@ final class ItemBatch<T> {
   private @Nullable String error;
 
   /**
-   * @param first the position of the first item
-   * @param step how many arguments an item has
+   * Creates a batch over a command's item arguments.
+   *
+   * @param first the argument index of the first item
+   * @param step the number of arguments per item
    */
   ItemBatch(Request request, int first, int step) {
     this.request = request;
@@ -43,7 +46,9 @@ final class ItemBatch<T> {
   }
 
   /**
-   * @param add adds the item at a position, or throws and changes nothing
+   * Adds the items until one fails.
+   *
+   * @param add adds the item at an argument index, or throws and changes nothing
    */
   ItemBatch<T> add(Entry entry, IntFunction<T> add, Predicate<T> isChange) {
     try {
@@ -68,7 +73,10 @@ final class ItemBatch<T> {
     return this;
   }
 
-  /** Logs a command with the key, some words, and the items that have not failed. */
+  /**
+   * Propagates the change to the AOF and replicas as the given command, followed by the key, the
+   * given options and the items that succeeded.
+   */
   ItemBatch<T> logAs(String command, String... words) {
     if (hasChanged) {
       int count = step * outcomes.size();
@@ -81,14 +89,17 @@ final class ItemBatch<T> {
     return this;
   }
 
-  /** Replies an array, unless the command always has a single item. */
+  /**
+   * Writes the per-item results as an array, or as a single value if the command always takes
+   * exactly one item.
+   */
   void reply(RespWriter out, Consumer<T> element) {
     if (request.command().arity() < 0) {
       out.array(outcomes.size() + (error == null ? 0L : 1L));
     }
     outcomes.forEach(element);
     if (error != null) {
-      out.error(error, !request.isReplaying()); // Redis replicates what has found a filter full
+      out.error(error, !request.isReplaying()); // Redis also replicates adds to a full filter
     }
   }
 }

@@ -17,7 +17,7 @@ import java.util.function.IntToLongFunction;
 import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
 
-/** How the commands of this package get at their arguments, their values and their limits. */
+/** Helpers for the sketch commands: argument parsing, value lookup and resource limits. */
 final class SketchAccess {
   /** The first version of Redis that includes these commands. */
   static final String SINCE = "8.0.0";
@@ -28,14 +28,17 @@ final class SketchAccess {
 
   static final String TOO_MUCH_WORK = "ERR too much work for one command; send fewer items";
 
-  /** The steps of work that any command may take, and those for each of its bytes. */
+  /**
+   * The base work limit of a sketch command in steps, and the extra steps allowed per byte of
+   * arguments.
+   */
   private static final long STEPS_FREE = 1 << 27;
 
   private static final long STEPS_PER_BYTE = 64;
 
   private SketchAccess() {}
 
-  /** Replies an error when a handler exceeds its {@link #quota}. */
+  /** Wraps a command handler so that exceeding its {@link #quota} produces an error reply. */
   static CommandHandler bounded(CommandHandler handler) {
     return (request, out) -> {
       try {
@@ -46,7 +49,10 @@ final class SketchAccess {
     };
   }
 
-  /** The limits of a command. What has run elsewhere is limited only by the heap. */
+  /**
+   * Returns the work and memory limits for a command. A command replayed from the AOF or a primary
+   * is limited only by the heap.
+   */
   static Quota quota(Request request) {
     if (request.isReplaying()) {
       return Quota.ofBytes(Long.MAX_VALUE);
@@ -78,14 +84,14 @@ final class SketchAccess {
     return value;
   }
 
-  /** The key at an argument, looked up for reading beside the command's first key. */
+  /** Looks up an additional source key for reading, given its argument index. */
   static Entry source(Request request, int argument) {
     Entry entry = request.otherKey(argument);
     request.db().read(entry);
     return entry;
   }
 
-  /** An integer within inclusive bounds. */
+  /** Parses argument {@code i} as an integer within inclusive bounds. */
   static long integer(Request request, int i, long min, long max, String error) {
     return integer(request, i, min, max, error, error);
   }
@@ -102,14 +108,16 @@ final class SketchAccess {
     return value;
   }
 
-  /** A number above 0 and below 1. */
+  /** Parses argument {@code i} as a number strictly between 0 and 1. */
   static double fraction(Request request, int i, String error) {
     double value = real(request, i, error);
     require(value > 0 && value < 1, error);
     return value;
   }
 
-  /** The position of a word among the arguments from one on; -1: none. */
+  /**
+   * Returns the index of the first argument at or after {@code from} that equals a keyword, or -1.
+   */
   static int indexOf(Request request, int from, String word) {
     return IntStream.range(from, request.argc())
         .filter(i -> request.is(i, word))
@@ -125,7 +133,10 @@ final class SketchAccess {
     }
   }
 
-  /** As above, where an element may fail: no part of the reply has been sent then. */
+  /**
+   * Replies with an array that has one element per argument after the key. All answers are computed
+   * first, so a failure leaves no partial reply.
+   */
   static void replyEach(
       Request request, RespWriter out, IntToLongFunction answer, LongConsumer element) {
     int count = request.argc() - 2;
@@ -135,7 +146,7 @@ final class SketchAccess {
     replyEach(request, out, i -> element.accept(answers[i - 2]));
   }
 
-  /** A pair in the reply of an INFO command. */
+  /** Writes one name and value in the reply of a sketch's INFO command. */
   static void field(RespWriter out, String name, long value) {
     out.simple(name);
     out.integer(value);

@@ -29,7 +29,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/** T-digests: the quantiles and ranks of a stream of numbers. */
+/** The TDIGEST.* commands, which estimate quantiles and ranks over a sequence of numbers. */
 public final class TDigestCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
@@ -120,14 +120,17 @@ public final class TDigestCommands {
     return existing(request, entry, TDigestValue.class, ERR + "key does not exist");
   }
 
-  /** The digest at the key, to be searched once for each further argument. */
+  /**
+   * Returns the t-digest at the command's key, and charges the quota for one scan of it per
+   * remaining argument.
+   */
   private static TDigestValue read(Request request) {
     TDigestValue digest = digest(request, request.readKey(1));
     quota(request).spend((request.argc() - 2L) * digest.centroids());
     return digest;
   }
 
-  /** The arguments after the key. */
+  /** Parses all arguments after the key as doubles. */
   private static double[] reals(Request request, String name) {
     int count = request.argc() - 2;
     request.budget().reserve((long) Double.BYTES * count);
@@ -243,7 +246,10 @@ public final class TDigestCommands {
     replyEach(request, out, i -> out.integer(rankOf(digest, values[i - 2], isReversed)));
   }
 
-  /** Halves are rounded down. -1 is before the first value, and -2 means that there is none. */
+  /**
+   * Estimates a value's rank, rounding halves down. Returns -1 if the value sorts before all
+   * observations, and -2 if the digest is empty.
+   */
   private static long rankOf(TDigestValue digest, double value, boolean isReversed) {
     if (digest.weight() == 0) {
       return -2;
@@ -302,6 +308,6 @@ public final class TDigestCommands {
     field(out, "Unmerged weight", digest.weight() - digest.mergedWeight());
     field(out, "Observations", digest.weight());
     field(out, "Total compressions", digest.merges());
-    field(out, "Memory usage", 8 + 16L * digest.capacity()); // as in Redis
+    field(out, "Memory usage", 8 + 16L * digest.capacity()); // the size Redis would report
   }
 }

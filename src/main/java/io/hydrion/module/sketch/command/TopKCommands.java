@@ -26,7 +26,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.IntFunction;
 
-/** Top-k sketches: the most frequent items of a stream. */
+/** The TOPK.* commands, which track the most frequent items. */
 public final class TopKCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
@@ -104,7 +104,7 @@ public final class TopKCommands {
     TopKValue sketch = sketch(request, entry);
     request
         .budget()
-        .reserve(request.byteCount() + 48L * request.argc()); // all may be kept or expelled
+        .reserve(request.byteCount() + 48L * request.argc()); // any item may be stored or returned
     Quota quota = quota(request);
     IntFunction<Optional<byte[]>> add =
         i -> {

@@ -27,7 +27,7 @@ public abstract class Accumulator {
    */
   public abstract void merge(Accumulator other, int[] groups, int known);
 
-  /** Adds the results of the first groups to a column. */
+  /** Appends the aggregate results of the first {@code known} groups to a column. */
   public abstract void finish(int known, ColumnBuilder to);
 
   public abstract void release();

@@ -8,14 +8,17 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** ARG_MIN and ARG_MAX. It keeps each pair that was the best of its group when it came. */
+/**
+ * Computes ARG_MIN and ARG_MAX. It appends a (value, key) pair whenever the pair improves on its
+ * group's best so far.
+ */
 final class ArgMinMax extends Accumulator {
   private final int sign;
   private final Budget memory;
   private final ColumnBuilder values;
   private final ColumnBuilder keys;
 
-  /** For each group, the position of its best pair plus one, or 0. */
+  /** For each group, the position of its best (value, key) pair plus one, or 0 if it has none. */
   private int[] best = {};
 
   ArgMinMax(AggregateCall call, Budget memory) {
@@ -38,7 +41,8 @@ final class ArgMinMax extends Accumulator {
     Vector newValues = arguments.get(0);
     Vector newKeys = arguments.get(1);
     reserve(known);
-    // Keys are often times, in order. Starting at the better end keeps one pair of such a batch.
+    // The keys are often sorted timestamps. Scanning from the end with the better key then stores
+    // only one pair per group for the whole batch.
     boolean isReversed =
         n > 0
             && !newKeys.isNull(0)

@@ -6,7 +6,7 @@ import io.hydrion.module.table.data.Vector;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** COUNT. */
+/** Computes the COUNT aggregate. */
 final class CountAccumulator extends Accumulator {
   private final GroupCounters counts;
 

@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Covariance, correlation and linear regression, by the same updates as {@link Variance}. */
 final class Covariance extends Accumulator {
-  // A group has its count, its means, and sums of the products of distances from these.
+  // The state per group: the row count, the means of x and y, and the sums of products of
+  // deviations from those means.
   private static final int COUNT = 0;
   private static final int MEAN_Y = 1;
   private static final int MEAN_X = 2;
@@ -85,7 +86,7 @@ final class Covariance extends Accumulator {
     }
   }
 
-  /** Null where it would divide by zero. */
+  /** Returns one group's result, or null if computing it would divide by zero. */
   private @Nullable Double result(int at) {
     double count = moments[at + COUNT];
     double yy = moments[at + YY];

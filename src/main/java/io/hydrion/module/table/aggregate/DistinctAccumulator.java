@@ -13,7 +13,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Forwards each distinct value of a group once. Values are stored with their groups for merging.
+ * Implements DISTINCT aggregates by passing each distinct value of a group to the inner accumulator
+ * once. Values are stored with their groups, so that accumulators can be merged.
  */
 final class DistinctAccumulator extends Accumulator {
   private final Accumulator inner;
@@ -45,7 +46,8 @@ final class DistinctAccumulator extends Accumulator {
     int count = 0;
     for (int i = 0; i < n; i++) {
       fresh[count] = i;
-      // New pairs are numbered in the order of the rows.
+      // New (group, value) pairs get consecutive IDs in row order, so a row is new exactly if it
+      // has the next ID.
       boolean isNew = numbers[i] == next;
       next += isNew ? 1 : 0;
       count += isNew ? 1 : 0;

@@ -47,7 +47,10 @@ final class DoubleSum extends Accumulator {
     }
   }
 
-  /** Uses four sums, because with a single one each addition would wait for the previous one. */
+  /**
+   * Sums an array using four independent partial sums, so that each addition need not wait for the
+   * previous one.
+   */
   private static double sum(double[] from, int n) {
     double a = 0;
     double b = 0;

@@ -4,7 +4,7 @@ import io.hydrion.module.table.data.Doubles;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.util.SeededHash;
 
-/** Partitions keys, consistently across threads. */
+/** Assigns group keys to hash partitions, consistently across threads. */
 public final class KeyHash {
   private static final long SEED = SeededHash.newSeed();
 

@@ -12,14 +12,14 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A set of single- or multi-column keys, numbered from 0 in insertion order. Each column's values
- * are numbered and the numbers are then paired, so any key can be looked up using longs. Not
- * thread-safe; other threads can use a {@link #finder} once all keys have been added.
+ * A set of single- or multi-column keys, which assigns them dense IDs from 0 in insertion order.
+ * Each column's values get IDs, which are then combined pairwise, so any key can be looked up using
+ * longs. Not thread-safe; other threads can use a {@link #finder} once all keys have been added.
  */
 public final class KeyTable {
   private final Part[] parts;
 
-  /** Element {@code i} numbers the pairs (number for columns 0 to i, number for column i + 1). */
+  /** Table {@code i} assigns IDs to the pairs (ID of columns 0 to i, ID of column i + 1). */
   private final LongTable[] pairs;
 
   public KeyTable(List<Type> types, Budget memory) {
@@ -33,7 +33,7 @@ public final class KeyTable {
     this.pairs = pairs;
   }
 
-  /** The same keys, to be looked up by another thread. */
+  /** Returns a view of this key table that another thread can use for lookups. */
   public KeyTable finder() {
     return new KeyTable(Arrays.stream(parts).map(Part::finder).toArray(Part[]::new), pairs);
   }
@@ -42,25 +42,34 @@ public final class KeyTable {
     return pairs.length == 0 ? parts[0].size() : pairs[pairs.length - 1].size();
   }
 
-  /** As {@link LongTable#seal}. */
+  /**
+   * Optimizes this table for lookups that mostly miss. No key may be added afterwards; see {@link
+   * LongTable#seal}.
+   */
   public void seal() {
     for (Part part : parts) {
       part.longs.seal();
     }
   }
 
-  /** As {@link LongTable#arrange}, for a single column that has no NULL. */
+  /**
+   * Renumbers the keys in ascending order, like {@link LongTable#arrange}. Returns null unless the
+   * key is a single column with contiguous values and no NULL.
+   */
   public int @Nullable [] arrange() {
     boolean isPossible = parts.length == 1 && parts[0].nullNumber < 0 && parts[0].longs.size() > 0;
     return isPossible ? parts[0].longs.arrange() : null;
   }
 
-  /** Finds the numbers of keys, and adds those that are new. NULL is an ordinary value. */
+  /**
+   * Looks up the ID of each key, assigning new IDs to new keys. NULL is treated as an ordinary
+   * value.
+   */
   public void add(Vector[] keys, int n, Scratch scratch, int[] numbers) {
     number(keys, n, scratch, numbers, true);
   }
 
-  /** Looks up the numbers of keys; -1 means that a key is absent or contains a NULL. */
+  /** Looks up the IDs of keys; -1 means that a key is absent or contains a NULL. */
   public void find(Vector[] keys, int n, Scratch scratch, int[] numbers) {
     number(keys, n, scratch, numbers, false);
   }
@@ -71,7 +80,7 @@ public final class KeyTable {
     long[] both = pairs.length == 0 ? new long[0] : scratch.longs();
     for (int part = 1; part < parts.length; part++) {
       parts[part].number(keys[part], n, scratch, next, add);
-      // A pair that contains -1 is negative, so it matches no pair that was added.
+      // If either ID is -1 (not found), the packed pair is negative, so it matches no stored pair.
       for (int i = 0; i < n; i++) {
         both[i] = (long) numbers[i] << 32 | next[i];
       }
@@ -93,9 +102,12 @@ public final class KeyTable {
     }
   }
 
-  /** The values of one column. */
+  /** Assigns IDs to the distinct values of one key column. */
   private static final class Part {
-    /** Larger pools are not treated as dictionaries, so their results are not cached. */
+    /**
+     * The maximum size of a string pool whose lookup results are cached. Larger pools are not
+     * treated as dictionaries.
+     */
     private static final int MEMO_MAX = 1 << 16;
 
     private final Type type;
@@ -103,11 +115,15 @@ public final class KeyTable {
     private final StringTable strings;
 
     /**
-     * The number assigned to NULL, or -1. Later values are numbered one higher than in their table.
+     * The ID assigned to NULL, or -1 if there is none yet. Values added after NULL get an ID one
+     * higher than in the underlying hash table.
      */
     private int nullNumber = -1;
 
-    /** For each string of the pool seen last, its number plus one, or 0. */
+    /**
+     * Caches the ID plus one of each string in the most recently seen string pool. 0 means not
+     * cached.
+     */
     private int[] memo = {};
 
     private @Nullable StringPool pool;
@@ -148,7 +164,7 @@ public final class KeyTable {
       }
       int[] found = scratch.ints();
       if (add && firstNull >= 0 && nullNumber < 0) {
-        // Numbers follow the order of the rows: those before the first NULL come first.
+        // IDs are assigned in row order, so handle the values before the first NULL first.
         numberKnown(keys.gather(rows, firstNull, false, scratch), firstNull, scratch, found, true);
         nullNumber = size();
       }

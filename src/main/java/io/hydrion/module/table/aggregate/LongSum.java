@@ -67,7 +67,10 @@ final class LongSum extends Accumulator {
     }
   }
 
-  /** A sum that has become negative was too large, and vice versa. */
+  /**
+   * Carries an overflow into the upper 64 bits of a group's sum. A negative wrapped result means
+   * that the sum overflowed upwards, and vice versa.
+   */
   private void carry(int group, long sum, int known) {
     overflowed = true;
     high.reserve(known)[group] += sum < 0 ? 1 : -1;
@@ -82,7 +85,7 @@ final class LongSum extends Accumulator {
         sum += from[i];
       }
     }
-    // Summing this many rows adds fewer than 12 bits.
+    // Summing one batch adds fewer than 12 bits, so values of up to 51 bits cannot overflow.
     if (nulls == null && magnitude >>> 51 == 0) {
       plus(to, 0, sum, 1);
       return;

@@ -13,22 +13,28 @@ public final class LongTable {
    * is needed. Otherwise the table uses open addressing and is at most half full. Each slot holds
    * two longs, the key and its number plus one, so that a lookup touches one cache line.
    *
-   * The array may have up to eight entries per key, which matches the minimum size of the slots. A
-   * small array is always allowed.
+   * The array may have up to eight entries per key, which is the least memory that the hash slots
+   * would use. A small array is always allowed.
    */
   private static final int DIRECT_SMALL = 1 << 16;
 
   public static final int DIRECT_PER_KEY = 8;
 
-  /** The maximum length of the direct array. */
+  /** The maximum length of the direct-indexed array used for dense keys. */
   private static final int DIRECT_MAX = 1 << 28;
 
-  /** The largest bitmap of keys: 2 MiB, so that it stays in the cache. */
+  /**
+   * The maximum number of bits in the key presence bitmap: 2 MiB, so that it stays in the CPU
+   * cache.
+   */
   private static final int BITS_MAX = 1 << 24;
 
   private static final int FIRST_SLOTS = 1 << 10;
 
-  /** An array has two longs for each slot. */
+  /**
+   * The maximum number of hash slots. It is bounded by Java's array length limit, as each slot
+   * takes two longs.
+   */
   private static final int SLOTS_MAX = 1 << 29;
 
   private final Budget memory;
@@ -41,13 +47,16 @@ public final class LongTable {
   private int[] direct = {};
   private long base;
 
-  /** Whether a key's number is its offset from the smallest one. */
+  /** Whether each key's ID is simply its offset from the smallest key. */
   private boolean isArranged;
 
   private long[] slots = {};
   private int shift;
 
-  /** A bit for each possible key, which saves looking for absent ones in the slots; or empty. */
+  /**
+   * A presence bitmap over the key range, which avoids probing the hash table for absent keys.
+   * Empty if unused.
+   */
   private long[] present = {};
 
   LongTable(Budget memory) {
@@ -58,7 +67,7 @@ public final class LongTable {
     return size;
   }
 
-  /** Finds the numbers of keys, and adds those that are new. */
+  /** Looks up the ID of each key, assigning new IDs to new keys. */
   void add(long[] keys, int n, int[] numbers) {
     long least = Long.MAX_VALUE;
     long most = Long.MIN_VALUE;
@@ -85,7 +94,7 @@ public final class LongTable {
     }
   }
 
-  /** Looks up the numbers of keys; -1 means that a key is absent. */
+  /** Looks up the IDs of keys; -1 means that a key is absent. */
   void find(long[] keys, int n, int[] numbers) {
     if (isArranged) {
       findArranged(keys, n, numbers);
@@ -119,7 +128,9 @@ public final class LongTable {
     return old;
   }
 
-  /** Prepares for look-ups that mostly fail. No key may be added after that. */
+  /**
+   * Builds a presence bitmap to speed up lookups that mostly miss. No key may be added afterwards.
+   */
   void seal() {
     if (isDirect || Long.compareUnsigned(high - low, BITS_MAX) >= 0) {
       return;
@@ -214,14 +225,20 @@ public final class LongTable {
     return (int) (((key ^ key >>> 32) * factor) >>> shift);
   }
 
-  /** The length that the array would need, or a negative number if that is too large. */
+  /**
+   * Returns the length that a direct-indexed array would need to cover all keys, or -1 if the keys
+   * are too sparse.
+   */
   private long range() {
     long range = high - low + 1;
     long allowed = Math.max(DIRECT_SMALL, (long) DIRECT_PER_KEY * size);
     return range > 0 && range <= Math.min(allowed, DIRECT_MAX) ? range : -1;
   }
 
-  /** Grows the array to cover all keys, or switches to slots. */
+  /**
+   * Grows the direct-indexed array to cover all keys, or switches to hashing if they are too
+   * sparse.
+   */
   private void widen() {
     long range = range();
     if (range < 0) {
@@ -234,7 +251,10 @@ public final class LongTable {
     reach(range);
   }
 
-  /** Over-allocates the array, so that sequential keys rarely force it to grow. */
+  /**
+   * Grows the direct-indexed array with spare capacity on both sides, so that sequential keys
+   * rarely force it to grow again.
+   */
   private void reach(long range) {
     long length = Math.min(2 * range, DIRECT_MAX);
     long first = low - (length - range) / 2;
@@ -280,7 +300,10 @@ public final class LongTable {
     slots[2 * slot + 1] = number;
   }
 
-  /** Reserves space for more keys; switches to the array if the keys turn out to be dense. */
+  /**
+   * Makes the hash table large enough for more keys, or switches to a direct-indexed array if the
+   * keys have become dense.
+   */
   private void reserve(int more) {
     if (2L * (size + more) <= slots.length / 2) {
       return;

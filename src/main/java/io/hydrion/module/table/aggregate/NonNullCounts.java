@@ -32,7 +32,10 @@ final class NonNullCounts {
     seen = Math.max(seen, known);
   }
 
-  /** Starts counting. Every existing group has at least one value. */
+  /**
+   * Starts counting non-NULL values. Existing groups start at 1, since each is known to have a
+   * value.
+   */
   private void count() {
     if (!counting) {
       counting = true;
@@ -52,7 +55,10 @@ final class NonNullCounts {
     seen = Math.max(seen, known);
   }
 
-  /** How many values a group has; without {@code always} only whether it has any. */
+  /**
+   * Returns a group's number of non-NULL values. Unless exact counts were requested, only zero
+   * versus non-zero is meaningful.
+   */
   long get(int group) {
     return group >= seen ? 0 : counting ? counts.counts(seen)[group] : 1;
   }

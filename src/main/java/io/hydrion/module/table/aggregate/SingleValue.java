@@ -7,13 +7,15 @@ import io.hydrion.module.table.data.Vector;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The value of the only row of each group. */
+/** An aggregate that returns the value of a group's only row. */
 final class SingleValue extends Accumulator {
   private final CountAccumulator rows;
   private final Accumulator values;
 
   /**
-   * @param values finds the value when there is only one
+   * Creates the accumulator.
+   *
+   * @param values an accumulator that yields the row's value for a group with a single row
    */
   SingleValue(Accumulator values, Budget memory) {
     this.rows = new CountAccumulator(memory);

@@ -7,9 +7,15 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** VAR_SAMP and VAR_POP, by the updates of Welford and Chan: a large mean costs no digits. */
+/**
+ * Computes VAR_SAMP and VAR_POP with the update formulas of Welford and Chan, which stay accurate
+ * when the mean is large.
+ */
 public final class Variance extends Accumulator {
-  /** A group has its count, its mean, and the sum of its squared distances from the mean. */
+  /**
+   * The number of doubles stored per group: the count, the mean, and the sum of squared deviations
+   * from the mean.
+   */
   private static final int WIDTH = 3;
 
   private final boolean isSample;
@@ -57,7 +63,7 @@ public final class Variance extends Accumulator {
     }
   }
 
-  /** Adds the values of another group to a group. */
+  /** Merges a group of another variance accumulator into one of this accumulator's groups. */
   public void merge(int group, Variance other, int otherGroup) {
     double[] from = other.moments;
     int at = WIDTH * otherGroup;

@@ -1,6 +1,6 @@
 /**
- * Aggregate functions, and the hash tables that number groups and join keys. Each object belongs to
- * one thread.
+ * Aggregate functions, and the hash tables that assign IDs to groups and join keys. Each object
+ * belongs to one thread.
  */
 @NullMarked
 package io.hydrion.module.table.aggregate;

@@ -11,23 +11,27 @@ import java.util.List;
 
 /** The right side of a join, held in memory and indexed by key. Immutable once built. */
 final class BuildSide {
-  /** Fewer rows than this fit in the cache regardless of their order. */
+  /**
+   * A join's build side with fewer rows than this fits in the CPU cache, so reordering its rows
+   * gains nothing.
+   */
   private static final int LARGE = 1 << 16;
 
   private final Budget memory;
   private final DataChunk rows;
 
-  /** Its columns, followed by the keys. */
+  /** The columns of the join's build side, followed by its join keys. */
   final Vector[] columns;
 
   final int size;
 
-  /** Number of each key; none when the join has no keys. */
+  /** Maps each join key to an ID. Empty if the join has no keys. */
   final KeyTable keys;
 
   /**
-   * The last row of each key, and for each row the previous row with the same key, or -1. Empty
-   * when no key has two rows: then a row's number equals its key's number.
+   * Chains the rows with equal join keys: {@code last} holds each key's last row, and {@code
+   * before} each row's predecessor, or -1. Both are empty if the keys are unique, because a row's
+   * index then equals its key's ID.
    */
   final int[] last;
 
@@ -35,7 +39,7 @@ final class BuildSide {
 
   private final long taken;
 
-  /** Takes rows whose last columns are the keys; none of these may be NULL. */
+  /** Builds the hash table from rows whose last columns are the join keys. No key may be NULL. */
   BuildSide(DataChunk rows, List<Type> keyTypes, Query query) {
     memory = query.budget();
     this.rows = rows;
@@ -80,7 +84,8 @@ final class BuildSide {
     taken = 4L * size + 4L * keys.size();
     last = new int[keys.size()];
     Arrays.fill(last, -1);
-    // The numbers are not needed any more once a row is linked.
+    // Reuse the array of key IDs for the chain links: a row's ID is not needed once the row is
+    // linked.
     before = numbers;
     for (int i = 0; i < size; i++) {
       int key = numbers[i];
@@ -89,11 +94,14 @@ final class BuildSide {
     }
   }
 
-  /** Orders the rows by key, if that avoids looking up their numbers. */
+  /**
+   * Reorders the rows by join key if the keys are contiguous, so that probes can compute a row's
+   * position without a table lookup.
+   */
   private void arrange(int width) {
     for (int i = 0; i < width; i++) {
       if (columns[i].type().storage() == Type.Storage.BYTES) {
-        return; // copying strings would take longer
+        return; // reordering strings would cost more than it saves
       }
     }
     int[] order = keys.arrange();

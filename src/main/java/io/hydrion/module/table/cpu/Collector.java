@@ -9,8 +9,9 @@ import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Collects rows in morsel order. Morsels start in order and always run to completion, so once
- * enough rows have arrived, they include the first ones.
+ * Collects result rows in the order of their morsels (the input chunks that workers process).
+ * Morsels start in order and always complete, so once enough rows have arrived, they include the
+ * first rows of the result.
  */
 final class Collector implements Stage.Factory {
   private final List<Field> fields;
@@ -22,7 +23,9 @@ final class Collector implements Stage.Factory {
   private final TreeMap<Integer, DataChunk> chunks = new TreeMap<>();
 
   /**
-   * @param wanted how many rows are enough; more may come
+   * Creates a collector.
+   *
+   * @param wanted the number of rows after which no more input is requested; more may still arrive
    */
   Collector(List<Field> fields, Budget memory, long wanted) {
     this.fields = fields;

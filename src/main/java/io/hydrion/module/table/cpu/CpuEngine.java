@@ -31,18 +31,21 @@ import java.util.List;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import org.jspecify.annotations.Nullable;
 
-/** Executes plans. */
+/** Executes query plans on the CPU. */
 public final class CpuEngine {
   /** Fewer groups than this are merged by a single thread. */
   private static final int MERGED_ALONE = 1 << 14;
 
-  /** Up to this many rows are computed on the calling thread, even if others are waiting for it. */
+  /**
+   * A query that reads at most this many rows runs directly on the calling thread, even if that
+   * thread also serves other clients.
+   */
   private static final int FEW = 256;
 
   private final Query query;
   private final Estimates estimates = new Estimates();
 
-  /** The rows of the plans that are read more than once. */
+  /** The materialized results of subplans that are read more than once. */
   private final IdentityHashMap<Plan, DataChunk> shared = new IdentityHashMap<>();
 
   private CpuEngine(Query query) {
@@ -52,8 +55,8 @@ public final class CpuEngine {
   /**
    * Optimises a plan and computes its rows. Each table is seen as it is when its scan begins.
    *
-   * @throws io.hydrion.module.table.data.TableException for a value that does not fit, a limit that
-   *     is exceeded, or a schema that has changed
+   * @throws io.hydrion.module.table.data.TableException if a value does not fit its type, a limit
+   *     is exceeded, or a schema has changed
    */
   public static Result execute(Plan plan, Query query) {
     return new CpuEngine(query).collect(Optimizer.optimize(plan)).result();
@@ -184,7 +187,7 @@ public final class CpuEngine {
     columns.addAll(join.rightKeys());
     List<String> names = new ArrayList<>(right.fields().stream().map(Field::name).toList());
     types.forEach(type -> names.add(""));
-    // A key that is NULL matches nothing.
+    // A NULL join key matches nothing.
     List<Expression> known =
         join.rightKeys().stream().map(key -> Expressions.not(Expressions.isNull(key))).toList();
     Plan rows = new Project(new Filter(right, Expressions.and(known)), columns, names);
@@ -201,7 +204,7 @@ public final class CpuEngine {
     build.release();
   }
 
-  /** All rows of a plan, in any order. */
+  /** Runs a plan and collects all its rows in memory, in any order. */
   private DataChunk materialize(Plan plan) {
     ConcurrentLinkedQueue<DataChunk> chunks = new ConcurrentLinkedQueue<>();
     run(
@@ -261,7 +264,10 @@ public final class CpuEngine {
     return List.of(merged);
   }
 
-  /** In-memory rows, with the sort keys after their columns. */
+  /**
+   * Materialized rows, with their sort keys as trailing columns, and the permutation that sorts
+   * them.
+   */
   private record Sorted(DataChunk rows, int[] order) {}
 
   /** Sorts the rows of a plan; null when there are none. */

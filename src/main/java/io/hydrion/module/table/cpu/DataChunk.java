@@ -9,7 +9,7 @@ import io.hydrion.module.table.plan.Field;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Rows that a query holds in memory: growing columns, for one thread at a time. */
+/** Intermediate query rows held in growable in-memory columns. Used by one thread at a time. */
 final class DataChunk {
   private final List<ColumnBuilder> columns = new ArrayList<>();
   private int size;
@@ -50,7 +50,7 @@ final class DataChunk {
     return columns.stream().map(ColumnBuilder::view).toArray(Vector[]::new);
   }
 
-  /** Reorders the values of the first columns by a permutation of the rows. */
+  /** Applies a row permutation to the first {@code n} columns. */
   void arrange(int[] order, int n, Budget memory) {
     Scratch scratch = new Scratch();
     int[] places = scratch.ints();
@@ -70,7 +70,7 @@ final class DataChunk {
     }
   }
 
-  /** Gives its memory back to the query; the chunk must not be used any more. */
+  /** Releases this chunk's memory to the query's budget. The chunk must not be used afterwards. */
   void release() {
     columns.forEach(ColumnBuilder::release);
     columns.clear();

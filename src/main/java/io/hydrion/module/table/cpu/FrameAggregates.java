@@ -15,17 +15,17 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Computes an aggregate of each row's frame. Aggregates whose parts can be combined use a segment
- * tree (Leis et al., VLDB 2015); the others are computed for each frame on its own.
+ * Computes an aggregate of each row's window frame. Aggregates whose parts can be combined use a
+ * segment tree (Leis et al., VLDB 2015); the others are computed for each frame on its own.
  */
 final class FrameAggregates {
-  /** Frames are given to one accumulator until they have this many rows together. */
+  /** Window frames are batched into one accumulator until they total this many rows. */
   private static final int ACCUMULATED_MIN = 1 << 16;
 
   private final AggregateCall call;
   private final List<Vector> arguments;
 
-  /** The first argument; null for COUNT of rows. */
+  /** The values of the aggregate's first argument, or null for COUNT(*). */
   private final @Nullable Vector values;
 
   private final int[] starts;
@@ -34,9 +34,11 @@ final class FrameAggregates {
   private final Query query;
 
   /**
+   * Prepares a window aggregate.
+   *
    * @param arguments a vector for each of {@link AggregateCall#arguments}
-   * @param starts for each row, the first row of its frame
-   * @param ends for each row, the row after its frame
+   * @param starts the first row of each row's frame
+   * @param ends the exclusive end of each row's frame
    */
   FrameAggregates(
       AggregateCall call, List<Vector> arguments, int[] starts, int[] ends, Query query) {
@@ -50,9 +52,9 @@ final class FrameAggregates {
   }
 
   /**
-   * The results of all rows.
+   * Computes the window aggregate for every row.
    *
-   * @param isMoving false if all frames begin with their partition
+   * @param isMoving false if every frame begins at the start of its partition
    */
   Vector compute(boolean isMoving) {
     ColumnBuilder to = new ColumnBuilder(call.type(), query.budget());
@@ -90,13 +92,16 @@ final class FrameAggregates {
     };
   }
 
-  // ---- each frame on its own
+  // ---- aggregating each window frame separately
 
   private boolean isRepeated(int row) {
     return starts[row] == starts[row - 1] && ends[row] == ends[row - 1];
   }
 
-  /** Computes the results of some rows, and returns the next row. */
+  /**
+   * Aggregates the window frames of a batch of rows starting at {@code first}, and returns the
+   * first unprocessed row.
+   */
   private int accumulate(int first, ColumnBuilder to) {
     Accumulator accumulator = SortingAccumulator.of(call, query);
     Scratch scratch = new Scratch(query.budget());
@@ -157,13 +162,13 @@ final class FrameAggregates {
   // ---- the segment tree
 
   /**
-   * Partial aggregates. Node 0 is the current frame. In a tree, node i combines the nodes 2i and 2i
-   * + 1, and node {@code size + i} stands for row i.
+   * The partial aggregates of a segment tree. Node 0 accumulates the current window frame. Node i
+   * combines nodes 2i and 2i + 1, and leaf {@code size + i} represents row i.
    */
   private interface States {
     void clearFrame();
 
-    /** Adds a row that is not NULL. */
+    /** Adds a row's non-NULL value to a node's partial aggregate. */
     void add(int node, int row);
 
     void merge(int node, int other);
@@ -180,7 +185,8 @@ final class FrameAggregates {
     }
     Scratch work = new Scratch(query.budget(), 1, query::check);
     for (int row = 0; row < size; row++) {
-      // A frame that has only grown keeps what it has.
+      // If the window frame only extends the previous row's frame, keep the accumulated state and
+      // add the new rows.
       boolean hasGrown = row > 0 && starts[row] == starts[row - 1] && ends[row] >= ends[row - 1];
       if (!hasGrown) {
         states.clearFrame();
@@ -210,7 +216,7 @@ final class FrameAggregates {
     }
   }
 
-  /** COUNT, SUM, AVG, MIN and MAX. */
+  /** The segment tree states for COUNT, SUM, AVG, MIN and MAX. */
   private final class Totals implements States {
     private static final int NODE_BYTES = 16;
 
@@ -218,10 +224,16 @@ final class FrameAggregates {
     private final boolean isSum = call.kind() == Kind.SUM || call.kind() == Kind.AVG;
     private final int[] counts;
 
-    /** A sum, the bits of one, or the number of the best row. */
+    /**
+     * The value per tree node: an integer sum, the bits of a double sum, or the row index of the
+     * minimum or maximum.
+     */
     private final long[] totals;
 
-    /** The overflows of each sum: only that of a whole frame can be out of range. */
+    /**
+     * The overflow carries of each partial sum, tracked so that only a whole frame's final sum can
+     * be out of range.
+     */
     private final int[] carries;
 
     Totals(int nodes) {

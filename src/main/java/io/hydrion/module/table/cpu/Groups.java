@@ -65,7 +65,7 @@ final class Groups implements Stage {
     return values;
   }
 
-  /** Finds the groups of keys, and keeps the keys of new ones. */
+  /** Returns the group ID for each row's key, and stores the keys of new groups. */
   private int[] number(Vector[] values, int n, Scratch scratch) {
     int[] groups = scratch.ints();
     int next = table.size();
@@ -74,7 +74,8 @@ final class Groups implements Stage {
       int[] fresh = scratch.ints();
       int count = 0;
       for (int i = 0; i < n; i++) {
-        // New groups are numbered in the order of the rows.
+        // New groups get consecutive IDs in row order, so a row starts a new group exactly if it
+        // has the next ID.
         fresh[count] = i;
         boolean isNew = groups[i] == next;
         next += isNew ? 1 : 0;
@@ -96,7 +97,8 @@ final class Groups implements Stage {
     Budget memory = worker.query.budget();
     int size = other.size();
     memory.reserve(4L * size);
-    // Maps the other's groups to groups here; without keys there is only one.
+    // Maps the other worker's group IDs to this worker's. Without GROUP BY keys, there is only
+    // group 0.
     int[] groups = new int[size];
     List<OpenSegment> theirs =
         other.keyValues.stream().map(column -> new OpenSegment(column.view(), 0)).toList();
@@ -128,7 +130,7 @@ final class Groups implements Stage {
     memory.release(4L * size);
   }
 
-  /** The rows of the aggregation; the groups must not be used any more. */
+  /** Returns the aggregation's result columns. This object must not be used afterwards. */
   Vector[] finish(List<Field> fields, Budget memory) {
     Vector[] columns = new Vector[fields.size()];
     for (int i = 0; i < keys.length; i++) {

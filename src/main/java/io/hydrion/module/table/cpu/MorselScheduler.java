@@ -7,11 +7,14 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs the morsels of a source, in order of their numbers, on the caller's thread and on as many
- * others as the executor has free. Those that come late find nothing left to do.
+ * Runs a source's morsels (independent chunks of input) in ascending order, on the calling thread
+ * and on any free executor threads. Helper threads that start too late simply find no work left.
  */
 final class MorselScheduler {
-  /** Whether another morsel is needed; checked before each one. */
+  /**
+   * Tells whether a pipeline needs more input. It is checked before each morsel (chunk of input)
+   * starts.
+   */
   interface Demand {
     /** The demand of a stage that needs all rows, and accepts them in any order. */
     Demand UNORDERED = () -> true;
@@ -46,7 +49,8 @@ final class MorselScheduler {
   static void run(Query query, PipelineSource source, Stage.Factory stages, Demand demand) {
     MorselScheduler workers = new MorselScheduler(query, source, stages, demand);
     int helpers = Math.min(query.threads(), source.morsels()) - 1;
-    // A helper may wait behind many queries, and must not keep the memory of one that has ended.
+    // A helper task may stay queued behind many queries. It uses a clearable reference, so that it
+    // does not retain a finished query's memory.
     AtomicReference<@Nullable MorselScheduler> running = new AtomicReference<>(workers);
     try {
       for (int i = 0; i < helpers; i++) {
@@ -98,9 +102,10 @@ final class MorselScheduler {
   }
 
   /**
-   * A parallel query occupies all cores; without this, an event loop waits for a whole time slice.
+   * Yields the CPU. A parallel query occupies all cores, so an event loop would otherwise wait for
+   * a whole OS time slice.
    */
-  // Only latency depends on it: see decision 57.
+  // Thread.yield() affects only latency, not correctness; see decision 57.
   private void offerCore() {
     if (query.threads() > 1) {
       Thread.yield();

@@ -20,12 +20,15 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** A percentile of numbers or times. It selects the values that it needs, and sorts nothing. */
+/** Computes a percentile of numbers or times with a selection algorithm instead of a full sort. */
 final class NumberPercentile extends Accumulator {
-  /** Where a percentile lies among sorted values: at a rank, or a share of the way to the next. */
+  /**
+   * A percentile's position among sorted values: a rank, plus the fraction of the way to the next
+   * rank.
+   */
   record Place(int rank, double share) {
     static Place of(AggregateCall call, int n) {
-      // As a decimal: 0.28 of 25 values are 7, and not a little more.
+      // Use exact decimal arithmetic: 0.28 * 25 must be 7, but is slightly more with doubles.
       Object parameter = Objects.requireNonNull(call.parameter()).value();
       BigDecimal fraction = BigDecimal.valueOf((double) Objects.requireNonNull(parameter));
       if (call.kind() == AggregateCall.Kind.PERCENTILE_DISC) {
@@ -44,9 +47,9 @@ final class NumberPercentile extends Accumulator {
   }
 
   /**
-   * The values of a batch, as keys that sort like them. None is NULL.
+   * A batch of non-NULL values, encoded as order-preserving longs.
    *
-   * @param groups null if all are of group 0
+   * @param groups the group of each value, or null if all belong to group 0
    */
   private record Chunk(long[] keys, int @Nullable [] groups) {
     int group(int i) {
@@ -61,7 +64,7 @@ final class NumberPercentile extends Accumulator {
   private final Budget memory;
   private final List<Chunk> chunks = new ArrayList<>();
 
-  /** All bits of a key are inverted for a descending order. */
+  /** The XOR mask for sort keys: all ones for descending order, and 0 for ascending. */
   private final long inversion;
 
   NumberPercentile(AggregateCall call, Query query) {
@@ -146,7 +149,7 @@ final class NumberPercentile extends Accumulator {
     }
   }
 
-  /** All keys, group after group; {@code ends} gets the position behind each group. */
+  /** Returns all values arranged by group, and stores each group's end offset in {@code ends}. */
   private long[] byGroup(int[] ends) {
     long total = chunks.stream().mapToLong(chunk -> chunk.keys.length).sum();
     if (total > Integer.MAX_VALUE - Scratch.ROWS) {

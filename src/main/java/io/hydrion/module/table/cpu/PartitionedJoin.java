@@ -23,7 +23,10 @@ import org.jspecify.annotations.Nullable;
 final class PartitionedJoin implements Stage.Factory {
   private static final int ROWS_MIN = 1 << 21;
 
-  /** The left rows may take as much memory as a single hash table would at least. */
+  /**
+   * The buffer size for the join's left rows, in bytes per right row. It equals the minimum memory
+   * that an unpartitioned hash table would use.
+   */
   private static final long BUFFER_BYTES_PER_RIGHT_ROW = 32;
 
   private final Join join;
@@ -35,8 +38,10 @@ final class PartitionedJoin implements Stage.Factory {
   private final Map<Integer, BuildSide> builds = new ConcurrentHashMap<>(Partitions.COUNT);
 
   /**
+   * Partitions the right side of a join.
+   *
    * @param plan the right side, with its key as the last column
-   * @param rows the rows of that plan, which are released
+   * @param rows the rows of that plan, which this constructor releases
    */
   PartitionedJoin(Join join, Plan plan, DataChunk rows, Query query, Stage.Factory to) {
     this.join = join;
@@ -47,7 +52,10 @@ final class PartitionedJoin implements Stage.Factory {
     drain(rows, new QueryWorker(query), right);
   }
 
-  /** Whether the right rows are many, and have one numeric key that is too sparse for an array. */
+  /**
+   * Returns whether partitioning the join pays off: the right side is large, and has a single
+   * numeric key that is too sparse for a direct-indexed array.
+   */
   static boolean isWorthwhile(Join join, DataChunk rows) {
     if (rows.size() < ROWS_MIN || join.rightKeys().size() != 1) {
       return false;
@@ -69,13 +77,16 @@ final class PartitionedJoin implements Stage.Factory {
     return new Buffer(worker);
   }
 
-  /** The left rows of one worker. */
+  /** Buffers one worker's rows from the left side of the join. */
   private final class Buffer implements Stage {
     private final Partitions rows =
         new Partitions(join.left().fields(), join.leftKeys().getFirst(), query.budget());
     private final QueryWorker worker;
 
-    /** Created on demand, because even an unused stage may have to be merged with the others. */
+    /**
+     * The downstream stage. It is created lazily, because even an unused stage may have to be
+     * merged with those of other workers.
+     */
     private @Nullable Stage next;
 
     Buffer(QueryWorker worker) {

@@ -31,7 +31,10 @@ final class Partitions implements Stage {
     Arrays.setAll(parts, part -> new DataChunk(fields, memory));
   }
 
-  /** A row whose key is NULL may go to any partition. */
+  /**
+   * Distributes a batch's rows to the hash partitions. A row with a NULL key may go to any
+   * partition.
+   */
   @Override
   public void accept(Batch batch) {
     Scratch scratch = batch.scratch();

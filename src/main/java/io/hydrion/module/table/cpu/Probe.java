@@ -11,7 +11,7 @@ import io.hydrion.module.table.plan.Plan.JoinKind;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
-/** Finds the matches of left rows in the build side. */
+/** The probe stage of a hash join, which looks up left rows in the build side. */
 final class Probe implements Stage {
   private final Query query;
   private final JoinKind kind;
@@ -72,7 +72,10 @@ final class Probe implements Stage {
     }
   }
 
-  /** Each row has at most one match, whose position is the number of its key. */
+  /**
+   * Probes a build side with unique keys, where a key's ID is also the index of its only matching
+   * row.
+   */
   private void acceptUnique(Batch batch, int[] numbers) {
     if (kind == JoinKind.LEFT) {
       next.accept(pairs(batch, batch.size(), numbers, true));
@@ -91,7 +94,9 @@ final class Probe implements Stage {
     }
   }
 
-  /** Pairs row i of a batch with a row of the build side, or with NULLs where that is -1. */
+  /**
+   * Joins each left row i with build-side row {@code right[i]}, or with NULLs if that index is -1.
+   */
   private Batch pairs(Batch left, int n, int[] right, boolean mayMiss) {
     return new Batch(n, leftColumns + rightColumns, left.scratch()) {
       @Override
@@ -106,7 +111,8 @@ final class Probe implements Stage {
   /** Handles any number of matches per row, emitting a batch whenever it is full. */
   private void acceptMany(Batch batch, int[] numbers) {
     Scratch scratch = batch.scratch();
-    // Columns loaded now stay valid when the arrays of each output batch are released.
+    // Load the left columns up front, so that they stay valid when each output batch's scratch
+    // arrays are released.
     for (int i = 0; i < leftColumns; i++) {
       batch.column(i);
     }

@@ -14,7 +14,9 @@ public final class Query {
   private int batchRows = Scratch.ROWS;
 
   /**
-   * @param executor runs all threads but the caller's; if it is busy, fewer take part
+   * Creates a query with its own memory limit and timeout.
+   *
+   * @param executor runs the helper threads; if it is busy, fewer take part
    * @param threads the number of concurrent threads, including the caller's
    */
   public Query(Executor executor, int threads, long memoryBytes, long timeoutNanos, Clock clock) {
@@ -23,7 +25,7 @@ public final class Query {
     budget.setTimeoutNanos(timeoutNanos);
   }
 
-  /** As above, with a budget that exists. */
+  /** Creates a query that is charged to an existing budget. */
   public Query(Executor executor, int threads, Budget budget, Clock clock) {
     this.executor = executor;
     this.threads = threads;

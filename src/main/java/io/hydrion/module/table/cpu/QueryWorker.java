@@ -7,12 +7,13 @@ final class QueryWorker {
   final Query query;
   final Scratch scratch;
 
-  /** The number of the morsel that it works on. */
+  /** The index of the morsel (chunk of input) that this worker is processing. */
   int morsel;
 
   QueryWorker(Query query) {
     this.query = query;
-    // A query with short batches runs on an event loop, and gives up when it takes long.
+    // A query with a reduced batch size runs on an event loop, so it aborts if it needs too much
+    // work.
     this.scratch =
         query.batchRows() < Scratch.ROWS
             ? new Scratch(query.budget(), query.batchRows())

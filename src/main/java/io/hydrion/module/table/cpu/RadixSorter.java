@@ -70,7 +70,7 @@ final class RadixSorter {
       all &= key;
     }
     for (int shift = 0; shift < Long.SIZE; shift += DIGIT_BITS) {
-      // A digit that is the same everywhere changes nothing.
+      // Skip the radix pass if this digit is the same in all keys.
       if (((any ^ all) >>> shift & (DIGITS - 1)) != 0) {
         query.check();
         scatter(shift);

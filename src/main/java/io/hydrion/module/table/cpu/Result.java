@@ -9,7 +9,7 @@ import java.util.List;
 
 /** The rows of a query, split into pages, in the plan's order. Immutable. */
 public record Result(List<Field> fields, List<Page> pages) {
-  /** Some rows: a vector for each field. */
+  /** A page of result rows, stored as one column vector per field. */
   public record Page(int size, List<Vector> columns) {}
 
   /** Copies a range of rows; returns fewer if the result ends first. */

@@ -20,7 +20,10 @@ final class SortingAccumulator extends Accumulator {
   private final Query query;
   private final ColumnBuilder groups;
 
-  /** The values, and then the keys of their order. No value is NULL. */
+  /**
+   * The column of aggregated values, none of which is NULL, followed by the columns of their ORDER
+   * BY keys.
+   */
   private final List<ColumnBuilder> columns = new ArrayList<>();
 
   private SortingAccumulator(AggregateCall call, Query query) {
@@ -30,7 +33,9 @@ final class SortingAccumulator extends Accumulator {
     call.arguments().forEach(e -> columns.add(new ColumnBuilder(e.type(), query.budget())));
   }
 
-  /** The accumulator of any call. */
+  /**
+   * Creates the appropriate accumulator for any aggregate call, whether or not it needs sorting.
+   */
   static Accumulator of(AggregateCall call, Query query) {
     if (!call.kind().sorts()) {
       return Accumulator.of(call, query.budget());
@@ -82,7 +87,7 @@ final class SortingAccumulator extends Accumulator {
       if (group % Scratch.ROWS == 0) {
         query.check();
       }
-      // The rows that count move to the front.
+      // Move this group's rows to the front of the array, dropping duplicates for DISTINCT.
       int n = 0;
       for (; at < rows.length && of[rows[at]] == group; at++) {
         if (n == 0 || !call.distinct() || values.compare(rows[at], values, rows[n - 1]) != 0) {
@@ -109,7 +114,10 @@ final class SortingAccumulator extends Accumulator {
     query.budget().release(4L * rows.length);
   }
 
-  /** Without an order, STRING_AGG keeps its values as they came. */
+  /**
+   * Sorts the rows by group, and then by the aggregate's order. Without ORDER BY or DISTINCT,
+   * STRING_AGG keeps its values in arrival order.
+   */
   private int[] sort() {
     List<SortKey> by =
         new ArrayList<>(List.of(SortKey.ascending(new Expression.Input(0, Type.I64))));
@@ -135,7 +143,10 @@ final class SortingAccumulator extends Accumulator {
     }
   }
 
-  /** A row of the first of the longest runs of equal values. */
+  /**
+   * Returns a row with the most frequent value among sorted rows. On a tie, the first such value
+   * wins.
+   */
   private static int mode(Vector values, int[] rows, int n) {
     int best = 0;
     int longest = 0;

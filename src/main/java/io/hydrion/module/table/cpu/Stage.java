@@ -7,7 +7,7 @@ interface Stage {
   /** Takes a batch of at least one row, which is valid during the call only. */
   void accept(Batch batch);
 
-  /** Makes the stages of one worker. */
+  /** Creates the pipeline stages for one worker thread. */
   interface Factory {
     Stage create(QueryWorker worker);
   }

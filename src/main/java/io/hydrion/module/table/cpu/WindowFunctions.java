@@ -24,7 +24,10 @@ final class WindowFunctions {
   /** The columns of the input, the arguments of the calls, the partition keys, the order keys. */
   private final Vector[] columns;
 
-  /** For each row, the number of its partition and of its peer group. */
+  /**
+   * For each row, the ID of its window partition and of its peer group (the rows with equal ORDER
+   * BY keys).
+   */
   private final int[] partitions;
 
   private final int[] peers;
@@ -40,7 +43,10 @@ final class WindowFunctions {
     peers = number(keys, columns.length, partitions);
   }
 
-  /** Numbers the runs of rows that are equal in the given columns and in {@code within}. */
+  /**
+   * Assigns an ID to each run of adjacent rows that are equal in the given columns and have the
+   * same ID in {@code within}.
+   */
   private int[] number(int firstColumn, int endColumn, int[] within) {
     int[] numbers = new int[size];
     for (int row = 1; row < size; row++) {
@@ -60,7 +66,7 @@ final class WindowFunctions {
     return values.compare(a, values, b) == 0;
   }
 
-  /** The result columns. */
+  /** Computes the window functions, and returns the input columns followed by the results. */
   Vector[] compute() {
     int width = window.input().fields().size();
     int argument = width;
@@ -86,7 +92,7 @@ final class WindowFunctions {
     return new ColumnBuilder(type, query.budget());
   }
 
-  /** The row after the run that begins at a row. */
+  /** Returns the exclusive end of the run of equal IDs that begins at row {@code start}. */
   private int end(int start, int[] numbers) {
     int end = start + 1;
     while (end < size && numbers[end] == numbers[start]) {
@@ -189,9 +195,9 @@ final class WindowFunctions {
   }
 
   /**
-   * For each row, the first row of its frame, or the row after the last.
+   * Returns the start or the exclusive end of each row's window frame.
    *
-   * @param argument the column at which the frame's arguments begin
+   * @param argument the index of the first column that holds the frame's arguments
    */
   private int[] bounds(Frame frame, boolean isEnd, int argument) {
     Frame.Bound bound = isEnd ? frame.end() : frame.start();
@@ -223,7 +229,10 @@ final class WindowFunctions {
     return bounds;
   }
 
-  /** The first of some sorted keys that does not come before a row's limit, or that comes after. */
+  /**
+   * Binary-searches sorted keys for a row's RANGE frame bound. Returns the first key at or after
+   * the bound, or strictly after it if {@code isAfter}.
+   */
   private int search(Vector keys, int start, int end, Vector limits, int row, boolean isAfter) {
     SortKey by = window.order().getFirst();
     int low = start;

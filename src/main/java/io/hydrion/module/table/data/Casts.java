@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Conversions between types, a vector at a time. */
 public final class Casts {
-  /** What becomes of a value that the new type can't hold. */
+  /** How a cast handles a value that the target type cannot represent. */
   public enum OnError {
     FAIL,
     NULL
@@ -18,7 +18,7 @@ public final class Casts {
 
   private Casts() {}
 
-  /** Whether there is a conversion at all. */
+  /** Returns whether a cast between the two types is supported. */
   public static boolean exists(Type from, Type to) {
     if (from.equals(to) || from.kind() == Type.Kind.TEXT || to.kind() == Type.Kind.TEXT) {
       return true;
@@ -49,13 +49,14 @@ public final class Casts {
   }
 
   /**
-   * Converts values of {@link Scratch#ROWS} rows at most; {@link #exists} must hold for the types.
+   * Casts a vector of at most {@link Scratch#ROWS} values. The cast must be supported; see {@link
+   * #exists}.
    */
   public static Vector cast(Vector from, Type to, OnError onError, Scratch scratch) {
     return cast(from, to, onError, false, scratch);
   }
 
-  /** The same, but a text may also have one of the forms of {@link LenientText}. */
+  /** Casts a vector, additionally accepting the lenient text formats of {@link LenientText}. */
   public static Vector parse(Vector from, Type to, OnError onError, Scratch scratch) {
     boolean isParsed = from.type().equals(Type.TEXT) && to.storage() != Type.Storage.BYTES;
     return cast(from, to, onError, isParsed, scratch);
@@ -112,7 +113,7 @@ public final class Casts {
         : Vector.ofStrings(to, n, Objects.requireNonNull(strings).view().pool(), null, nulls);
   }
 
-  /** Whether the stored values are the same in both types. */
+  /** Returns whether a cast leaves the stored values unchanged, so that it needs no conversion. */
   private static boolean isWidening(Type from, Type to) {
     return switch (from.kind()) {
       case BOOL -> to.isInteger();
@@ -174,7 +175,10 @@ public final class Casts {
     }
   }
 
-  /** As DuckDB writes it: Java would have an exponent from ten million on. */
+  /**
+   * Formats a floating-point number as DuckDB does. Java's own format would switch to an exponent
+   * at ten million.
+   */
   private static String text(Type type, double value) {
     if (!Double.isFinite(value)) {
       return Double.isNaN(value) ? "nan" : value > 0 ? "inf" : "-inf";

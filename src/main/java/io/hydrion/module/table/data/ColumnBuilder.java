@@ -65,7 +65,7 @@ public final class ColumnBuilder {
     offsets[++size] = end + length;
   }
 
-  /** Lengthens the last string, which no view may have yet. */
+  /** Appends bytes to the column's last string. No view may include that string yet. */
   public void extendLast(byte[] from, int at, int length) {
     reserveBytes(length);
     System.arraycopy(from, at, bytes, offsets[size], length);
@@ -95,7 +95,7 @@ public final class ColumnBuilder {
     }
   }
 
-  /** Adds all rows of a vector of the same storage. */
+  /** Appends all rows of a vector with the same storage type. */
   public void append(Vector from) {
     append(from, 0, from.size());
   }
@@ -185,7 +185,7 @@ public final class ColumnBuilder {
     }
   }
 
-  /** The rows so far. */
+  /** Returns a view of the rows appended so far, without copying. */
   public Vector view() {
     return switch (type.storage()) {
       case LONG -> Vector.ofLongs(type, size, longs, nulls);
@@ -259,7 +259,7 @@ public final class ColumnBuilder {
     long needed = offsets[size] + more;
     if (needed > bytes.length) {
       int grown = grow(bytes.length, needed);
-      memory.reserve(grown - bytes.length); // first: asking the heap may take a collection
+      memory.reserve(grown - bytes.length); // before the heap check, which may trigger a GC
       bytes = Heap.copy(bytes, 0, grown);
     }
   }

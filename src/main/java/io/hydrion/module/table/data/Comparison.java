@@ -28,7 +28,8 @@ public enum Comparison {
   }
 
   /**
-   * Whether it can hold for any value in a range, given how the bounds compare to the other side.
+   * Returns whether this comparison can be true for some value in a range. {@code low} and {@code
+   * high} are the results of comparing the range's bounds with the other operand.
    */
   public boolean mayHold(int low, int high) {
     return switch (this) {

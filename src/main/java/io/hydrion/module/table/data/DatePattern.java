@@ -9,14 +9,17 @@ import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** A way to write dates, in the notation of strftime. A time of day may always follow. */
+/** A date format in strftime notation. When parsing, a time of day may always follow the date. */
 public final class DatePattern {
-  /** What {@link #parse} returns for a text of another form. */
+  /** The result of {@link #parse} for text that does not match the date format. */
   public static final long INVALID = Long.MIN_VALUE;
 
   public static final DatePattern ISO = new DatePattern("%Y-%m-%d");
 
-  /** Those that are tried. None has a year of two digits, whose century would be a guess. */
+  /**
+   * The date formats tried by auto-detection. None has a two-digit year, because its century would
+   * be a guess.
+   */
   public static final List<DatePattern> COMMON =
       Stream.of(
               "%Y-%m-%d",
@@ -53,7 +56,7 @@ public final class DatePattern {
     this.pattern = pattern;
   }
 
-  /** The microseconds since 1970 in UTC, or {@link #INVALID}. */
+  /** Parses a date or timestamp into microseconds since 1970 UTC, or returns {@link #INVALID}. */
   public long parse(byte[] text, int start, int length) {
     Parser parser = new Parser(text, start, start + length, false);
     if (!parser.read(pattern)) {
@@ -69,10 +72,10 @@ public final class DatePattern {
   }
 
   /**
-   * Reads a text as DuckDB's function does: by the pattern alone, with any amount of space for a
-   * blank, and with numbers that may lack their leading zeros.
+   * Parses text like DuckDB's {@code strptime}: only the pattern's fields are accepted, a blank
+   * matches any amount of whitespace, and leading zeros are optional.
    *
-   * @return as {@link #parse}
+   * @return microseconds since 1970 UTC, or {@link #INVALID}
    */
   public static long strptime(byte[] text, byte[] pattern) {
     String fields = Bytes.string(pattern, 0, pattern.length);
@@ -98,7 +101,10 @@ public final class DatePattern {
     private final byte[] text;
     private final int end;
 
-    /** Whether it follows the rules of {@link #strptime}. */
+    /**
+     * Whether this parser follows the rules of SQL's {@link #strptime} rather than those for
+     * imported files.
+     */
     private final boolean isSql;
 
     private int at;
@@ -157,7 +163,7 @@ public final class DatePattern {
     private void readField(char field) {
       switch (field) {
         case 'Y' -> year = number(4, 4, 1, 9999);
-        case 'y' -> year = 1969 + (number(2, 2, 0, 99) + 31) % 100; // as POSIX says
+        case 'y' -> year = 1969 + (number(2, 2, 0, 99) + 31) % 100; // POSIX: years 1969 to 2068
         case 'm' -> month = number(1, 2, 1, 12);
         case 'b', 'B' -> month = 1 + name(Month.values(), field == 'B');
         case 'a', 'A' -> {
@@ -190,7 +196,9 @@ public final class DatePattern {
       return value;
     }
 
-    /** Digits beyond microseconds must be 0. */
+    /**
+     * Parses optional fractional seconds as microseconds. Any digits beyond microseconds must be 0.
+     */
     private int fraction() {
       int micros = 0;
       if (accept('.')) {
@@ -208,7 +216,10 @@ public final class DatePattern {
       return value * Decimals.power(6 - (at - start));
     }
 
-    /** The index of a name. Files may have either form of it. */
+    /**
+     * Parses a month or weekday name, and returns its index. Imported files may use either the full
+     * or the abbreviated name.
+     */
     private int name(Enum<?>[] all, boolean isFull) {
       for (int i = 0; i < all.length; i++) {
         String name = all[i].name();
@@ -221,7 +232,9 @@ public final class DatePattern {
       return 0;
     }
 
-    /** Reads Z, UTC, an offset or nothing. */
+    /**
+     * Parses an optional time zone (Z, UTC or a numeric offset), and returns the offset in minutes.
+     */
     private int offset() {
       if ((at == end && !isSql) || accept('Z') || accept(" UTC")) {
         return 0;

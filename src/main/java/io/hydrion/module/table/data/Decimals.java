@@ -5,7 +5,10 @@ import java.math.BigDecimal;
 import java.math.MathContext;
 import java.math.RoundingMode;
 
-/** Unscaled decimals of 18 digits: powers of ten, rounding, text. */
+/**
+ * Helpers for decimals stored as unscaled longs of up to 18 digits: powers of ten, rounding and
+ * formatting.
+ */
 public final class Decimals {
   private static final long[] POWERS = new long[Type.MAX_PRECISION + 1];
 

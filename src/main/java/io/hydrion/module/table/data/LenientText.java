@@ -30,7 +30,7 @@ final class LenientText {
               + "(?::(?<second>\\d\\d?)(?:\\.(?<fraction>\\d{0,6}+)\\d*+)?)?"
               + "\\s*+(?:Z|(?i:UTC)|(?<offset>[+-]\\d\\d(?::?\\d\\d){0,2}))?)?");
 
-  /** An I64 has no more digits. */
+  /** The maximum number of decimal digits in a 64-bit integer. */
   private static final int DIGITS_MAX = 19;
 
   private LenientText() {}
@@ -69,7 +69,7 @@ final class LenientText {
     return value;
   }
 
-  /** A number that is too large is infinite. */
+  /** Parses a floating-point number. A value that is out of range becomes infinity. */
   static double parseDouble(Type type, StringPool pool, int entry) {
     String text = stripped(type, pool.bytes(), pool.start(entry), pool.length(entry));
     String number = number(text);
@@ -106,18 +106,24 @@ final class LenientText {
     };
   }
 
-  /** A number as Java reads it, or null. */
+  /**
+   * Removes digit separators so that Java can parse the number. Returns null if the text is not a
+   * number.
+   */
   private static @Nullable String number(String text) {
     String plain = text.contains("_") ? SEPARATOR.matcher(text).replaceAll("") : text;
     return NUMBER.matcher(plain).matches() ? plain : null;
   }
 
-  /** Rounds halves away from zero. */
+  /**
+   * Parses text as an integer, rounding fractions half away from zero. Returns null if the text is
+   * invalid.
+   */
   private static @Nullable Long integer(String text) {
     String number = number(text);
     if (number != null) {
       BigDecimal value = new BigDecimal(number);
-      // 1e999999999 must not be expanded.
+      // Check the magnitude first, to avoid expanding a number like 1e999999999.
       long wholeDigits = (long) value.precision() - value.scale();
       if (value.signum() == 0 || wholeDigits < 0) {
         return 0L;
@@ -133,7 +139,10 @@ final class LenientText {
         : null;
   }
 
-  /** A DATE is the day that is written; a TIMESTAMP is converted to UTC. */
+  /**
+   * Parses a DATE or TIMESTAMP. A DATE ignores any time zone offset, whereas a TIMESTAMP is
+   * converted to UTC.
+   */
   private static @Nullable Long time(String text, Type type) {
     Matcher time = TIME.matcher(text);
     if (!time.matches()) {

@@ -14,10 +14,13 @@ public final class Scratch {
   /** The maximum number of rows in a batch. */
   public static final int ROWS = 2048;
 
-  /** Arrays of one kind beyond this number count as memory until the query ends. */
+  /**
+   * The number of scratch arrays per element type that are not charged to the budget. Any more are
+   * charged until the query ends.
+   */
   private static final int UNCOUNTED = 128;
 
-  /** The steps between two checks: some milliseconds of work. */
+  /** The work steps between two cancellation checks, which amounts to a few milliseconds. */
   private static final long CHECKED_STEPS = 1 << 22;
 
   private final int rows;
@@ -34,7 +37,9 @@ public final class Scratch {
   }
 
   /**
-   * @param memory counts computed texts, and the arrays of very large expressions
+   * Creates scratch space for full-size batches.
+   *
+   * @param memory charged for computed strings, and for the arrays of very large expressions
    */
   public Scratch(Budget memory) {
     this(memory, ROWS);
@@ -45,7 +50,9 @@ public final class Scratch {
     this(memory, rows, Scratch::giveUp);
   }
 
-  /** For a query that can be stopped: see {@link #spend}. */
+  /**
+   * Creates scratch space for a cancellable query. {@link #spend} calls {@code check} periodically.
+   */
   public Scratch(Budget memory, int rows, Runnable check) {
     this.rows = rows;
     this.check = check;
@@ -57,8 +64,9 @@ public final class Scratch {
   }
 
   /**
-   * Counts the work of a function that may take long for one batch, and now and then checks whether
-   * its query must stop. Without a query, as in planning, the first check fails.
+   * Counts the work of a function that may be slow even for one batch, and periodically checks
+   * whether the query must stop. If there is no running query, as during planning, the first check
+   * throws.
    */
   public void spend(long more) {
     steps += more;
@@ -72,12 +80,12 @@ public final class Scratch {
     throw BudgetException.tooManySteps();
   }
 
-  /** How long its arrays are. */
+  /** Returns the length of the scratch arrays. */
   public int rows() {
     return rows;
   }
 
-  /** Arrays of one kind: those below {@code used} are taken. */
+  /** A stack of reusable arrays of one type. Those below index {@code used} are in use. */
   private static final class Stack<T> {
     private final List<T> arrays = new ArrayList<>();
     private final Supplier<T> maker;
@@ -102,10 +110,13 @@ public final class Scratch {
     }
   }
 
-  /** What was in use at one moment. */
+  /** A checkpoint of scratch usage. Releasing it frees all arrays and strings allocated since. */
   public record Mark(int longs, int doubles, int ints, int flags, long texts) {}
 
-  /** Returns an array with arbitrary contents, as do the methods for the other types. */
+  /**
+   * Takes a scratch array of longs. Like all scratch arrays, it is not cleared and may hold old
+   * data.
+   */
   public long[] longs() {
     return longs.take();
   }

@@ -36,7 +36,7 @@ public record StringPool(byte[] bytes, int[] offsets, int size) {
         && Bytes.equal(bytes, offsets[i], other.bytes, other.offsets[j], length);
   }
 
-  /** By unsigned bytes, which orders UTF-8 by code points. */
+  /** Compares two strings by unsigned bytes, which orders UTF-8 by code point. */
   public int compare(int i, StringPool other, int j) {
     return Bytes.compare(
         bytes, offsets[i], length(i), other.bytes, other.offsets[j], other.length(j));

@@ -16,7 +16,10 @@ public final class StringTable {
   /** For each string, the upper half of its hash. */
   private int[] hashes = new int[FIRST];
 
-  /** A string's number plus one, or 0; open addressing, at most half full. */
+  /**
+   * The open-addressing hash table, kept at most half full. Each slot holds a string's ID plus one,
+   * or 0 if empty.
+   */
   private int[] slots = new int[2 * FIRST];
 
   private StringPool pool = StringPool.EMPTY;
@@ -35,7 +38,7 @@ public final class StringTable {
     return pool;
   }
 
-  /** The number of a string, which is added when it is new. */
+  /** Returns a string's ID, adding the string if it is new. */
   public int add(StringPool from, int entry) {
     long hash = from.hash(entry, seed);
     int slot = find(from, entry, hash);
@@ -57,7 +60,7 @@ public final class StringTable {
     return number;
   }
 
-  /** The number of a string, or -1. */
+  /** Returns a string's ID, or -1 if the string is not in the table. */
   public int find(StringPool from, int entry) {
     return slots[find(from, entry, from.hash(entry, seed))] - 1;
   }

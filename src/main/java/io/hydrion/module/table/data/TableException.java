@@ -7,7 +7,7 @@ import java.util.Locale;
 public final class TableException extends RuntimeException {
   private static final long serialVersionUID = 1;
 
-  /** What kind of failure it is. */
+  /** The category of a table or query error. */
   public enum Reason {
     /** An invalid name, type or plan. */
     INVALID,

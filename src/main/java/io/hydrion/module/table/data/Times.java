@@ -111,7 +111,7 @@ public final class Times {
     return fraction == 0 ? text : text + "." + Long.toString(1_000_000 + fraction).substring(1);
   }
 
-  /** A timestamp's fields. */
+  /** Converts microseconds since 1970 to a date and time in UTC. */
   public static LocalDateTime dateTime(long us) {
     return LocalDateTime.ofEpochSecond(
         Math.floorDiv(us, 1_000_000L), (int) Math.floorMod(us, 1_000_000L) * 1000, ZoneOffset.UTC);

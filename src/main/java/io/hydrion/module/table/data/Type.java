@@ -15,13 +15,13 @@ public record Type(Kind kind, int precision, int scale) {
     I64(3, Storage.LONG),
     F32(4, Storage.DOUBLE),
     F64(5, Storage.DOUBLE),
-    /** An unscaled 64-bit number, so 18 digits at most. */
+    /** A decimal stored as an unscaled 64-bit integer, and thus limited to 18 digits. */
     DECIMAL(6, Storage.LONG),
     /** Days since 1970-01-01. */
     DATE(7, Storage.LONG),
     /** Microseconds since 1970-01-01 00:00:00 UTC. */
     TIMESTAMP(8, Storage.LONG),
-    /** UTF-8. */
+    /** A string of valid UTF-8. */
     TEXT(9, Storage.BYTES),
     BYTES(10, Storage.BYTES);
 
@@ -111,7 +111,7 @@ public record Type(Kind kind, int precision, int scale) {
     return kind.storage;
   }
 
-  /** Whether a stored integer is a value of the type. */
+  /** Returns whether a stored long is within this type's range. */
   public boolean holds(long value) {
     return value >= min() && value <= max();
   }

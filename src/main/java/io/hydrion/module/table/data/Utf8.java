@@ -39,7 +39,7 @@ public final class Utf8 {
     }
   }
 
-  /** How many characters (code points) there are. */
+  /** Counts the code points in a range of UTF-8 bytes. */
   public static int length(byte[] a, int off, int len) {
     int n = 0;
     for (int i = off; i < off + len; i++) {

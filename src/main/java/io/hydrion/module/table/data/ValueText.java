@@ -8,7 +8,10 @@ import java.util.regex.Pattern;
 public final class ValueText {
   private static final int SHOWN_MAX = 60;
 
-  /** The longest number or time. An F64 with all of its digits takes about 1,100 bytes. */
+  /**
+   * The maximum text length of a number or time, in bytes. An F64 with all of its digits takes
+   * about 1,100 bytes.
+   */
   private static final int NUMBER_BYTES_MAX = 4096;
 
   /** pandas writes the integers of a column with NULLs as {@code 1.0}. */
@@ -87,7 +90,8 @@ public final class ValueText {
         return Double.NEGATIVE_INFINITY;
       }
       default -> {
-        // Java reads hexadecimal numbers, suffixes and blanks as well.
+        // Reject hexadecimal numbers, type suffixes and whitespace, which Java's parser would
+        // accept.
         for (int i = 0; i < text.length(); i++) {
           if ("0123456789+-.eE".indexOf(text.charAt(i)) < 0) {
             throw unreadable(a, off, len, type);

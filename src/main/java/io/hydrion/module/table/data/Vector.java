@@ -29,7 +29,10 @@ public record Vector(
     return new Vector(type, size, NO_LONGS, values, StringPool.EMPTY, null, nulls);
   }
 
-  /** Strings of a pool; without entries row {@code i} is string {@code i}. */
+  /**
+   * Creates a string vector backed by a pool. If {@code entries} is null, row {@code i} is the
+   * pool's string {@code i}.
+   */
   public static Vector ofStrings(
       Type type, int size, StringPool pool, int @Nullable [] entries, boolean @Nullable [] nulls) {
     return new Vector(type, size, NO_LONGS, NO_DOUBLES, pool, entries, nulls);
@@ -44,7 +47,7 @@ public record Vector(
     return nulls != null && nulls[row];
   }
 
-  /** Compares a row with one of a vector of the same type. Neither is NULL. */
+  /** Compares a value with one in another vector of the same type. Neither value may be NULL. */
   public int compare(int row, Vector other, int otherRow) {
     return switch (type.storage()) {
       case LONG -> Long.compare(longs[row], other.longs[otherRow]);
@@ -54,17 +57,17 @@ public record Vector(
     };
   }
 
-  /** The same values as another type of the same storage. */
+  /** Reinterprets this vector as another type that has the same storage representation. */
   public Vector as(Type other) {
     return new Vector(other, size, longs, doubles, pool, entries, nulls);
   }
 
-  /** The first rows. */
+  /** Returns a view of the first {@code n} rows. */
   public Vector first(int n) {
     return new Vector(type, n, longs, doubles, pool, entries, nulls);
   }
 
-  /** A Long, a Double, a byte[], or null. */
+  /** Returns a row's value as a Long, Double or byte[], or null for NULL. */
   public @Nullable Object get(int row) {
     if (isNull(row)) {
       return null;
@@ -76,7 +79,10 @@ public record Vector(
     };
   }
 
-  /** The rows at {@code n} positions, {@link Scratch#ROWS} at most; -1 stands for a NULL. */
+  /**
+   * Gathers the values at {@code n} row positions, at most {@link Scratch#ROWS}, into a new vector.
+   * Position -1 produces NULL.
+   */
   public Vector gather(int[] rows, int n, boolean mayMiss, Scratch scratch) {
     boolean[] missing = nulls == null && !mayMiss ? null : gatherNulls(rows, n, scratch);
     return switch (type.storage()) {

@@ -53,7 +53,10 @@ record DoubleSegment(
     return of(from.type(), NO_BITS, doubles, floats, nulls, n);
   }
 
-  /** Whether a sample of adjacent pairs shows too many values for runs or a table to pay off. */
+  /**
+   * Samples pairs of adjacent values, and returns whether too many are distinct for run-length or
+   * dictionary encoding to pay off.
+   */
   private static boolean isVaried(double[] values, int n) {
     if (n < Scratch.ROWS) {
       return false;
@@ -76,7 +79,7 @@ record DoubleSegment(
       double value = values.value(i);
       boolean isInside = value > low && value < high;
       if (!isInside && !NullBits.get(nulls, i)) {
-        // In the order of Double.compare, which has -0.0 below 0.0 and NaN on top.
+        // The bounds follow Double.compare, which orders -0.0 below 0.0, and NaN above everything.
         low = Double.compare(value, low) < 0 ? value : low;
         high = Double.compare(value, high) > 0 ? value : high;
       }

@@ -5,7 +5,7 @@ import io.hydrion.module.table.data.StringPool;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The arrays of an encoded column, for engines that copy them elsewhere and read them there. They
+ * The arrays of an encoded column, exposed so that the GPU engine can copy and decode them. They
  * must not be modified.
  *
  * @param bits the width of each offset, or the number of runs; otherwise unused
@@ -27,19 +27,25 @@ public record Layout(
     long low,
     long high,
     @Nullable StringPool dictionary) {
-  /** How the arrays hold values; {@link Longs} explains them. Kernels identify these by ordinal. */
+  /** The column encodings, which {@link Longs} describes. GPU kernels identify them by ordinal. */
   public enum Encoding {
-    /** Longs, or doubles. */
+    /** Uncompressed longs or doubles. */
     PLAIN,
     NARROW8,
     NARROW16,
     NARROW32,
     PACKED,
-    /** The value of each run; {@code more} holds the rows where the runs end. */
+    /**
+     * Run-length encoding: {@code data} holds each run's value, and {@code more} the row where it
+     * ends.
+     */
     RUNS,
-    /** One-byte indexes into the table in {@code more}. */
+    /**
+     * Dictionary encoding: {@code data} holds one-byte indexes into the value table in {@code
+     * more}.
+     */
     INDEXED,
-    /** Doubles as floats. */
+    /** Floating-point values stored as 32-bit floats. */
     FLOATS
   }
 

@@ -136,14 +136,14 @@ public sealed interface Longs
   }
 
   /**
-   * A mask of the lowest bits that C2 cannot reduce to a constant. With a constant it uses unsigned
-   * loads, which it does not vectorise, and widening takes three times as long.
+   * A mask of the lowest bits that the C2 JIT compiler cannot reduce to a constant. With a constant
+   * it uses unsigned loads, which it does not vectorise, and widening takes three times as long.
    */
   private static long mask(int bits, int nonNegative) {
     return ((1L << bits) - 1) | (nonNegative >> 31);
   }
 
-  /** Values as they are. */
+  /** Uncompressed long values. */
   record Plain(long[] values) implements Longs {
     @Override
     public int size() {
@@ -278,7 +278,7 @@ public sealed interface Longs
     }
   }
 
-  /** Few different values, a byte for each row. */
+  /** Dictionary encoding for columns with few distinct values, using a one-byte code per row. */
   record Indexed(long[] table, byte[] codes) implements Longs {
     @Override
     public int size() {

@@ -32,13 +32,15 @@ public record Packed(int size, long base, int bits, long[] words) implements Lon
     return new Packed(n, base, bits, words);
   }
 
-  /** The width of the offsets for values between two bounds. */
+  /**
+   * Returns the bit width needed to pack values between two bounds as offsets from the lower one.
+   */
   public static int bits(long low, long high) {
     int needed = Long.SIZE - Long.numberOfLeadingZeros((high - low) | 1);
     return Math.ceilDiv(needed, BITS_STEP) * BITS_STEP;
   }
 
-  /** The number of words needed for {@code n} values. */
+  /** Returns the number of 64-bit words needed to pack {@code n} values. */
   public static int words(int n, int bits) {
     return (n + Scratch.ROWS - 1) / Scratch.ROWS * blockWords(bits);
   }

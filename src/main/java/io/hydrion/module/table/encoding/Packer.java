@@ -4,7 +4,7 @@ import io.hydrion.module.table.data.Scratch;
 
 /** Encodes a non-empty sequence of integers. Any packer can unpack the output of any other. */
 public interface Packer {
-  /** Chooses among all encodings of {@link Longs}. */
+  /** The packer that runs on the CPU. It chooses among all encodings of {@link Longs}. */
   Packer CPU =
       new Packer() {
         @Override
@@ -44,6 +44,6 @@ public interface Packer {
    */
   Longs pack(long[] values, boolean isDelta, long start);
 
-  /** The inverse of {@link #pack}. */
+  /** Decodes values that {@link #pack} has encoded. */
   long[] unpack(Longs packed, boolean isDelta, long start);
 }

@@ -15,13 +15,16 @@ public sealed interface Segment permits OpenSegment, LongSegment, DoubleSegment,
   /** Decodes at most {@link Scratch#ROWS} values, starting at a multiple of that number. */
   Vector read(int from, int n, Scratch scratch);
 
-  /** The value as returned by {@link Vector#get}. */
+  /** Returns a row's value in boxed form, like {@link Vector#get}. */
   @Nullable Object get(int row);
 
   /** Whether any row is NULL. */
   boolean hasNulls();
 
-  /** Appends a value. A string is not copied before the column has accounted for it. */
+  /**
+   * Appends a row's value to a column builder. A string is copied only after the builder has
+   * reserved memory for it.
+   */
   default void copy(int row, ColumnBuilder to) {
     to.appendValue(get(row));
   }
@@ -34,12 +37,15 @@ public sealed interface Segment permits OpenSegment, LongSegment, DoubleSegment,
 
   long memoryBytes();
 
-  /** This segment, encoded as by {@link #encode(Vector, boolean)} if it is still open. */
+  /**
+   * Returns this segment in encoded form, calling {@link #encode(Vector, boolean)} if it is not
+   * encoded yet.
+   */
   default Segment encoded(boolean needsDictionary) {
     return this instanceof OpenSegment open ? encode(open.values(), needsDictionary) : this;
   }
 
-  /** Rows that all have one I64. */
+  /** Creates a segment in which every row has the same I64 value. */
   static Segment repeated(long value, int size) {
     return new LongSegment(
         Type.I64, new Longs.Runs(new int[] {size}, new long[] {value}), new long[0], value, value);

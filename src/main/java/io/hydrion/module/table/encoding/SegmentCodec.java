@@ -30,7 +30,7 @@ public final class SegmentCodec {
   private static final int RUNS = 6;
   private static final int INDEXED = 7;
 
-  /** For doubles and strings: values that are stored directly. */
+  /** The encoding tag for doubles and strings that are stored directly, without integer codes. */
   private static final int NONE = 0;
 
   private SegmentCodec() {}
@@ -40,7 +40,10 @@ public final class SegmentCodec {
     write(segment, false, out);
   }
 
-  /** As above, with the choice of {@link Segment#encoded}. */
+  /**
+   * Writes a segment, encoding it first if necessary. {@code needsDictionary} forces dictionary
+   * encoding of strings, as in {@link Segment#encoded}.
+   */
   public static void write(Segment segment, boolean needsDictionary, ByteWriter out)
       throws IOException {
     switch (segment) {

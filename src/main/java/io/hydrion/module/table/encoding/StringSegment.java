@@ -33,12 +33,18 @@ record StringSegment(
         : of(from.type(), dictionary.trimmed(), Longs.encode(codes, n), nulls, n);
   }
 
-  /** Unless it is required, a dictionary must save at least half of the strings. */
+  /**
+   * Returns the largest worthwhile dictionary size. Unless the column requires a dictionary, it
+   * must eliminate at least half of the strings.
+   */
   static int dictionaryMax(int rows) {
     return rows / 2 + 1;
   }
 
-  /** The distinct strings, with each row's code; null if there are too many. */
+  /**
+   * Builds a dictionary of the distinct strings and fills in each row's code. Returns null if there
+   * are more than {@code stringsMax}.
+   */
   private static @Nullable StringPool dictionary(
       Vector from, long[] nulls, int stringsMax, long[] codes) {
     StringTable distinct = new StringTable(Budget.NONE);
@@ -53,7 +59,10 @@ record StringSegment(
     return distinct.pool();
   }
 
-  /** Computes the bounds of strings whose codes are known to be valid. */
+  /**
+   * Creates a string segment and finds its smallest and largest strings. The dictionary codes must
+   * already be validated.
+   */
   static StringSegment of(Type type, StringPool pool, Longs codes, long[] nulls, int size) {
     boolean coded = codes.size() > 0;
     TableException.checkFormat(

@@ -19,7 +19,7 @@ final class Arithmetic extends Evaluator {
   private final Evaluator left;
   private final Evaluator right;
 
-  /** Results of fewer bits fit the type. */
+  /** The bit width below which a result is guaranteed to fit the result type. */
   private final int bits;
 
   private final long limit;
@@ -110,7 +110,7 @@ final class Arithmetic extends Evaluator {
     }
   }
 
-  /** How many bits the largest magnitude has. */
+  /** Returns the bit width of the value with the largest magnitude. */
   private static int bits(long[] values, int n) {
     long any = 0;
     for (int i = 0; i < n; i++) {
@@ -166,7 +166,7 @@ final class Arithmetic extends Evaluator {
         function, ValueText.format(left.type(), x), ValueText.format(right.type(), y), type());
   }
 
-  /** Rows whose divisor is 0 are NULL too. */
+  /** Extends the NULL flags to rows whose divisor is 0. */
   private static boolean @Nullable [] withZeros(
       Vector divisor, boolean @Nullable [] nulls, Batch batch) {
     int n = batch.size();

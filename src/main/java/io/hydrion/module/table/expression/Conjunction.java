@@ -5,7 +5,10 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import java.util.List;
 
-/** AND. Each term sees only the rows that are still undecided. */
+/**
+ * Evaluates AND with short-circuiting: each term is evaluated only for rows that no earlier term
+ * made false.
+ */
 final class Conjunction extends Evaluator {
   private final List<Evaluator> terms;
 
@@ -20,8 +23,9 @@ final class Conjunction extends Evaluator {
   }
 
   /**
-   * Combines booleans until one decides: false for AND, true for OR. An undecided row is NULL if
-   * any term was NULL, and otherwise the opposite of the deciding value.
+   * Evaluates AND or OR with SQL's three-valued logic. A row's result is {@code decisive} (false
+   * for AND, true for OR) as soon as a term has that value. Otherwise it is NULL if any term was
+   * NULL, and the opposite value if none was.
    */
   static Vector decide(List<Evaluator> terms, long decisive, Batch batch) {
     Scratch scratch = batch.scratch();

@@ -5,7 +5,10 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import java.util.List;
 
-/** OR. Each term sees only the rows that no term before has made true. */
+/**
+ * Evaluates OR with short-circuiting: each term is evaluated only for rows that no earlier term
+ * made true.
+ */
 final class Disjunction extends Evaluator {
   private final List<Evaluator> terms;
 

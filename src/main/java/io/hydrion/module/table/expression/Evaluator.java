@@ -8,10 +8,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Computes an expression a batch at a time. The loops run over all rows of a batch without looking
- * at NULLs, so that the compiler vectorises them; their result for a NULL row is undefined.
+ * at NULLs, so that the JIT compiler vectorises them; their result for a NULL row is undefined.
  */
 public abstract class Evaluator {
-  /** A batch of texts up to this length takes only milliseconds. */
+  /**
+   * Strings up to this length are not charged as work, because a whole batch of them takes only
+   * milliseconds to process.
+   */
   static final int SHORT_TEXT = 1024;
 
   private final Type type;
@@ -29,7 +32,10 @@ public abstract class Evaluator {
     return type;
   }
 
-  /** The values for the rows of a batch, valid as long as the batch. */
+  /**
+   * Evaluates the expression for all rows of a batch. The result is valid for as long as the batch
+   * is.
+   */
   public abstract Vector evaluate(Batch batch);
 
   /**
@@ -69,14 +75,17 @@ public abstract class Evaluator {
     return values;
   }
 
-  /** The bytes of a row's string; 0 for other values. */
+  /** Returns the length in bytes of a row's string, or 0 for NULL and non-string values. */
   static int length(Vector values, int row) {
     return values.type().storage() == Type.Storage.BYTES && !values.isNull(row)
         ? values.pool().length(values.entry(row))
         : 0;
   }
 
-  /** Counts the work of reading a long string, which all rows of a batch may share. */
+  /**
+   * Charges the work of reading a long string. Even one such string can be expensive, because all
+   * rows of a batch may refer to it.
+   */
   static void spend(Vector values, int row, Scratch scratch) {
     int length = length(values, row);
     if (length > SHORT_TEXT) {

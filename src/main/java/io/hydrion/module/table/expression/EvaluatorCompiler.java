@@ -130,7 +130,10 @@ final class EvaluatorCompiler {
     }
   }
 
-  /** The same value in every row, written once. */
+  /**
+   * Evaluates a literal. The vector that repeats its value is filled once and reused for every
+   * batch.
+   */
   static final class Constant extends Evaluator {
     private final Vector one;
     private Vector all;
@@ -147,7 +150,8 @@ final class EvaluatorCompiler {
     public Vector evaluate(Batch batch) {
       if (all.size() < batch.size()) {
         int rows = batch.scratch().rows();
-        // Counted for this batch, which bounds an expression with very many constants.
+        // Charge the constant's vector to the current batch, to limit the memory of expressions
+        // with very many constants.
         batch.scratch().texts().reserve(8L * rows);
         all = one.gather(new int[rows], rows, false, new Scratch(Budget.NONE, rows));
       }
@@ -171,7 +175,8 @@ final class EvaluatorCompiler {
     public Vector evaluate(Batch batch) {
       Vector from = value.evaluate(batch);
       if (from.type().equals(Type.BYTES) && type().equals(Type.TEXT)) {
-        // The only cast that copies strings of any length.
+        // Reserve memory first: BYTES to TEXT is the only cast that copies strings of unbounded
+        // length.
         batch
             .scratch()
             .texts()

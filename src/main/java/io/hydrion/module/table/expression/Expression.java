@@ -34,7 +34,7 @@ public sealed interface Expression {
     }
   }
 
-  /** Both sides have the same type, or at least the same storage and scale. */
+  /** A comparison. Both operands have the same type, or at least the same storage and scale. */
   record Compare(Comparison comparison, Expression left, Expression right) implements Expression {
     @Override
     public Type type() {
@@ -43,8 +43,8 @@ public sealed interface Expression {
   }
 
   /**
-   * Short-circuits: a term is evaluated only for rows where no earlier term is false, because it
-   * may fail for other rows.
+   * A short-circuiting AND: a term is evaluated only for rows where no earlier term is false,
+   * because it may fail for other rows.
    */
   record And(List<Expression> terms) implements Expression {
     @Override
@@ -53,7 +53,7 @@ public sealed interface Expression {
     }
   }
 
-  /** Short-circuits: a term is evaluated only for rows where no earlier term is true. */
+  /** A short-circuiting OR: a term is evaluated only for rows where no earlier term is true. */
   record Or(List<Expression> terms) implements Expression {
     @Override
     public Type type() {
@@ -68,7 +68,7 @@ public sealed interface Expression {
     }
   }
 
-  /** Never NULL itself. */
+  /** An IS NULL test. Its result is never NULL. */
   record IsNull(Expression value) implements Expression {
     @Override
     public Type type() {
@@ -84,7 +84,10 @@ public sealed interface Expression {
     }
   }
 
-  /** The value of the first branch whose condition is true; all values have the same type. */
+  /**
+   * A CASE expression, which yields the value of the first branch whose condition is true. All
+   * branch values have the same type.
+   */
   record Case(List<Branch> branches, Expression otherwise) implements Expression {
     @Override
     public Type type() {
@@ -92,7 +95,7 @@ public sealed interface Expression {
     }
   }
 
-  /** One WHEN and its THEN. */
+  /** One WHEN condition of a CASE expression, with its THEN value. */
   record Branch(Expression condition, Expression value) {}
 
   record Cast(Expression value, Type type) implements Expression {}
@@ -100,7 +103,7 @@ public sealed interface Expression {
   /** A function call. Each function's enum constant describes its arguments. */
   record Call(Function function, List<Expression> arguments, Type type) implements Expression {}
 
-  /** A call whose arguments have the types of the function's parameters. */
+  /** A call of a {@link RowFunction}. The arguments already have the function's parameter types. */
   record RowCall(RowFunction function, List<Expression> arguments) implements Expression {
     @Override
     public Type type() {

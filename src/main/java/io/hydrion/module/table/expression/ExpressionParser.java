@@ -23,7 +23,10 @@ public final class ExpressionParser {
   /** The maximum nesting depth of parentheses, CASEs and signs. */
   private static final int DEPTH_MAX = 100;
 
-  /** Limits operators and functions, because rules and engines traverse expressions recursively. */
+  /**
+   * The maximum number of operators and function calls in an expression. It bounds stack depth,
+   * because the optimizer and the engines traverse expressions recursively.
+   */
   private static final int OPERATIONS_MAX = 1000;
 
   private static final int TOKENS_MAX = 1 << 20;
@@ -211,7 +214,7 @@ public final class ExpressionParser {
     return Expressions.in(left, list);
   }
 
-  /** A list in brackets. */
+  /** Parses a comma-separated list of expressions in parentheses. */
   private List<Expression> arguments() {
     expect("(");
     List<Expression> list = new ArrayList<>();

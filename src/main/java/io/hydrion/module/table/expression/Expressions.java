@@ -37,10 +37,13 @@ public final class Expressions {
   /** Decimals are computed at maximum precision. */
   private static final int DIGITS = Type.MAX_PRECISION;
 
-  /** The largest expression that may be used twice in another. */
+  /** The maximum size, in nodes, of an expression that a rewrite may duplicate. */
   private static final int REPEATED_MAX = 2000;
 
-  /** GREATEST and LEAST compare each pair of their arguments. */
+  /**
+   * The maximum number of arguments of GREATEST and LEAST, which expand to a comparison for every
+   * pair of arguments.
+   */
   private static final int COMPARED_MAX = 16;
 
   private Expressions() {}
@@ -65,7 +68,7 @@ public final class Expressions {
     return new Literal(Type.decimal(DIGITS, value.scale()), unscaled);
   }
 
-  /** A constant of any type from its text, or NULL. */
+  /** Parses text into a constant of the given type. A null text gives NULL. */
   public static Literal literal(Type type, @Nullable String text) {
     ColumnBuilder value = new ColumnBuilder(type, Budget.NONE);
     if (text == null) {
@@ -108,7 +111,7 @@ public final class Expressions {
     return and(Arrays.asList(terms));
   }
 
-  /** True when there are no terms. */
+  /** Combines conditions with AND. An empty list gives TRUE. */
   public static Expression and(List<Expression> terms) {
     List<Expression> flat = new ArrayList<>();
     for (Expression term : terms) {
@@ -133,7 +136,8 @@ public final class Expressions {
     if (term instanceof Not inner) {
       return inner.term();
     }
-    // NaN has its place in the order, so this holds for floating-point numbers too.
+    // Negating the comparison operator is also correct for floating-point numbers, because NaN is
+    // part of the total order.
     return term instanceof Compare c
         ? new Compare(c.comparison().negated(), c.left(), c.right())
         : new Not(condition(term));
@@ -158,7 +162,8 @@ public final class Expressions {
     }
     Expression first = values.getFirst();
     for (Expression value : values) {
-      // A value of another kind, in any position, determines the type of text constants.
+      // Start type inference from a non-literal branch value if there is one, so that string
+      // literals adopt its type.
       first = isNullLiteral(first) || first instanceof Literal ? value : first;
     }
     Type type = first.type();
@@ -186,17 +191,20 @@ public final class Expressions {
     return branches.isEmpty() ? values.getFirst() : choose(branches, values.getLast());
   }
 
-  /** The largest of the values that are not NULL. */
+  /** Builds GREATEST, which returns the largest non-NULL argument. */
   public static Expression greatest(List<Expression> values) {
     return extreme(Comparison.GREATER_OR_EQUAL, values);
   }
 
-  /** The smallest of the values that are not NULL. */
+  /** Builds LEAST, which returns the smallest non-NULL argument. */
   public static Expression least(List<Expression> values) {
     return extreme(Comparison.LESS_OR_EQUAL, values);
   }
 
-  /** The first value that wins against all later ones. As a CASE, it runs on both engines. */
+  /**
+   * Builds GREATEST or LEAST as a CASE that picks the first argument not beaten by any later one. A
+   * CASE runs on both the CPU and the GPU.
+   */
   private static Expression extreme(Comparison wins, List<Expression> values) {
     if (values.isEmpty() || values.size() > COMPARED_MAX) {
       throw TableException.invalid("GREATEST and LEAST take 1 to %d arguments", COMPARED_MAX);
@@ -224,7 +232,10 @@ public final class Expressions {
     return choose(unknown, call(Function.CONCAT, texts));
   }
 
-  /** Checks an operand that is used twice: nesting would double the size at each level. */
+  /**
+   * Rejects an operand that is too large to duplicate. Nested duplication would double the
+   * expression's size at each level.
+   */
   public static Expression repeated(Expression operand) {
     if (Rewriter.size(operand) > REPEATED_MAX) {
       throw TableException.invalid("the expression is too complex");
@@ -232,7 +243,7 @@ public final class Expressions {
     return operand;
   }
 
-  /** Constants are converted at once. */
+  /** Casts an expression to a type. Constants are converted immediately. */
   public static Expression cast(Expression value, Type type) {
     if (value.type().equals(type)) {
       return value;
@@ -248,8 +259,8 @@ public final class Expressions {
   }
 
   /**
-   * A cast that the user wrote, which reads more forms of text. An implicit one must not: it would
-   * round the text in {@code id = '1.5'}.
+   * Builds an explicit CAST, which parses text leniently. Implicit casts must stay strict, or
+   * {@code id = '1.5'} would round the string to an integer.
    */
   public static Expression explicitCast(Expression value, Type type) {
     if (!value.type().equals(Type.TEXT) || type.storage() == Type.Storage.BYTES) {
@@ -281,7 +292,10 @@ public final class Expressions {
     return common(left.type(), left instanceof Literal, right.type(), right instanceof Literal);
   }
 
-  /** The type that holds values of both. A text constant takes the type of the other side. */
+  /**
+   * Returns the common type that can represent values of both types. A string constant adopts the
+   * other operand's type.
+   */
   private static Type common(Type a, boolean isConstantA, Type b, boolean isConstantB) {
     if (a.equals(b)) {
       return a;
@@ -427,7 +441,9 @@ public final class Expressions {
     return new Call(function, List.copyOf(arguments), type);
   }
 
-  /** The last argument, which has the options, may be left out. */
+  /**
+   * Builds a call of a regular expression function, whose final options argument may be omitted.
+   */
   private static Call regex(Function function, Type type, List<Expression> a, Type... types) {
     List<Expression> all = new ArrayList<>(a);
     if (all.size() == types.length - 1) {
@@ -436,7 +452,7 @@ public final class Expressions {
     return call(function, type, typed(function, all, types));
   }
 
-  /** Arguments that have the given types, or narrower ones. */
+  /** Casts a function's arguments to its parameter types, allowing only lossless conversions. */
   private static List<Expression> typed(Function function, List<Expression> a, Type... types) {
     List<Expression> all = new ArrayList<>();
     for (Expression e : checked(function, a, types.length)) {
@@ -449,7 +465,10 @@ public final class Expressions {
     return all;
   }
 
-  /** Sums, differences and remainders: both sides of one type, with dates as days. */
+  /**
+   * Builds an addition, subtraction or modulo, converting both operands to one type. Date
+   * arithmetic is in days.
+   */
   private static Expression sum(Function function, List<Expression> a) {
     Type left = a.get(0).type();
     Type right = a.get(1).type();

@@ -8,20 +8,23 @@ package io.hydrion.module.table.expression;
 public enum Function {
   ADD,
   SUBTRACT,
-  /** For decimals, the result's scale is the sum of the operands' scales. */
+  /** Multiplication. For decimals, the result's scale is the sum of the operands' scales. */
   MULTIPLY,
-  /** Always F64. */
+  /** Floating-point division. The result is always F64. */
   DIVIDE,
   /** Integer division, truncating towards zero. */
   QUOTIENT,
   MODULO,
   NEGATE,
   ABS,
-  /** -1, 0 or 1. */
+  /** The sign of a number: -1, 0 or 1. */
   SIGN,
   FLOOR,
   CEIL,
-  /** To a constant number of digits after the point (-1: to tens), halves away from zero. */
+  /**
+   * Rounds half away from zero, to a constant number of decimal places. A negative number rounds to
+   * tens, hundreds and so on.
+   */
   ROUND,
   SQRT,
   EXP,
@@ -30,74 +33,106 @@ public enum Function {
   POWER,
   LOWER,
   UPPER,
-  /** Takes a string and the characters to drop from its ends, by default a blank. */
+  /** Removes the given characters, by default spaces, from both ends of a string. */
   TRIM,
   LTRIM,
   RTRIM,
-  /** In characters, or in bytes for BYTES. */
+  /** The length of a string: in characters for TEXT, or in bytes for BYTES. */
   LENGTH,
-  /** Takes a string, a 1-based start position and a number of characters. */
+  /**
+   * Extracts a substring. The arguments are a string, a 1-based start position and a number of
+   * characters.
+   */
   SUBSTRING,
   /** The first n characters of a string; for a negative n, all but the last -n. */
   LEFT,
   /** The last n characters of a string; for a negative n, all but the first -n. */
   RIGHT,
-  /** A NULL counts as an empty text. */
+  /** Concatenates strings, treating NULL as an empty string. */
   CONCAT,
-  /** Takes a string, a search string and its replacement. */
+  /**
+   * Replaces occurrences of a substring. The arguments are a string, the search string and its
+   * replacement.
+   */
   REPLACE,
-  /** Takes a string, a separator and a 1-based number; a negative one counts from the end. */
+  /**
+   * Splits a string at a separator, and returns the part with the given 1-based number. A negative
+   * number counts from the end.
+   */
   SPLIT_PART,
   /**
-   * Takes a pattern of LIKE and its escape character or ''; gives one whose escape is a backslash.
+   * Rewrites a LIKE pattern to use a backslash as its escape character. The arguments are the
+   * pattern and its current escape character, or '' for none.
    */
   LIKE_ESCAPE,
-  /** Takes a string, a regular expression and options, as does the next function. */
+  /**
+   * Tests whether a string contains a match of a regular expression. Like {@link
+   * #REGEXP_FULL_MATCH}, it takes the string, the pattern and options.
+   */
   REGEXP_MATCHES,
   REGEXP_FULL_MATCH,
-  /** Takes a string, a regular expression, the number of a group, and options. */
+  /**
+   * Extracts a capture group. The arguments are a string, a regular expression, the group number
+   * and options.
+   */
   REGEXP_EXTRACT,
-  /** Takes a string, a regular expression, a replacement and options. */
+  /**
+   * Replaces regular expression matches. The arguments are a string, the pattern, the replacement
+   * and options.
+   */
   REGEXP_REPLACE,
-  /** A cast to the type of the call that is NULL where a cast would fail. */
+  /** Casts the argument to the call's result type, giving NULL instead of an error. */
   TRY_CAST,
-  /** A written cast of a text to the type of the call: see {@link Casts#parse}. */
+  /**
+   * An explicit CAST of a string to the call's result type, which parses leniently; see {@link
+   * Casts#parse}.
+   */
   PARSE,
   /** The 1-based position of the second string in the first, or 0. */
   STRPOS,
-  /** Takes a string and what to look for in it, as do the following functions. */
+  /**
+   * Tests whether a string contains a substring. Like {@link #STARTS_WITH} and {@link #ENDS_WITH},
+   * it takes the string first and the substring second.
+   */
   CONTAINS,
   STARTS_WITH,
   ENDS_WITH,
-  /** {@code %} matches any string and {@code _} any character; a backslash escapes either. */
+  /**
+   * SQL's LIKE: {@code %} matches any string and {@code _} any character; a backslash escapes
+   * either.
+   */
   LIKE,
   YEAR,
   QUARTER,
   MONTH,
   DAY,
   DAY_OF_YEAR,
-  /** The week of ISO 8601. */
+  /** The ISO 8601 week number of a date. */
   WEEK,
-  /** The year to which that week belongs. */
+  /** The ISO 8601 week-based year of a date. */
   ISO_YEAR,
-  /** Monday is 1. */
+  /** The day of the week, from 1 (Monday) to 7 (Sunday). */
   DAY_OF_WEEK,
   HOUR,
   MINUTE,
-  /** Whole seconds. */
+  /** The seconds field of a timestamp, without its fraction. */
   SECOND,
-  /** Since the start of the minute. */
+  /** The microseconds since the start of a timestamp's minute. */
   MICROSECOND,
   /** How many whole months pass from one time to another. */
   WHOLE_MONTHS,
   /**
-   * Takes a constant unit such as 'month' and a time; gives the TIMESTAMP at which that unit began.
+   * Truncates a time to the start of a unit, giving a TIMESTAMP. The arguments are a constant unit
+   * such as 'month', and the time.
    */
   DATE_TRUNC,
-  /** Takes a date or timestamp and a number of days; the next function is analogous. */
+  /** Adds a number of days to a date or timestamp. */
   ADD_DAYS,
-  /** Clamps the day: a month after January 31 is the last day of February. */
+  /**
+   * Adds a number of months to a date or timestamp. The day is clamped: a month after January 31 is
+   * the last day of February.
+   */
   ADD_MONTHS,
-  /** Always a TIMESTAMP. */
+  /** Adds microseconds to a date or timestamp. The result is always a TIMESTAMP. */
   ADD_MICROSECONDS
 }

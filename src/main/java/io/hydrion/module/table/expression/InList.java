@@ -42,7 +42,7 @@ final class InList extends Evaluator {
     if (known.size() == in.list().size()) {
       return test;
     }
-    // A value that is not found might still equal the NULL in the list.
+    // The IN list contains NULL, so a value that is not found gives NULL rather than false.
     List<Evaluator> terms = new ArrayList<>();
     terms.add(test);
     terms.add(new EvaluatorCompiler.Constant(new Literal(Type.BOOL, null)));

@@ -8,7 +8,7 @@ import java.math.BigDecimal;
 import java.math.RoundingMode;
 import java.util.List;
 
-/** The functions of one number, and POWER. */
+/** Evaluates the single-argument math functions, and POWER. */
 final class MathCall extends Evaluator {
   private final Function function;
   private final List<Evaluator> arguments;
@@ -57,13 +57,16 @@ final class MathCall extends Evaluator {
   }
 
   private static double round(double value, int digits) {
-    // Beyond 2^52 there are no digits after the point.
+    // Doubles of magnitude 2^52 or more have no fractional part to round.
     return !Double.isFinite(value) || (digits >= 0 && Math.abs(value) >= 0x1p52)
         ? value
         : BigDecimal.valueOf(value).setScale(digits, RoundingMode.HALF_UP).doubleValue();
   }
 
-  /** Integers and decimals; {@code unit} is the place value of the last digit kept. */
+  /**
+   * Applies the function to an integer or unscaled decimal. For rounding, {@code unit} is the place
+   * value of the last digit kept.
+   */
   private long compute(long value, long unit, long digits) {
     return switch (function) {
       case NEGATE, ABS -> {

@@ -9,8 +9,8 @@ import io.hydrion.module.table.expression.Expression.Compare;
 /** Compares numbers, dates and booleans. */
 final class NumberComparison extends Evaluator {
   /*
-   * Two loops cover six comparisons. They compute with sign bits, because C2 vectorises arithmetic
-   * but not conditions.
+   * Two loops (not-equal and less-than) implement all six comparisons. They use sign-bit
+   * arithmetic, because the C2 JIT compiler vectorises arithmetic but not conditionals.
    */
   private final Comparison comparison;
   private final Evaluator left;

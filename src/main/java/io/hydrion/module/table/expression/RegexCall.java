@@ -13,21 +13,30 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The functions of regular expressions: RE2/J, with the bounds that it lacks (decision 25). */
+/**
+ * Evaluates the SQL regular expression functions with RE2/J, adding the time and memory limits that
+ * the library lacks (decision 25).
+ */
 final class RegexCall extends Evaluator {
-  /** The most characters of a pattern, with its counted repetitions written out. */
+  /** The maximum length of a regular expression after expanding its counted repetitions. */
   private static final int SIZE_MAX = 2000;
 
-  /** What a compiled pattern may need for each character: {@code \pL} lists 600 ranges. */
+  /**
+   * The worst-case memory of a compiled pattern per pattern character. For example, {@code \pL}
+   * expands to 600 ranges.
+   */
   private static final int BYTES_PER_CHARACTER = 4096;
 
-  /** Compiling a character takes about as long as this many steps of a match. */
+  /** The work charged for compiling one pattern character, in equivalent matching steps. */
   private static final int COMPILE_STEPS = 1000;
 
   private static final Pattern COUNT = Pattern.compile("(\\)|\\\\E)?\\{(?:\\d+,)?(\\d{1,4}),?\\}");
   private static final Pattern IGNORES_CASE = Pattern.compile("\\(\\?[a-zA-Z]*i");
 
-  /** RE2/J never ends folding the case of U+1C80 to U+1C88, also within a range. */
+  /**
+   * Detects patterns that may include U+1C80 to U+1C88, even within a range. RE2/J loops forever
+   * when case-folding those characters.
+   */
   private static final Pattern MAY_NOT_FOLD =
       Pattern.compile("\\\\x\\{|[\\x{1c80}-\\x{1c88}]|-(\\\\[EQ]?)*[^\\x00-\\x{1c7f}]");
 
@@ -127,7 +136,10 @@ final class RegexCall extends Evaluator {
     return last;
   }
 
-  /** An upper bound: a repeated group is taken to be everything before it. */
+  /**
+   * Returns an upper bound for a pattern's expanded size. A repeated group is conservatively
+   * assumed to span everything before it.
+   */
   private static int size(String pattern) {
     long size = 1;
     int at = 0;
@@ -169,7 +181,7 @@ final class RegexCall extends Evaluator {
       if (matcher.start() == from) {
         from += from < text.length() ? Character.charCount(text.codePointAt(from)) : 1;
       }
-      // An empty match directly after another does not count.
+      // Skip an empty regex match that directly follows the previous match.
       if (matcher.end() > previousEnd) {
         write(text, copied, matcher.start(), start, to);
         scratch.spend(by.length());
@@ -198,7 +210,10 @@ final class RegexCall extends Evaluator {
     }
   }
 
-  /** Writes a replacement, in which a backslash precedes the number of a group or a backslash. */
+  /**
+   * Writes the replacement for a regex match. In the replacement, a backslash and a digit refer to
+   * a capture group, and two backslashes give one.
+   */
   private static void expand(String by, String text, Matcher matcher, int start, ColumnBuilder to) {
     int from = 0;
     for (int at = by.indexOf('\\'); at >= 0; at = by.indexOf('\\', from)) {
@@ -217,7 +232,10 @@ final class RegexCall extends Evaluator {
     write(by, from, by.length(), start, to);
   }
 
-  /** A text that counts the work of reading it, so that a match can be cancelled. */
+  /**
+   * A CharSequence that charges work for each character read, so that a regex match can be
+   * cancelled.
+   */
   private record MeteredText(String text, int stepsPerCharacter, Scratch scratch)
       implements CharSequence {
     @Override

@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Expression transformations used by rewrite rules. */
 public final class Rewriter {
-  /** The longest constant text that is computed before the query runs, in bytes. */
+  /** The maximum length in bytes of a string produced by constant folding. */
   private static final int FOLDED_MAX = 1 << 20;
 
   private Rewriter() {}
@@ -108,9 +108,9 @@ public final class Rewriter {
   }
 
   /**
-   * Folds constants, and compares columns with constants of their own type, which an index or the
-   * bounds of a row group can answer. An expression that fails is left unfolded, since it may never
-   * be evaluated.
+   * Folds constants, and rewrites comparisons so that a column is compared with a constant of its
+   * own type, which lets indexes and row group bounds apply. An expression that fails is left
+   * unfolded, since it may never be evaluated.
    */
   public static Expression fold(Expression e) {
     return rewrite(
@@ -138,7 +138,10 @@ public final class Rewriter {
         });
   }
 
-  /** Moves a constant to the right, and removes a cast on the left by casting the constant back. */
+  /**
+   * Normalizes a comparison: moves the constant to the right, and removes a cast on the left by
+   * converting the constant to the original type.
+   */
   private static Expression bare(Expression e) {
     if (e instanceof Compare c && c.left() instanceof Literal && !(c.right() instanceof Literal)) {
       return bare(new Compare(c.comparison().mirrored(), c.right(), c.left()));
@@ -163,7 +166,10 @@ public final class Rewriter {
     return e;
   }
 
-  /** The constant that the cast maps to the given one, or null if it may not be unique. */
+  /**
+   * Inverts a cast for a constant: returns the source-type value that casts to it, or null if there
+   * is no unique such value.
+   */
   private static @Nullable Literal castBack(Literal constant, Cast cast) {
     Type type = cast.value().type();
     if (!keepsOrder(type, cast.type())) {
@@ -177,7 +183,7 @@ public final class Rewriter {
     }
   }
 
-  /** Whether different numbers or times stay different, and in order. */
+  /** Returns whether a cast of numbers or times is strictly order-preserving. */
   private static boolean keepsOrder(Type from, Type to) {
     return from.storage() != Type.Storage.BYTES
         && (Casts.isLossless(from, to)

@@ -18,15 +18,15 @@ import org.jspecify.annotations.Nullable;
  * RowFunctions} lists them; those that have loops over whole vectors are in {@link Function}.
  */
 public record RowFunction(String name, Type type, List<Type> parameters, Kernel kernel) {
-  /** The longest text that one takes or makes, in bytes. */
+  /** The maximum length in bytes of a row function's string arguments and result. */
   static final int TEXT_MAX = 1 << 20;
 
-  /** Computes a Long, a Double, a Boolean, a String, or null. */
+  /** The implementation of a row function. It returns a Long, Double, Boolean, String or null. */
   interface Kernel {
     @Nullable Object apply(Row arguments);
   }
 
-  /** The arguments of one row, by their positions. */
+  /** The argument values of a function call for one row, accessed by position. */
   static final class Row {
     private final Vector[] values;
     private int row;
@@ -68,9 +68,9 @@ public record RowFunction(String name, Type type, List<Type> parameters, Kernel 
   }
 
   /**
-   * A call whose arguments are converted to the types of the parameters.
+   * Creates a call of this function, converting the arguments to the parameter types.
    *
-   * @throws TableException if they are of other kinds
+   * @throws TableException if the arguments are incompatible
    */
   public Expression call(List<Expression> arguments) {
     if (arguments.size() != parameters.size()) {

@@ -28,8 +28,8 @@ import java.util.function.DoubleUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The table of {@link RowFunction}s. A row is all that a function needs to be known to SQL and to
- * the stages of TABLE.QUERY. Names and results are those of DuckDB.
+ * The registry of {@link RowFunction}s. Adding an entry makes a function available in SQL and in
+ * the stages of TABLE.QUERY. Names and results follow DuckDB.
  */
 public final class RowFunctions {
   private static final long SECOND_MICROS = 1_000_000;
@@ -86,14 +86,16 @@ public final class RowFunctions {
     return row(name, F64, a -> function.applyAsDouble(a.number(0)), F64);
   }
 
-  /** The function with an upper-case name, if there is one. */
+  /** Looks up a function by its upper-case name. */
   public static Optional<RowFunction> find(String name) {
     return ALL.stream().filter(function -> function.name().equals(name)).findAny();
   }
 
   // ---- numbers
 
-  /** Exact for powers of two, which a quotient of logarithms is not. */
+  /**
+   * Returns the base-2 logarithm. Unlike {@code log(x) / log(2)}, it is exact for powers of two.
+   */
   private static double log2(double x) {
     int exponent = x > 0 && Double.isFinite(x) && Math.abs(x - 1) >= 0.5 ? Math.getExponent(x) : 0;
     return exponent + Math.log(Math.scalb(x, -exponent)) / Math.log(2);
@@ -116,9 +118,9 @@ public final class RowFunctions {
     return value.longValue();
   }
 
-  // ---- texts
+  // ---- string functions
 
-  /** Fills a text up to a number of characters, or cuts it there. */
+  /** Pads or truncates a string to the given number of characters. */
   private static String pad(String text, long length, String filler, boolean isLeft) {
     RowFunction.checkLength(length);
     int wanted = Math.clamp(length, 0, RowFunction.TEXT_MAX);
@@ -140,7 +142,7 @@ public final class RowFunctions {
     return text.repeat(count);
   }
 
-  /** An accent stays behind its letter. */
+  /** Reverses a string by grapheme, so that a combining accent stays with its letter. */
   private static String reverse(String text) {
     if (text.chars().allMatch(c -> c < 0x80)) {
       return new StringBuilder(text).reverse().toString();
@@ -154,7 +156,10 @@ public final class RowFunctions {
     return reversed.toString();
   }
 
-  /** Replaces each character of {@code from} by that of {@code to} in its place, or by nothing. */
+  /**
+   * Replaces each character found in {@code from} with the character at the same position in {@code
+   * to}, or removes it if {@code to} is too short.
+   */
   private static String translate(String text, String from, String to) {
     int[] old = from.codePoints().toArray();
     int[] replacements = to.codePoints().toArray();
@@ -187,7 +192,7 @@ public final class RowFunctions {
     }
   }
 
-  // ---- times
+  // ---- date and time functions
 
   private static @Nullable Long tryStrptime(RowFunction.Row a) {
     long micros = DatePattern.strptime(a.bytes(0), a.bytes(1));

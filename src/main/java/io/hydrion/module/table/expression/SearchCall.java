@@ -6,7 +6,10 @@ import io.hydrion.module.table.data.Utf8;
 import io.hydrion.module.table.data.Vector;
 import java.util.List;
 
-/** Searches each string for another, or for a pattern, that may differ from row to row. */
+/**
+ * Evaluates substring searches and LIKE when the search string or pattern may differ from row to
+ * row.
+ */
 final class SearchCall extends Evaluator {
   private final Function function;
   private final List<Evaluator> arguments;

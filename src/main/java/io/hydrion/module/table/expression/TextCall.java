@@ -14,13 +14,16 @@ import java.util.List;
 
 /** Functions from strings to strings. */
 final class TextCall extends Evaluator {
-  /** The longest text that a function may make. */
+  /** The maximum length in bytes of a string function's result. */
   private static final int LENGTH_MAX = 64 << 20;
 
   /** Long texts are converted in pieces of about this length. */
   static final int PIECE_LENGTH = 8192;
 
-  /** Bounds the time that TRIM takes for each character that it drops. */
+  /**
+   * The maximum size of the character set given to TRIM, which bounds the time spent per trimmed
+   * character.
+   */
   private static final int TRIMMED_MAX = 128;
 
   private final Function function;
@@ -105,7 +108,10 @@ final class TextCall extends Evaluator {
     return false;
   }
 
-  /** Works on pieces, which end between characters, so that a long text needs no long copies. */
+  /**
+   * Converts a string's case in chunks that end at character boundaries, to avoid large temporary
+   * copies.
+   */
   private void changeCase(byte[] a, int off, int end, ColumnBuilder to) {
     to.appendValue(Bytes.EMPTY);
     for (int at = off, next; at < end; at = next) {
@@ -118,10 +124,10 @@ final class TextCall extends Evaluator {
     }
   }
 
-  /** Maps each character to one other, whatever stands around it, as DuckDB does. */
+  /** Converts case one character at a time, without context-sensitive rules, as DuckDB does. */
   private byte[] changeCase(byte[] a, int off, int len) {
     String text = new String(a, off, len, StandardCharsets.UTF_8);
-    if (text.length() == len) { // ASCII, for which the JDK is faster
+    if (text.length() == len) { // pure ASCII: the JDK's case conversion is faster
       return Bytes.utf8(function == Function.LOWER ? Bytes.lower(text) : Bytes.upper(text));
     }
     StringBuilder changed = new StringBuilder(text.length());
@@ -144,14 +150,18 @@ final class TextCall extends Evaluator {
     if (count < 0) {
       throw TableException.value("SUBSTRING can't take %d characters", count);
     }
-    // Positions before the first character count, as in the SQL standard.
+    // As in the SQL standard, SUBSTRING positions before the first character count towards the
+    // length.
     long before = Math.max(first, 1) - 1;
     long length = first < 1 ? Math.max(0, count + Math.max(first, -Integer.MAX_VALUE) - 1) : count;
     int start = Utf8.skip(a, off, off + len, before);
     to.append(a, start, Utf8.skip(a, start, off + len, length) - start);
   }
 
-  /** An empty separator splits a text into its characters. A part that is missing is empty. */
+  /**
+   * Implements SPLIT_PART. An empty separator splits the string into characters. A part that does
+   * not exist gives an empty string.
+   */
   private static void splitPart(
       byte[] a, int off, int end, byte[] separator, long n, ColumnBuilder to) {
     long wanted = n;

@@ -9,12 +9,15 @@ import java.util.List;
 
 /** Searches a string for another, or matches it against a LIKE pattern. */
 interface TextSearch {
-  /** The longest pattern of LIKE, each of whose parts becomes an array. */
+  /**
+   * The maximum length of a LIKE pattern in bytes. It bounds memory, because each literal part of
+   * the pattern becomes an array.
+   */
   int PATTERN_MAX = 1 << 16;
 
   boolean matches(byte[] text, int off, int len);
 
-  /** The search of CONTAINS, STARTS_WITH, ENDS_WITH or LIKE. */
+  /** Creates the matcher for CONTAINS, STARTS_WITH, ENDS_WITH or LIKE. */
   static TextSearch of(Function function, byte[] wanted) {
     return switch (function) {
       case CONTAINS -> contains(wanted);
@@ -37,7 +40,10 @@ interface TextSearch {
         len >= wanted.length && isAt(text, off + len - wanted.length, off + len, wanted);
   }
 
-  /** Patterns without _ and \\ are sequences of literals, and need no matcher. */
+  /**
+   * Compiles a LIKE pattern. A pattern without underscores or backslashes needs only a sequence of
+   * substring searches.
+   */
   static TextSearch like(byte[] pattern) {
     if (pattern.length > PATTERN_MAX) {
       throw TableException.invalid("a pattern of LIKE has at most %d bytes", PATTERN_MAX);
@@ -63,7 +69,10 @@ interface TextSearch {
     return (text, off, len) -> like(text, off, off + len, pattern);
   }
 
-  /** Whether a text begins with the first part, ends with the last, and has the others between. */
+  /**
+   * Returns whether a string starts with a LIKE pattern's first literal part, ends with its last,
+   * and contains the others in order between them.
+   */
   private static boolean inOrder(byte[] text, int off, int end, byte[][] parts) {
     byte[] first = parts[0];
     byte[] last = parts[parts.length - 1];
@@ -93,7 +102,10 @@ interface TextSearch {
     return slashes % 2 == 1;
   }
 
-  /** After a mismatch only the last % is tried again, one character further. */
+  /**
+   * Matches a general LIKE pattern. After a mismatch, it backtracks only to the last %, which then
+   * consumes one more character.
+   */
   private static boolean like(byte[] text, int off, int end, byte[] pattern) {
     int t = off;
     int p = 0;
@@ -138,7 +150,8 @@ interface TextSearch {
     byte first = wanted[0];
     int last = end - wanted.length;
     int at = off;
-    // Tests the first and the last byte at eight places at once.
+    // Test eight candidate positions at once, by comparing the search string's first and last
+    // bytes.
     long ones = 0x0101010101010101L;
     long steps = stepsMax(end - off);
     long firsts = (first & 0xff) * ones;
@@ -156,7 +169,7 @@ interface TextSearch {
         if (equal < 0) {
           return candidate;
         }
-        steps = spend(steps, equal / 32); // they are compared many at a time
+        steps = spend(steps, equal / 32); // cheap per byte: the comparison is vectorised
       }
     }
     for (; at <= last; at++) {
@@ -167,7 +180,10 @@ interface TextSearch {
     return -1;
   }
 
-  /** A long pattern that nearly matches everywhere takes quadratic time, which no timeout ends. */
+  /**
+   * Returns the work limit for searching one string. A long pattern that nearly matches everywhere
+   * takes quadratic time, and the query timeout cannot interrupt it.
+   */
   private static long stepsMax(int textBytes) {
     return 100_000 + 64L * textBytes;
   }

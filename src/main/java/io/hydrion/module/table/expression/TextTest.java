@@ -11,14 +11,17 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Computes a number that depends on a single string. Each dictionary entry is evaluated once,
- * however many rows refer to it.
+ * Evaluates an integer or boolean function of a single string. Each dictionary entry is evaluated
+ * once, however many rows refer to it.
  */
 final class TextTest extends Evaluator {
-  /** Larger pools are not treated as dictionaries, so their results are not cached. */
+  /**
+   * The maximum size of a string pool whose results are cached. Larger pools are not treated as
+   * dictionaries.
+   */
   private static final int MEMO_MAX = 1 << 16;
 
-  /** Computes a number that is not negative. */
+  /** A function from a string to a non-negative integer. */
   private interface Test {
     int of(StringPool pool, int entry);
   }
@@ -26,7 +29,10 @@ final class TextTest extends Evaluator {
   private final Evaluator text;
   private final Test test;
 
-  /** For each string of the pool seen last, the result plus one, or 0. */
+  /**
+   * Caches the result plus one for each string in the most recently seen string pool. 0 means not
+   * cached.
+   */
   private int[] memo = {};
 
   private @Nullable StringPool pool;

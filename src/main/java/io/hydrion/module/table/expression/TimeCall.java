@@ -17,7 +17,10 @@ final class TimeCall extends Evaluator {
   private static final long MINUTE_MICROS = 60_000_000L;
   private static final long SECOND_MICROS = 1_000_000L;
 
-  /** A shift by more months or days is always out of range. */
+  /**
+   * The maximum number of days or months to add to a date. Any larger amount is certain to leave
+   * the supported range.
+   */
   private static final long SHIFT_MAX = 10_000_000;
 
   private final Function function;
@@ -84,7 +87,7 @@ final class TimeCall extends Evaluator {
 
   private long shift(long day, long us, long by, boolean isDate) {
     if (function == Function.ADD_MICROSECONDS) {
-      // A sum that overflows is out of range too.
+      // If this sum overflows, the wrapped value also fails the timestamp range check.
       long to = day * Times.DAY_MICROS + us + by;
       if (Type.TIMESTAMP.holds(to)) {
         return to;

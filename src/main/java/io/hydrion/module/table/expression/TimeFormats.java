@@ -11,7 +11,7 @@ import java.util.regex.Pattern;
 
 /** Writes times by the patterns of strftime, or by those of PostgreSQL's TO_CHAR. */
 final class TimeFormats {
-  /** A field of TO_CHAR, a quoted text, or any other character. */
+  /** Matches one token of a TO_CHAR format: a field, a quoted string, or any other character. */
   private static final Pattern TEMPLATE =
       Pattern.compile(
           "(?is)(FM)?(YYYY|YY|IYYY|MONTH|MON|MM|DDD|DD|DAY|DY|HH24|HH12|HH|MI|SS(?!SS)|MS|US|[AP]M"
@@ -124,7 +124,7 @@ final class TimeFormats {
     } else if (name.equals("MONTH") || name.equals("DAY")) {
       text += " ".repeat(NAME_LENGTH - text.length());
     }
-    // A name is written in the case of its pattern.
+    // Month and day names copy the letter case of the format field: MONTH, Month or month.
     return word.equals(name)
         ? Bytes.upper(text)
         : Character.isLowerCase(word.charAt(0)) ? Bytes.lower(text) : text;

@@ -36,7 +36,10 @@ final class TimeTruncation extends Evaluator {
     this.time = time;
   }
 
-  /** The unit that a constant names; fails for any other expression. */
+  /**
+   * Parses the constant unit argument of DATE_TRUNC, such as 'month'. Fails for any other
+   * expression.
+   */
   static Unit unit(Expression name) {
     if (name instanceof Expression.Literal constant && constant.value() instanceof byte[] text) {
       for (Unit unit : Unit.values()) {

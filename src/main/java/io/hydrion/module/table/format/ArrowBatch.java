@@ -13,7 +13,7 @@ import org.apache.arrow.flatbuf.CompressionType;
 import org.apache.arrow.flatbuf.RecordBatch;
 import org.jspecify.annotations.Nullable;
 
-/** The columns of one record batch, which must be opened in their order. */
+/** Reads the columns of one Arrow record batch. They must be opened in order. */
 final class ArrowBatch {
   /** A column that has only NULLs. */
   static final Values NULLS = byRow(ByteBuffer.allocate(0), (row, to) -> to.appendNull());
@@ -30,7 +30,10 @@ final class ArrowBatch {
   private int buffer;
   private int views;
 
-  /** Where the buffers of a batch lie, and what limits their decompression. */
+  /**
+   * The location of an Arrow record batch's buffers, with the memory budget and cancellation check
+   * for decompressing them.
+   */
   record Body(ByteSource source, long offset, long length, Budget memory, Runnable check) {}
 
   ArrowBatch(RecordBatch batch, Body body) {
@@ -54,7 +57,7 @@ final class ArrowBatch {
     return size;
   }
 
-  /** The next buffer, which must have the given number of bytes per row. */
+  /** Reads the record batch's next buffer, which must hold at least the given number of bytes. */
   private ByteBuffer next(long bytes) {
     var of = batch.buffers(buffer++);
     TableException.checkFormat(
@@ -91,7 +94,8 @@ final class ArrowBatch {
 
   /** Opens the next column. */
   Values values(ArrowColumn column) {
-    // The length of the stream does not limit the number of rows that take no bytes.
+    // Limit the row count explicitly for columns whose values take no bytes, because the input size
+    // does not bound it.
     if (column.takesNoBytes() && size > Math.max(body.length, 1 << 20)) {
       throw TableException.format("an Arrow batch of %d rows without values", size);
     }

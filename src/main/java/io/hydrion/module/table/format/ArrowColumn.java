@@ -24,11 +24,11 @@ final class ArrowColumn {
     BITS,
     INTEGERS,
     FLOATS,
-    /** Strings between 32-bit offsets. */
+    /** Arrow strings delimited by 32-bit offsets. */
     STRINGS,
-    /** Strings between 64-bit offsets. */
+    /** Arrow strings delimited by 64-bit offsets. */
     LARGE_STRINGS,
-    /** Short strings are inline; longer ones are in separate buffers. */
+    /** Arrow string views: short strings are inline, and longer ones are in separate buffers. */
     VIEWS,
     FIXED_STRINGS
   }
@@ -46,7 +46,7 @@ final class ArrowColumn {
   private boolean signed = true;
   private @Nullable WideNumbers wide;
 
-  /** The multiplier and divisor applied to a stored number. */
+  /** The multiplier and divisor that convert a stored number to the unit of the table's type. */
   private long factor = 1;
 
   private long divisor = 1;
@@ -56,7 +56,7 @@ final class ArrowColumn {
     nullable = field.nullable();
     var encoding = field.dictionary();
     dictionary = encoding == null ? NO_DICTIONARY : encoding.id();
-    // An index type that is left out is a signed 32-bit integer.
+    // In Arrow, an omitted dictionary index type means a signed 32-bit integer.
     codeBytes =
         encoding == null || encoding.indexType() == null
             ? Integer.BYTES
@@ -163,12 +163,12 @@ final class ArrowColumn {
     return signed;
   }
 
-  /** Whether stored numbers use a different unit from our type. */
+  /** Returns whether the Arrow values use a different unit from the table's type. */
   boolean isScaled() {
     return factor != 1 || divisor != 1;
   }
 
-  /** A stored number in the unit of our type. */
+  /** Converts a stored Arrow number to the unit of the table's type. */
   long convert(long stored) {
     if (!isScaled()) {
       return stored;

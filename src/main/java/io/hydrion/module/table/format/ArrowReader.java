@@ -37,7 +37,7 @@ final class ArrowReader implements TableFile {
   private final Map<Long, ColumnBuilder> dictionaries = new HashMap<>();
   private final Schema schema;
 
-  /** The list of a file's messages; a stream has none. */
+  /** The Arrow file's footer, which lists its messages. Null for the Arrow streaming format. */
   private @Nullable Footer footer;
 
   private long position;
@@ -54,7 +54,10 @@ final class ArrowReader implements TableFile {
     schema = builder.build();
   }
 
-  /** Metadata is read only on use; corrupt metadata points outside the message. */
+  /**
+   * Runs a parsing step, converting runtime exceptions into a format error. Arrow metadata is
+   * decoded lazily, so corrupt offsets fail only when accessed.
+   */
   private static void guarded(Runnable step) {
     try {
       step.run();
@@ -112,7 +115,7 @@ final class ArrowReader implements TableFile {
     return source.read(skip(n), n);
   }
 
-  /** Returns where the skipped bytes begin. */
+  /** Skips {@code n} bytes, and returns the offset where they begin. */
   private long skip(long n) {
     if (n < 0 || n > source.length() - position) {
       throw TableException.format("the Arrow stream ends too early");

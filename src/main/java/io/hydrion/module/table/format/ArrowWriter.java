@@ -145,7 +145,7 @@ public final class ArrowWriter {
       offsets[i] = body;
       body += aligned(buffers.get(i).capacity());
     }
-    // Vectors of structs are written back to front.
+    // FlatBuffers vectors of structs are written back to front.
     RecordBatch.startBuffersVector(builder, offsets.length);
     for (int i = offsets.length - 1; i >= 0; i--) {
       Buffer.createBuffer(builder, offsets[i], buffers.get(i).capacity());

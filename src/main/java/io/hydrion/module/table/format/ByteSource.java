@@ -5,14 +5,20 @@ import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
-/** The bytes of a file, which are read in any order. */
+/** Random access to the bytes of a file. */
 public interface ByteSource {
   long length();
 
-  /** A range that lies inside of the file, backed by an array that must not be changed. */
+  /**
+   * Reads a range that is known to lie within the file. The result is backed by an array that must
+   * not be modified.
+   */
   ByteBuffer readInside(long offset, int length);
 
-  /** A range that the file itself has named, in little-endian order. */
+  /**
+   * Reads a range as a little-endian buffer. The offset and length are validated, because they come
+   * from the untrusted file.
+   */
   default ByteBuffer read(long offset, long length) {
     TableException.checkFormat(
         offset >= 0 && length >= 0 && length <= length() - offset,
@@ -22,7 +28,10 @@ public interface ByteSource {
     return readInside(offset, (int) length).order(ByteOrder.LITTLE_ENDIAN);
   }
 
-  /** Whether the file has these bytes, a character for each, at an offset. */
+  /**
+   * Returns whether the file contains the magic bytes at an offset. {@code magic} has one char per
+   * byte.
+   */
   default boolean has(long offset, String magic) {
     return offset >= 0
         && offset + magic.length() <= length()
@@ -33,7 +42,7 @@ public interface ByteSource {
     return of(ByteBuffer.wrap(bytes));
   }
 
-  /** All of a buffer that is backed by an array. */
+  /** Creates a source over the whole of an array-backed buffer. */
   static ByteSource of(ByteBuffer bytes) {
     return new ByteSource() {
       @Override

@@ -79,7 +79,7 @@ public enum Codec {
       }
     }
   },
-  /** The smallest of the encodings of a table's integers. */
+  /** Compresses 64-bit integers with the most compact of the table column encodings. */
   PACK {
     @Override
     void encode(byte[] from, OutputStream to, Packer packer) throws IOException {
@@ -91,7 +91,10 @@ public enum Codec {
       readLongs(from, to, packer, false);
     }
   },
-  /** The same, applied to the differences between consecutive numbers. */
+  /**
+   * Compresses the differences between consecutive 64-bit integers, using the same encodings as
+   * {@link #PACK}.
+   */
   DELTA {
     @Override
     void encode(byte[] from, OutputStream to, Packer packer) throws IOException {
@@ -104,7 +107,7 @@ public enum Codec {
     }
   };
 
-  /** Higher levels are at least ten times slower. */
+  /** The Brotli compression level. Higher levels are at least ten times slower. */
   private static final int BROTLI_QUALITY = 5;
 
   private static final int BUFFER = 64 * 1024;
@@ -114,7 +117,10 @@ public enum Codec {
 
   abstract void decode(byte[] from, Output to, Packer packer) throws IOException;
 
-  /** Collects data up to a limit, whatever size a header announces, if the heap has space. */
+  /**
+   * A size-limited output buffer. It grows as data arrives, subject to heap checks, instead of
+   * trusting the size declared in a header.
+   */
   static final class Output extends OutputStream {
     private final long max;
     private final Budget memory;
@@ -154,7 +160,7 @@ public enum Codec {
       return Heap.copy(bytes, 0, to);
     }
 
-    /** Whether more than the limit was offered. */
+    /** Returns whether a write has exceeded the size limit. */
     boolean hasOverflowed() {
       return hasOverflowed;
     }
@@ -183,7 +189,7 @@ public enum Codec {
     return encode(data, Packer.CPU);
   }
 
-  /** The same, with the packer to use for integers. */
+  /** Compresses data, using the given packer if this is an integer codec. */
   public byte[] encode(byte[] data, Packer packer) {
     Output to = new Output(LENGTH_MAX, Budget.NONE, () -> {});
     try {
@@ -207,7 +213,7 @@ public enum Codec {
     return decode(data, max, memory, check, Packer.CPU);
   }
 
-  /** The same, with the packer to use for integers. */
+  /** Decompresses data, using the given packer if this is an integer codec. */
   public byte[] decode(byte[] data, long max, Budget memory, Runnable check, Packer packer) {
     Output to = new Output(max, memory, check);
     try {
@@ -220,7 +226,8 @@ public enum Codec {
     return to.toBytes();
   }
 
-  // In classes of their own: the JVM would load all three libraries to verify the constants.
+  // Each compression library is used from its own class. Otherwise, the JVM would load all three
+  // optional libraries when verifying the enum constants.
 
   private static final class Lz4Streams {
     static OutputStream encoder(OutputStream to) throws IOException {
@@ -248,7 +255,10 @@ public enum Codec {
     }
   }
 
-  /** An embedded server has only the libraries that its application has added. */
+  /**
+   * Creates the error for a missing compression library. An embedded server has only the optional
+   * dependencies that its application has added.
+   */
   private TableException missing() {
     return TableException.invalid("%s", OptionalDependency.valueOf(name()).neededBy(name()));
   }
@@ -268,8 +278,8 @@ public enum Codec {
     ByteWriter out = new ByteWriter(to);
     out.write(values.length);
     if (values.length > 0) {
-      // Making the first difference equal to the second keeps a large first value from widening
-      // all.
+      // Choose the start value so that the first delta equals the second. Otherwise, a large first
+      // value would increase the bit width of all deltas.
       long start = isDelta && values.length > 1 ? values[0] - (values[1] - values[0]) : 0;
       out.write(start == 0 ? 0 : 1);
       if (start != 0) {

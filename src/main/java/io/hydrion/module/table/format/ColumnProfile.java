@@ -14,9 +14,15 @@ import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The types that hold all values of a CSV column so far without loss. */
+/**
+ * Infers the type of a CSV column, by tracking which types can represent all values seen so far
+ * without loss.
+ */
 final class ColumnProfile {
-  /** What other programs write for NULL. In a column of text, these are texts. */
+  /**
+   * Strings that other programs commonly write for NULL. In a text column, they are kept as
+   * ordinary values.
+   */
   static final List<byte[]> NULL_MARKERS =
       Stream.of("NA", "N/A", "n/a", "#N/A", "NULL", "null", "None", "\\N", "-", "?")
           .map(Bytes::of)
@@ -25,7 +31,7 @@ final class ColumnProfile {
   private static final Set<String> NOT_FINITE =
       Set.of("nan", "inf", "+inf", "-inf", "infinity", "-infinity");
 
-  /** A double keeps every decimal number of so many digits. */
+  /** The number of significant decimal digits that a double always preserves. */
   private static final int DOUBLE_DIGITS = 15;
 
   private static final int LENGTH_MAX = 100;
@@ -44,7 +50,9 @@ final class ColumnProfile {
   private boolean isDate = true;
   private boolean hasTime;
 
-  /** Those that read all values; or, if none does, those that got furthest. */
+  /**
+   * The date formats that match all values so far or, if none does, the last ones to be ruled out.
+   */
   private List<DatePattern> patterns;
 
   ColumnProfile(boolean infersNulls, List<DatePattern> patterns, boolean isPatternGiven) {
@@ -53,7 +61,7 @@ final class ColumnProfile {
     this.isPatternGiven = isPatternGiven;
   }
 
-  /** The marker for NULL that a value is, if any. */
+  /** Returns the NULL marker, such as "NA", that a CSV value equals, or null if it is not one. */
   static byte @Nullable [] nullMarker(CsvScanner.Value value) {
     if (value.length() > 0 && value.length() <= 4 && !isDigit(value.bytes()[value.start()])) {
       for (byte[] marker : NULL_MARKERS) {
@@ -72,7 +80,7 @@ final class ColumnProfile {
       return;
     }
     byte[] marker = infersNulls ? nullMarker(value) : null;
-    // A second marker may mean something else than the first.
+    // Accept only one NULL marker per column, because a second marker may have a different meaning.
     if (marker != null && (nullMarker == null || value.is(nullMarker))) {
       nullMarker = marker;
     } else if (value.length() > LENGTH_MAX) {
@@ -87,7 +95,7 @@ final class ColumnProfile {
       if (isInteger || isDouble || isDecimal) {
         addNumber(value);
       }
-      hasValue = hasValue || !isNotFinite(value); // Nan is also a name
+      hasValue = hasValue || !isNotFinite(value); // "Nan" may be a person's name, not a number
     }
   }
 
@@ -113,7 +121,7 @@ final class ColumnProfile {
     int exponent = point < end && text[point] == '.' ? skipDigits(text, point + 1, end) : point;
     int whole = point - first;
     int fraction = Math.max(0, exponent - point - 1);
-    // Postal codes have leading zeros, and telephone numbers a plus.
+    // Treat values with leading zeros (postal codes) or a leading plus (phone numbers) as text.
     boolean isCode = (whole > 1 && text[first] == '0') || (point == end && text[start] == '+');
     if (isCode || whole + fraction == 0 || !isExponent(text, exponent, end)) {
       isInteger = isDecimal = false;
@@ -128,7 +136,10 @@ final class ColumnProfile {
     isDouble = isDouble && (isShort || (point < end && isKeptByDouble(value.text())));
   }
 
-  /** Whether a double, written with as many digits, is the same number. */
+  /**
+   * Returns whether a decimal number survives a round trip through a double, when printed with the
+   * same number of digits.
+   */
   private static boolean isKeptByDouble(String text) {
     double parsed = Double.parseDouble(text);
     if (Double.isInfinite(parsed)) {
@@ -140,7 +151,10 @@ final class ColumnProfile {
         || new BigDecimal(parsed).round(digits).compareTo(number) == 0;
   }
 
-  /** Whether a range is empty, or an exponent of up to three digits. */
+  /**
+   * Returns whether a byte range is either empty, or a number's exponent suffix with up to three
+   * digits.
+   */
   private static boolean isExponent(byte[] text, int start, int end) {
     if (end - start < 2) {
       return start == end;
@@ -177,12 +191,12 @@ final class ColumnProfile {
     return isDate && !isPatternGiven && patterns.size() > 1;
   }
 
-  /** Whether there are values, and all are numbers, dates or booleans. */
+  /** Returns whether the column has values, and they are all numbers, all dates or all booleans. */
   boolean isTyped() {
     return hasValue && (isDate || isBool || isInteger || isDouble || isDecimal);
   }
 
-  /** Whether there are only NULLs, or numbers that are not finite. */
+  /** Returns whether the column has no values other than NULL, NaN or infinity. */
   boolean isEmpty() {
     return !hasValue;
   }

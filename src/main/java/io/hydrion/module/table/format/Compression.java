@@ -24,11 +24,17 @@ enum Compression {
 
   static final int BYTES_MAX = 1 << 30;
 
-  /** A block is copied several times. No keys are evicted for one that could never be loaded. */
+  /**
+   * The maximum decompressed block size. It is a fraction of the heap because blocks are copied
+   * several times, and it avoids evicting keys for a block that could never be loaded.
+   */
   private static final long DECOMPRESSED_MAX =
       Math.min(BYTES_MAX, Runtime.getRuntime().maxMemory() / 8);
 
-  /** The formats cannot compress more than this. */
+  /**
+   * The highest compression ratios that Snappy and LZ4 can achieve, used to reject implausible
+   * declared sizes.
+   */
   private static final long SNAPPY_RATIO_MAX = 22;
 
   private static final long LZ4_RATIO_MAX = 255;
@@ -74,7 +80,7 @@ enum Compression {
         case LZ4_FRAME -> Codec.LZ4.decode(from, to, Packer.CPU);
       }
     } catch (NoMemoryException e) {
-      require(!to.hasOverflowed()); // more memory would not help
+      require(!to.hasOverflowed()); // exceeding the declared size means corruption, not OOM
       throw e;
     }
     byte[] bytes = to.toBytes();
@@ -88,11 +94,12 @@ enum Compression {
     }
   }
 
-  // In classes of their own, so that a library is loaded only for its codec.
+  // Each decoder has its own class, so that its library is loaded only when that codec is used.
 
   private static final class SnappyBlocks {
     static byte[] decode(byte[] from, int size, Budget memory) throws IOException {
-      // The native code writes as many bytes as the block says, whatever the array's length.
+      // Check the length first: Snappy's native code writes as many bytes as the block declares,
+      // regardless of the array's size.
       require(size <= SNAPPY_RATIO_MAX * from.length && Snappy.uncompressedLength(from) == size);
       byte[] to = memory.allocate(size);
       require(Snappy.uncompress(from, 0, from.length, to, 0) == size);

@@ -26,16 +26,25 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Reads CSV, and infers what the options leave open. Types follow from all rows, not a sample. */
+/**
+ * Reads CSV, inferring any settings that the options do not specify. Column types are inferred from
+ * all rows rather than a sample.
+ */
 final class CsvReader implements TableFile {
   private static final String YEAR = "(19|20)\\d\\d";
 
-  /** The comma comes last: it is also found in numbers and in text. */
+  /**
+   * The candidate delimiters, in order of preference. The comma is last, because it also occurs in
+   * numbers and text.
+   */
   private static final String DELIMITERS = "\t;|,";
 
   private static final int SAMPLE_RECORDS = 100;
 
-  /** Long records make smaller batches. */
+  /**
+   * The number of input bytes after which a batch of rows is ended early, which bounds memory when
+   * records are long.
+   */
   private static final int BATCH_BYTES = 16 << 20;
 
   private final ByteSource source;
@@ -47,15 +56,18 @@ final class CsvReader implements TableFile {
   private final int quote;
   private final int delimiter;
 
-  /** What the first record would name the columns. */
+  /** The column names that apply if the first CSV record is a header. */
   private final List<String> names;
 
   private @Nullable Inferred inferred;
 
-  /** The columns of the last reading. */
+  /** The target columns of the most recent read of the file. */
   private List<Target> targets = List.of();
 
-  /** What a pass over the whole file has shown. */
+  /**
+   * The result of the inference pass over the whole file: whether it has a header, and each
+   * column's possible types.
+   */
   private record Inferred(boolean hasHeader, List<ColumnProfile> columns) {}
 
   CsvReader(ByteSource source, LoadOptions options, Budget memory, Runnable check) {
@@ -84,7 +96,8 @@ final class CsvReader implements TableFile {
     }
     try (CsvScanner in = scan(delimiter)) {
       names = names(in);
-      // Without a header, the first record may be one of the short ones.
+      // Without a header, the first record may omit trailing fields, so sample more records to find
+      // the column count.
       for (int i = 1;
           Boolean.FALSE.equals(options.hasHeader()) && i < SAMPLE_RECORDS && in.next(true);
           i++) {
@@ -111,7 +124,10 @@ final class CsvReader implements TableFile {
     return new CsvScanner(source, by, quote, options.skippedLines(), memory, check);
   }
 
-  /** One field above lines of several may be a title, or the header of a single column. */
+  /**
+   * Rejects a file whose first line has one field while later lines have several. That line could
+   * be either a title or the header of a single column.
+   */
   private void refuseTitle() {
     for (int candidate : DELIMITERS.chars().toArray()) {
       TableException.checkFormat(
@@ -120,7 +136,10 @@ final class CsvReader implements TableFile {
     }
   }
 
-  /** Whether a delimiter splits a sample of the records behind the first ones alike. */
+  /**
+   * Returns whether a delimiter splits all sampled records, after the first {@code skipped}, into
+   * the same number of fields (more than one).
+   */
   private boolean isRegular(int candidate, int skipped) {
     try (CsvScanner in = scan(candidate)) {
       int width = skipped == 0 ? in.size() : 0;
@@ -139,7 +158,10 @@ final class CsvReader implements TableFile {
     }
   }
 
-  /** The first that splits all records of a sample alike, or else splits the first one most. */
+  /**
+   * Infers the delimiter: the first candidate that gives all sampled records the same field count,
+   * or else the one that gives the first record the most fields.
+   */
   private int inferDelimiter() {
     int best = ',';
     int widthMax = 1;
@@ -162,7 +184,7 @@ final class CsvReader implements TableFile {
     return best;
   }
 
-  /** The fields of a record as names; empty and repeated ones are made distinct. */
+  /** Converts a record's fields into column names, making empty and duplicate names unique. */
   private static List<String> names(CsvScanner in) {
     Set<String> taken = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
     List<String> names = new ArrayList<>();
@@ -245,7 +267,10 @@ final class CsvReader implements TableFile {
     }
   }
 
-  /** A header has a word above numbers or dates, no number or date at all, or years. */
+  /**
+   * Guesses whether the first record is a header. It is if it has text above a numeric or date
+   * column, contains no numbers or dates, or names columns by year.
+   */
   private boolean isHeader(CsvScanner first, List<ColumnProfile> below) {
     List<ColumnProfile> own = Stream.generate(this::profile).limit(names.size()).toList();
     add(first, own);
@@ -264,7 +289,10 @@ final class CsvReader implements TableFile {
     return !hasValue || (hasOnlyYears && namesYears());
   }
 
-  /** Whether two neighbours in the first record are successive years, above what is no year. */
+  /**
+   * Returns whether two adjacent fields of the first record are consecutive years, while the values
+   * below them are not years.
+   */
   private boolean namesYears() {
     try (CsvScanner second = scan(delimiter)) {
       return next(second)
@@ -308,7 +336,8 @@ final class CsvReader implements TableFile {
     if (options.hasHeader() != null) {
       return options.hasHeader();
     }
-    // Numbered names come from empty fields, which rows have too.
+    // The first record is a header if it names a table column. Ignore generated names: they come
+    // from empty fields, which data rows can have too.
     for (int i = 0; inferred == null && i < names.size(); i++) {
       String name = names.get(i);
       if (!name.equals(numbered(i))
@@ -344,7 +373,7 @@ final class CsvReader implements TableFile {
         for (int column : missing) {
           rows.column(column).appendNull();
         }
-        memory.spend(schema.columns().size()); // a short line may stand for many values
+        memory.spend(schema.columns().size()); // a short line still fills every column
         isThere = next(in);
         if (!isThere || rows.size() == RowGroup.ROWS || in.offset() - batchStart > BATCH_BYTES) {
           to.accept(rows);
@@ -373,13 +402,13 @@ final class CsvReader implements TableFile {
     return null;
   }
 
-  /** Where the values of a field go. */
+  /** Parses the values of one CSV field into its table column. */
   private final class Target {
     private final int field;
     private final Column column;
     private final ColumnBuilder to;
 
-    /** Those of {@link ColumnProfile#NULL_MARKERS} that the field has had. */
+    /** The {@link ColumnProfile#NULL_MARKERS} seen in this CSV column so far. */
     private final Set<byte[]> markers = Collections.newSetFromMap(new IdentityHashMap<>());
 
     private @Nullable DatePattern pattern;
@@ -434,7 +463,10 @@ final class CsvReader implements TableFile {
       }
     }
 
-    /** The first value of a column chooses the pattern; if it fits several, the others do. */
+    /**
+     * Parses a date or timestamp. The column's first value determines the format; if that is
+     * ambiguous, the remaining values decide.
+     */
     private long parseTime(CsvScanner.Value value) {
       if (pattern == null) {
         ColumnProfile profile = profile();

@@ -10,9 +10,12 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
-/** Splits CSV (RFC 4180, with any line ending) into records and fields, a window at a time. */
+/**
+ * Splits CSV (RFC 4180, with any line ending) into records and fields, reading the file one chunk
+ * at a time.
+ */
 final class CsvScanner implements AutoCloseable {
-  /** A delimiter or a quote that no byte equals. */
+  /** A value that matches no byte, used to disable the delimiter or the quote character. */
   static final int NONE = 256;
 
   static final int WINDOW = 256 << 10;
@@ -26,18 +29,21 @@ final class CsvScanner implements AutoCloseable {
   private int delimiter = NONE;
   private int quote = NONE;
 
-  /** The window, up to {@link #end}; the next record begins at {@link #at}. */
+  /**
+   * The buffered chunk of the file, valid up to {@link #end}. The next record begins at {@link
+   * #at}.
+   */
   private byte[] text = Bytes.EMPTY;
 
   private int at;
   private int end;
 
-  /** Where in the file the window ends. */
+  /** The file offset at which the buffered chunk ends. */
   private long position;
 
   private long nextLine = 1;
 
-  /** The fields of the current record. */
+  /** The number of fields in the current record. */
   private int size;
 
   private final int[] starts = new int[Schema.COLUMNS_MAX];
@@ -47,9 +53,9 @@ final class CsvScanner implements AutoCloseable {
   private final long[] lines = new long[Schema.COLUMNS_MAX];
   private byte[] unescaped = Bytes.EMPTY;
 
-  /** The text of a field, which is valid until the next one is asked for. */
+  /** The text of a CSV field. It is valid only until the next field is requested. */
   record Value(byte[] bytes, int start, int length, boolean isQuoted) {
-    /** Without the blanks around it. */
+    /** Returns this value without leading and trailing spaces. */
     Value strip() {
       int from = start;
       int to = start + length;
@@ -67,23 +73,23 @@ final class CsvScanner implements AutoCloseable {
           && Arrays.equals(bytes, start, start + length, other, 0, other.length);
     }
 
-    /** See {@link DatePattern#parse}. */
+    /** Parses this value as a date or timestamp; see {@link DatePattern#parse}. */
     long time(DatePattern pattern) {
       return pattern.parse(bytes, start, length);
     }
 
-    /** Its beginning, for an error. */
+    /** Returns the beginning of this value, for use in an error message. */
     String shown() {
       return new String(bytes, start, Math.min(length, 60), StandardCharsets.UTF_8);
     }
 
-    /** A character for each byte. */
+    /** Returns this value as a string with one char per byte. */
     String text() {
       return Bytes.string(bytes, start, length);
     }
   }
 
-  /** Stands at the first record behind the skipped lines that is not blank. */
+  /** Creates a scanner positioned at the first non-blank record after the skipped lines. */
   CsvScanner(
       ByteSource source,
       int delimiter,
@@ -123,7 +129,7 @@ final class CsvScanner implements AutoCloseable {
     return true;
   }
 
-  /** Reads a window that begins with the next record, and has more of it than the last one. */
+  /** Refills the buffer from the start of the next record, growing it if the record did not fit. */
   private void moveWindow() {
     check.run();
     int kept = end - at;
@@ -140,7 +146,10 @@ final class CsvScanner implements AutoCloseable {
     position += window.capacity();
   }
 
-  /** Finds the fields of the next record; false if the window ends before that is certain. */
+  /**
+   * Splits the next record into fields. Returns false if the buffer ends before the record is known
+   * to be complete.
+   */
   private boolean split() {
     boolean hasMore = position < source.length();
     long line = nextLine;
@@ -213,7 +222,7 @@ final class CsvScanner implements AutoCloseable {
     return position - (end - at);
   }
 
-  /** A field that the record leaves out is empty. */
+  /** Returns a field of the current record. Omitted trailing fields are empty. */
   Value value(int field) {
     if (field >= size) {
       return new Value(text, 0, 0, false);

@@ -23,11 +23,17 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Makes rows of records, each of which is a key followed by fields and their values. */
+/**
+ * Converts records into table rows. Each record is a Redis key followed by alternating field names
+ * and values.
+ */
 public final class FieldRows {
   private static final String ADVICE = "create the table first, with the fields that you want";
 
-  /** Encoding makes several copies of a batch that nobody counts, on a server that may be full. */
+  /**
+   * The maximum batch size in bytes. It is small because encoding makes several unaccounted copies
+   * of a batch, and the server may be near its memory limit.
+   */
   private static final int BATCH_BYTES = 1 << 20;
 
   private static final int SHOWN_MAX = 64;
@@ -38,7 +44,10 @@ public final class FieldRows {
   private final Consumer<Rows> to;
   private long bytes;
 
-  /** A field goes to the column with exactly its name, if there is one. */
+  /**
+   * Creates a converter that stores each field in the column with exactly the same name, and
+   * ignores other fields.
+   */
   public FieldRows(Schema schema, String keyColumn, Budget memory, Consumer<Rows> to) {
     this.to = to;
     rows = new Rows(schema, memory);
@@ -114,7 +123,7 @@ public final class FieldRows {
     return new CsvScanner.Value(text, 0, text.length, false);
   }
 
-  /** Passes on the rows that do not fill a group. */
+  /** Passes any buffered rows to the consumer, even if they do not fill a row group. */
   public void flush() {
     if (rows.size() > 0) {
       to.accept(rows);
@@ -123,7 +132,7 @@ public final class FieldRows {
     }
   }
 
-  /** The columns that hold the fields of all records so far. */
+  /** Infers a table's columns and their types from the fields of the records added. */
   public static final class Inference {
     private final Map<String, ColumnProfile> profiles = new TreeMap<>();
 
@@ -151,7 +160,7 @@ public final class FieldRows {
       profiles.forEach((name, profile) -> schema.nullable(name, profile.type()));
       try {
         return schema.build();
-      } catch (TableException e) { // names that differ only in case
+      } catch (TableException e) { // two field names differ only in case
         throw TableException.invalid("%s: %s", String.valueOf(e.getMessage()), ADVICE);
       }
     }

@@ -10,7 +10,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a user says about a file. What is null or empty is inferred.
+ * The user's options for importing a file. Options that are null or empty are inferred.
  *
  * @param delimiter one ASCII character, or {@code TAB}
  * @param quote one ASCII character, or {@code NONE}
@@ -28,13 +28,13 @@ public record LoadOptions(
     List<String> nulls,
     @Nullable String dateFormat,
     Map<String, Type> types) {
-  /** Infers everything. */
+  /** The empty set of import options, with which every setting is inferred from the file. */
   public static final LoadOptions NONE =
       new LoadOptions(null, null, null, null, 0, List.of(), null, Map.of());
 
   public static final int NULLS_MAX = 16;
 
-  /** The formats of files. */
+  /** The file formats that can be imported. */
   public enum Format {
     CSV,
     ARROW,
@@ -56,7 +56,7 @@ public record LoadOptions(
         || dateFormat != null;
   }
 
-  /** The columns of a new table for a file. */
+  /** Returns the schema of a new table for a file, applying the user's type overrides. */
   public Schema schemaFor(TableFile file) {
     Schema found = file.schema();
     Map<Integer, Type> chosen = new HashMap<>();
@@ -69,7 +69,7 @@ public record LoadOptions(
     return schema.build();
   }
 
-  /** Fails if an existing table has other types than these. */
+  /** Fails if an existing table's column types differ from the types given in these options. */
   public void checkTypes(Schema schema) {
     types.forEach(
         (name, type) -> {

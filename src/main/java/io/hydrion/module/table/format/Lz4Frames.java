@@ -26,7 +26,10 @@ final class Lz4Frames {
   private final ByteBuffer in;
   private final Codec.Output out;
 
-  /** The end of the earlier blocks, then the current one; a little over 4 MiB at most. */
+  /**
+   * The LZ4 sliding window: the tail of the previous blocks, followed by the current block. At most
+   * slightly over 4 MiB.
+   */
   private byte[] window = {};
 
   private Lz4Frames(byte[] data, Codec.Output out) {
@@ -62,7 +65,7 @@ final class Lz4Frames {
     check(size == -1 || size == found);
   }
 
-  /** Returns the number of decoded bytes. */
+  /** Decodes all blocks of an LZ4 frame, and returns the number of decoded bytes. */
   private long readBlocks(int flags, int blockMax) throws IOException {
     if (window.length < 2 * HISTORY_MAX + blockMax) {
       window = new byte[2 * HISTORY_MAX + blockMax];
@@ -90,7 +93,7 @@ final class Lz4Frames {
     return total;
   }
 
-  /** Writes a block's data to the window and returns their end. */
+  /** Decompresses one block into the sliding window, and returns the end offset of its output. */
   private int decompress(ByteBuffer block, int start) throws IOException {
     int end = start;
     while (true) {
@@ -101,7 +104,7 @@ final class Lz4Frames {
       }
       int match = end - block.getChar();
       check(match < end);
-      // A match may overlap its copy, and then repeats.
+      // An LZ4 match may overlap its own output, in which case its bytes repeat.
       for (int left = MATCH_MIN + length(token & 0xf, block); left > 0; ) {
         int n = Math.min(left, end - match);
         System.arraycopy(window, match, window, end, n);

@@ -31,12 +31,18 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads one column of a Parquet row group, a page at a time. */
 final class ParquetChunk implements RowAssembler.Values {
-  /** A page's header is short unless its statistics have long strings. */
+  /**
+   * The number of bytes first read for a Parquet page header. This suffices unless the page's
+   * statistics contain long strings.
+   */
   private static final int HEADER_USUAL = 4 << 10;
 
   private static final int HEADER_MAX = 16 << 20;
 
-  /** Hardwood would tell the console that it runs without SIMD. A logger must be held to stay. */
+  /**
+   * The logger on which Hardwood, the Parquet library, would report running without SIMD. This
+   * strong reference keeps its raised log level from being lost to garbage collection.
+   */
   private static final Logger SIMD_LOG = Logger.getLogger(VectorSupport.class.getName());
 
   static {
@@ -52,12 +58,15 @@ final class ParquetChunk implements RowAssembler.Values {
   private final Scratch scratch;
   private long position;
 
-  /** The rows of the pages that have not been read. */
+  /** The number of rows in the Parquet pages not yet read. */
   private int rowsLeft;
 
   private @Nullable Vector dictionary;
 
-  /** The current page: 0 for each NULL, the other values, and their order if that is coded. */
+  /**
+   * The current Parquet page: its definition levels (0 for NULL), its non-NULL values, and its
+   * dictionary codes, if any.
+   */
   private int @Nullable [] levels;
 
   private Vector values;
@@ -108,7 +117,7 @@ final class ParquetChunk implements RowAssembler.Values {
     return to;
   }
 
-  /** For the next rows of the page, the positions of their values; -1 for NULL. */
+  /** Returns the value index for each of the page's next rows, or -1 for NULL. */
   private int[] nextEntries(int count) {
     int[] entries = scratch.ints();
     int size = values.size();
@@ -199,7 +208,10 @@ final class ParquetChunk implements RowAssembler.Values {
             .order(ByteOrder.LITTLE_ENDIAN);
   }
 
-  /** Returns the number of values that are not NULL. */
+  /**
+   * Starts a data page by decoding its definition levels, and returns the number of non-NULL
+   * values.
+   */
   private int startPage(int rows, ByteBuffer levelBytes) throws IOException {
     require(rows >= 0 && rows <= rowsLeft);
     rowsLeft -= rows;
@@ -234,7 +246,7 @@ final class ParquetChunk implements RowAssembler.Values {
           case DELTA_BINARY_PACKED -> {
             require(to.type().isInteger());
             long[] numbers = deltas(data, count);
-            if (to.type().equals(Type.I32)) { // differences wrap around
+            if (to.type().equals(Type.I32)) { // 32-bit deltas wrap around on overflow
               Arrays.setAll(numbers, i -> (int) numbers[i]);
             }
             yield Vector.ofLongs(to.type(), count, numbers, null);
@@ -274,7 +286,10 @@ final class ParquetChunk implements RowAssembler.Values {
     return to.view();
   }
 
-  /** Strings behind their lengths; each may begin with a prefix of the one before. */
+  /**
+   * Decodes Parquet's delta string encodings, in which the lengths precede the data. With {@code
+   * prefixes}, each string shares a prefix with the previous one.
+   */
   private Vector strings(long @Nullable [] prefixes, ByteBuffer data, int count, ColumnBuilder to)
       throws IOException {
     require(to.type().equals(Type.BYTES));
@@ -316,7 +331,8 @@ final class ParquetChunk implements RowAssembler.Values {
   }
 
   private long[] deltas(ByteBuffer data, int count) throws IOException {
-    // Hardwood allocates by the first two numbers of the header.
+    // Validate the block size and miniblock count first, because the Parquet library (Hardwood)
+    // allocates memory based on them.
     ThriftReader header = new ThriftReader(data, pageMemory);
     long blockSize = header.readVarint();
     long miniblocks = header.readVarint();

@@ -21,15 +21,15 @@ final class ParquetColumn {
   private static final long JULIAN_DAY_OF_1970 = 2_440_588;
   private static final int DECIMAL_BYTES_MAX = 32;
 
-  /** Adds a stored value to a column of the table's type. */
+  /** Converts a stored Parquet value, and appends it to a table column. */
   private interface Converter {
     void append(Vector stored, int row, ColumnBuilder to);
   }
 
   /**
-   * How stored values become those of a type.
+   * The table type for a Parquet column, and the converter for its values.
    *
-   * @param keepsValues whether the converter only checks that they are in range
+   * @param keepsValues whether the converter only checks ranges and leaves values unchanged
    */
   private record Mapping(
       Type type, Converter converter, @Nullable WideNumbers wide, boolean keepsValues) {
@@ -196,9 +196,10 @@ final class ParquetColumn {
   }
 
   /**
-   * Adds a batch of stored values to a column. After a failure it has all before the wrong one.
+   * Converts a batch of stored values and appends them to a column. On failure, the column holds
+   * all values before the invalid one.
    *
-   * @param rows their positions; -1 for NULL
+   * @param rows the positions of the values, or -1 for NULL
    */
   void append(Vector stored, int[] rows, int n, ColumnBuilder to, Scratch scratch) {
     if (mapping.keepsValues) {
@@ -237,12 +238,15 @@ final class ParquetColumn {
     return column.type();
   }
 
-  /** The type that holds the physical values as they are. */
+  /** Returns the table type that holds this column's physical Parquet values without conversion. */
   Type storedType() {
     return storedType(column.type());
   }
 
-  /** The bytes of a plain value; 0 if they vary, or for a bit. */
+  /**
+   * Returns the size in bytes of a PLAIN-encoded value, or 0 for booleans and variable-length
+   * values.
+   */
   int width() {
     return switch (column.type()) {
       case BOOLEAN, BYTE_ARRAY -> 0;

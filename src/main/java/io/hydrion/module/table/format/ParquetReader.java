@@ -23,15 +23,20 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads Apache Parquet files with flat columns. Hardwood parses the metadata and decodes the
- * numbers; every length is checked here before it allocates (decision 145).
+ * Reads Apache Parquet files with flat columns. The Hardwood library parses the metadata and
+ * decodes numbers; every length is validated before that library allocates memory for it (decision
+ * 145).
  */
 final class ParquetReader implements TableFile {
   static final String MAGIC = "PAR1";
 
   private static final int FOOTER_MAX = 64 << 20;
 
-  /** Real writers stay far below this even with constant columns, since they start new pages. */
+  /**
+   * The maximum number of values per byte of a Parquet file, as a guard against decompression
+   * bombs. Real writers stay far below it even for constant columns, because they start new pages
+   * regularly.
+   */
   private static final long VALUES_PER_BYTE_MAX = 10_000;
 
   private final ByteSource source;
@@ -42,7 +47,7 @@ final class ParquetReader implements TableFile {
   private final Schema schema;
   private final Scratch scratch = new Scratch();
 
-  /** A step of parsing. */
+  /** A Parquet parsing action that may throw an IOException. */
   interface Step<T> {
     T run() throws IOException;
   }
@@ -58,7 +63,10 @@ final class ParquetReader implements TableFile {
     schema = builder.build();
   }
 
-  /** Hardwood fails on damaged data with exceptions of many kinds. */
+  /**
+   * Runs a parsing step, converting the various exceptions that the Parquet library throws for
+   * damaged data into a format error.
+   */
   static <T> T guarded(Step<T> step) {
     try {
       return step.run();

@@ -18,7 +18,7 @@ import java.util.function.Consumer;
 
 /** Makes row groups of a table from the typed columns of a file. */
 final class RowAssembler implements AutoCloseable {
-  /** Reads ranges of one column's rows, in their order. */
+  /** Reads consecutive row ranges from one column of a file. */
   interface Values {
     void read(int start, int n, ColumnBuilder to);
   }
@@ -115,7 +115,10 @@ final class RowAssembler implements AutoCloseable {
         : e;
   }
 
-  /** After a failure, the target has all values before the wrong one. */
+  /**
+   * Casts all values of one column into another. On failure, the target holds all values before the
+   * invalid one.
+   */
   private static void convert(ColumnBuilder from, ColumnBuilder to) {
     if (!Casts.exists(from.type(), to.type())) {
       throw TableException.value("%s can't be converted to %s", from.type(), to.type());
@@ -139,7 +142,7 @@ final class RowAssembler implements AutoCloseable {
     }
   }
 
-  /** Passes on the rows that do not fill a group. */
+  /** Passes any buffered rows to the consumer, even if they do not fill a row group. */
   void flush() {
     if (rows.size() > 0) {
       to.accept(rows);

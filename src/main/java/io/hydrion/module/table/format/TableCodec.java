@@ -76,7 +76,7 @@ public final class TableCodec {
     }
   }
 
-  /** Columns that have been dropped are left out, and so are the values of deleted rows. */
+  /** Serializes a row group, omitting dropped columns and the values of deleted rows. */
   private static void write(RowGroup group, Schema schema, ByteWriter out) throws IOException {
     out.write(group.size());
     out.write(group.version());
@@ -92,7 +92,10 @@ public final class TableCodec {
     }
   }
 
-  /** A segment of a group in which the deleted rows repeat the value of a live one. */
+  /**
+   * Returns a column segment in which the values of deleted rows are overwritten with a live row's
+   * value.
+   */
   private static Segment withoutDeleted(RowGroup group, int at, Type type) {
     Segment segment = group.segments().get(at);
     if (group.live() == group.size() || group.live() == 0) {
@@ -122,7 +125,10 @@ public final class TableCodec {
     return new OpenSegment(kept.view(), 0);
   }
 
-  /** Strings are not copied, and the shortest one is repeated: a few may stand for gigabytes. */
+  /**
+   * Overwrites the strings of deleted rows with the shortest live string. No strings are copied,
+   * because a few dictionary entries may expand to gigabytes.
+   */
   private static Segment stringsWithoutDeleted(RowGroup group, Segment segment, Type type) {
     int[] entries = new int[group.size()];
     boolean[] nulls = new boolean[group.size()];
@@ -155,7 +161,8 @@ public final class TableCodec {
   }
 
   /**
-   * Writes a version with the numbers of its rows, to which later parts of {@link TableLog} refer.
+   * Serializes a table including its row numbers, because later {@link TableLog} changes refer to
+   * rows by number.
    */
   public static void save(Table table, OutputStream to) throws IOException {
     to.write(TableLog.definition(TableLog.Definition.of(table)));
@@ -172,8 +179,8 @@ public final class TableCodec {
   /**
    * Reads what {@link #save} has written.
    *
-   * @param checkSize gets about the most bytes that the table will take, before its indexes are
-   *     built; may throw to abort
+   * @param checkSize receives an estimated upper bound of the table's size in bytes, before its
+   *     indexes are built; may throw to abort
    * @throws TableException if the bytes are invalid, or the heap is full
    */
   public static Table load(InputStream from, LongConsumer checkSize) throws IOException {
@@ -188,7 +195,7 @@ public final class TableCodec {
       groups.add(group);
       rows += group.size();
       bytes += group.memoryBytes();
-      Heap.require(1 << 20); // for the next groups
+      Heap.require(1 << 20); // keep heap headroom for the next row groups
     }
     checkSize.accept(empty.memoryBytesWith(rows, bytes));
     Table.Successor table = empty.next();
@@ -253,7 +260,7 @@ public final class TableCodec {
     long[] deleted = in.readInt(0, 1) == 0 ? new long[0] : in.longs((size + 63) / 64);
     int live = size;
     for (int i = 0; i < deleted.length; i++) {
-      // Bits after the last row are ignored.
+      // Ignore the deletion bitmap's bits beyond the last row.
       long rows = size - 64L * i < 64 ? (1L << size) - 1 : -1;
       live -= Long.bitCount(deleted[i] & rows);
     }

@@ -8,9 +8,12 @@ import io.hydrion.util.DeferredJars;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** A file with the rows of a table. All methods throw {@link TableException} for a wrong one. */
+/**
+ * A CSV, Arrow or Parquet file to import into a table. All methods throw {@link TableException} if
+ * the file is invalid.
+ */
 public interface TableFile {
-  /** The columns as the file declares them, or as all its values suggest. */
+  /** Returns the schema that the file declares, or one inferred from all its values. */
   Schema schema();
 
   /**
@@ -22,9 +25,9 @@ public interface TableFile {
   void read(Schema schema, Consumer<Rows> to);
 
   /**
-   * What a user should know about the rows that have been read; null if nothing.
+   * Returns a notice for the user about the rows read, or null if there is none.
    *
-   * @param nullOption how the user spells the option for {@link LoadOptions#nulls}
+   * @param nullOption the user-facing name of the option for {@link LoadOptions#nulls}
    */
   default @Nullable String note(String nullOption) {
     return null;
@@ -51,7 +54,8 @@ public interface TableFile {
   }
 
   private static LoadOptions.Format formatOf(ByteSource source) {
-    // The name of a column may begin with the same letters; a page's header begins with 0x15.
+    // A CSV header could also begin with "PAR1", so additionally require a Parquet page header
+    // (0x15) or the trailing magic bytes.
     if (source.has(0, ParquetReader.MAGIC)
         && (source.has(4, "\25") || source.has(source.length() - 4, ParquetReader.MAGIC))) {
       return LoadOptions.Format.PARQUET;

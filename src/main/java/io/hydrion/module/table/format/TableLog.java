@@ -35,15 +35,15 @@ import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
 /**
- * Changes of a table as bytes, for the append log and for replicas. Each change is a part: it
- * defines the columns, or deletes and inserts rows. All numbers are little-endian.
+ * Serializes table changes for the append log and for replicas. Each change record, called a part,
+ * either defines the columns, or deletes and inserts rows. All numbers are little-endian.
  */
 public final class TableLog {
   /*
    * part       := definition | rows
    * definition := "HYL" and the version of the format, schema, number of indexes, column ids,
    *               whether it is pinned
-   * rows       := ROWS, deleted rows, number of groups, (number of rows, a segment a column)...
+   * rows       := ROWS, deleted rows, number of groups, (number of rows, a segment per column)...
    *
    * Deleted rows are ranges: two segments with the distance of each from the one before, and its
    * length.
@@ -59,10 +59,10 @@ public final class TableLog {
   private TableLog() {}
 
   /**
-   * The columns of a table, and their storage options.
+   * A table's schema and storage options.
    *
-   * @param indexed the ids of those that have an index
-   * @param isPinned as {@link Table#isPinned}
+   * @param indexed the IDs of the indexed columns
+   * @param isPinned whether the table is kept on the GPU; see {@link Table#isPinned}
    */
   public record Definition(Schema schema, Set<Integer> indexed, boolean isPinned) {
     public Definition(Schema schema) {
@@ -88,12 +88,12 @@ public final class TableLog {
 
   // ---- writing
 
-  /** Writes the body of a part. */
+  /** Writes the body of a table change record. */
   private interface Body {
     void write(ByteWriter out) throws IOException;
   }
 
-  /** Asks the heap before it grows, and before it is copied. */
+  /** An output buffer that checks for free heap before it grows or is copied. */
   private static final class PartBuffer extends ByteArrayOutputStream {
     @Override
     public synchronized void write(byte[] a, int off, int len) {
@@ -134,7 +134,7 @@ public final class TableLog {
     return bytes.toByteArray();
   }
 
-  /** The part that redefines the columns. */
+  /** Encodes a change record that redefines a table's columns. */
   public static byte[] definition(Definition definition) {
     return part(
         out -> {
@@ -149,7 +149,7 @@ public final class TableLog {
   }
 
   /**
-   * The part that inserts rows.
+   * Encodes a change record that inserts rows.
    *
    * @throws TableException for rows that don't fit their schema
    */
@@ -158,7 +158,7 @@ public final class TableLog {
   }
 
   /**
-   * The part that deletes rows and inserts others in one step.
+   * Encodes a change record that deletes rows and inserts others in one step.
    *
    * @param deleted the row numbers, in ascending order
    * @throws TableException for rows that don't fit their schema
@@ -191,7 +191,10 @@ public final class TableLog {
     }
   }
 
-  /** Builds a part that inserts rows, one row group at a time, and keeps only the encoded form. */
+  /**
+   * Builds a change record that inserts rows, one row group at a time, and keeps only the encoded
+   * form.
+   */
   public static final class Insertion {
     private final Query query;
     private final List<byte[]> groups = new ArrayList<>();
@@ -200,12 +203,12 @@ public final class TableLog {
     private int length = 3 * Integer.BYTES;
     private long rows;
 
-    /** The query limits time and memory. */
+    /** Creates an empty insertion, subject to the query's time and memory limits. */
     public Insertion(Query query) {
       this.query = query;
     }
 
-    /** The rows that a source adds. */
+    /** Creates an insertion, and lets {@code source} add its rows. */
     public static Insertion of(Query query, Consumer<Insertion> source) {
       Insertion insertion = new Insertion(query);
       source.accept(insertion);
@@ -229,7 +232,7 @@ public final class TableLog {
       }
       length = checkLength((long) length + bytes.size());
       rows += group.size();
-      query.budget().reserve(2L * bytes.size()); // finish() copies them
+      query.budget().reserve(2L * bytes.size()); // doubled because finish() copies the bytes
       groups.add(bytes.toByteArray());
     }
 
@@ -237,7 +240,10 @@ public final class TableLog {
       return rows;
     }
 
-    /** The part. It ends the use, so that the groups are garbage while the part is decoded. */
+    /**
+     * Returns the encoded change record. This builder cannot be used afterwards: it drops its
+     * buffers, so that they can be garbage collected while the record is decoded.
+     */
     public byte[] finish() {
       bytes.free();
       byte[] part = Heap.newBytes(length);
@@ -264,14 +270,14 @@ public final class TableLog {
     }
     out.write(gaps.size());
     if (gaps.size() > 0) {
-      Heap.require(2 * gaps.memoryBytes()); // for encoding
+      Heap.require(2 * gaps.memoryBytes()); // temporary memory for encoding the ranges
       SegmentCodec.write(Segment.encode(gaps.view()), out);
       SegmentCodec.write(Segment.encode(lengths.view()), out);
     }
   }
 
   /**
-   * The parts that insert the live rows of a table again, in large groups.
+   * Encodes change records that reinsert a table's live rows in large row groups.
    *
    * @param firstRow rows with lower numbers are left out
    * @param check called periodically; may throw to abort
@@ -291,7 +297,7 @@ public final class TableLog {
         check.run();
         if (rows.size() + Scratch.ROWS > RowGroup.ROWS) {
           parts.add(insertion(rows));
-          memory.reserve(2L * parts.getLast().length); // with the decoded rows
+          memory.reserve(2L * parts.getLast().length); // doubled to cover the decoded rows too
           buffered.releaseAll();
           rows = new Rows(schema, buffered);
         }
@@ -304,7 +310,10 @@ public final class TableLog {
     return parts;
   }
 
-  /** Copies the live rows of one batch of a group, except for its first rows. */
+  /**
+   * Copies the live rows of one batch of a row group, omitting the group's first {@code skipped}
+   * rows.
+   */
   private static void copy(RowGroup group, int from, int skipped, Rows rows, Scratch scratch) {
     Schema schema = rows.schema();
     Scratch.Mark mark = scratch.mark();
@@ -325,7 +334,8 @@ public final class TableLog {
   }
 
   /**
-   * The part that deletes the live rows of a group and inserts them again, which frees the group.
+   * Encodes a change record that deletes and reinserts a row group's live rows, so that the old
+   * group can be freed.
    */
   public static byte[] relocation(RowGroup group, Schema schema, Budget memory) {
     Rows rows = new Rows(schema, memory);
@@ -357,15 +367,16 @@ public final class TableLog {
   }
 
   /**
-   * A decoded part.
+   * A decoded table change record.
    *
-   * @param bytes what is logged
-   * @param change applies it, or throws a {@link TableException} if it does not fit the table
+   * @param bytes the encoded form, for the append log and replicas
+   * @param change applies the change, or throws a {@link TableException} if it is invalid for the
+   *     table
    */
   public record Part(byte[] bytes, boolean onlyInserts, Consumer<Successor> change) {}
 
   /**
-   * Decodes a part for a table with this schema and at most this many rows.
+   * Decodes a change record for a table with this schema and at most this many rows.
    *
    * @throws TableException if it is invalid
    */
@@ -407,7 +418,7 @@ public final class TableLog {
   }
 
   /**
-   * The table that some parts create; the first is a definition.
+   * Builds a table by applying change records, the first of which must be a table definition.
    *
    * @param check called periodically; may throw to abort
    * @throws TableException if they are invalid
@@ -422,7 +433,9 @@ public final class TableLog {
     return table.finish();
   }
 
-  /** Reads a definition, and begins a table with it. */
+  /**
+   * Reads a table definition record, and returns a builder for an empty table with that definition.
+   */
   static Successor begin(ByteReader in) {
     try {
       TableException.checkFormat(in.readInt() == DEFINITION, "its columns are not defined");

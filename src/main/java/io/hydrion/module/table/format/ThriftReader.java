@@ -54,7 +54,8 @@ final class ThriftReader extends ThriftCompactReader {
 
   @Override
   public void skipField(byte type) throws IOException {
-    // Hardwood skips the booleans of a collection without reading a byte.
+    // Limit the number of skipped fields, because the Parquet library (Hardwood) skips a
+    // collection's booleans without consuming input.
     if (++depth > DEPTH_MAX || ++skipped > length) {
       throw new IOException("too many fields");
     }

@@ -16,35 +16,38 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A file's column of numbers that none of our types may hold: unsigned 64-bit integers, or decimals
- * of more than 18 digits. They are read as text, and their values decide the type.
+ * An imported numeric column that may exceed the table types: unsigned 64-bit integers, or decimals
+ * of more than 18 digits. Its values are read as text, and the column's type is inferred from them.
  *
- * @param scale the digits after the point
+ * @param scale the number of digits after the decimal point
  */
 record WideNumbers(int scale, boolean isUnsigned) {
   static final WideNumbers UNSIGNED = new WideNumbers(0, true);
 
-  /** That of a decimal of 256 bits. */
+  /** The maximum scale, which is that of a 256-bit decimal. */
   private static final int SCALE_MAX = 76;
 
-  /** Null if our DECIMAL holds all values of this one. */
+  /**
+   * Returns the descriptor for an imported decimal type that is too wide for the table's DECIMAL,
+   * or null if the type fits.
+   */
   static @Nullable WideNumbers ofDecimal(int precision, int scale) {
     TableException.checkFormat(scale >= 0 && scale <= SCALE_MAX, "a decimal has an invalid scale");
     return precision <= Type.MAX_PRECISION ? null : new WideNumbers(scale, false);
   }
 
-  /** Adds a number, given by its big-endian bytes without the point, to a column of text. */
+  /** Appends a number, given as big-endian unscaled bytes, to a text column. */
   void append(byte[] unscaled, ColumnBuilder to) {
     BigInteger digits = isUnsigned ? new BigInteger(1, unscaled) : new BigInteger(unscaled);
     to.appendValue(Bytes.of(new BigDecimal(digits, scale).toPlainString()));
   }
 
   /**
-   * The columns of a file. A wide one becomes an I64, or a DECIMAL of its scale, if all values fit;
-   * else it gets the type that they would have in a CSV.
+   * Chooses the final types of a file's oversized numeric columns. Each becomes an I64, or a
+   * DECIMAL of its scale, if all its values fit; otherwise its type is inferred as for CSV.
    *
-   * @param read the columns as they are read
-   * @param wide for each of those; null for an ordinary one
+   * @param read the schema in which the columns are read
+   * @param wide the descriptor of each column, or null for an ordinary column
    */
   static Schema narrow(TableFile file, Schema read, List<@Nullable WideNumbers> wide) {
     List<Profile> profiles = new ArrayList<>();

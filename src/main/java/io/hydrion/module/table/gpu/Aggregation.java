@@ -23,13 +23,13 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Groups the rows of a pipeline. Each group has cells, which kernels add to: first the number of
- * its rows, then those that the aggregates need.
+ * Runs a GROUP BY on the GPU. Each group has 64-bit accumulators, called cells, that kernels
+ * update: first its row count, then the values that the aggregates need.
  */
 final class Aggregation {
   /**
-   * Up to this many keys index slots directly, without hashing. Larger key ranges do so too if most
-   * keys are likely to occur.
+   * Group key ranges up to this size index the result slots directly, without hashing. Larger
+   * ranges do so too if most keys are likely to occur.
    */
   private static final long DIRECT_MAX = 1 << 12;
 
@@ -40,7 +40,7 @@ final class Aggregation {
 
   private static final int SLOTS_OF_A_COPY = 1 << 14;
 
-  /** Writes the result of an aggregate for the group whose cells begin at an offset. */
+  /** Writes an aggregate's result for the group whose accumulators begin at offset {@code at}. */
   private interface Finish {
     void write(long[] cells, int at, ColumnBuilder to) throws UnsupportedException;
   }
@@ -74,12 +74,16 @@ final class Aggregation {
     }
   }
 
-  // ---- cells
+  // ---- per-group accumulators (cells)
 
-  /** The definition of a cell. Aggregates that need the same cell share it. */
+  /**
+   * The definition of a per-group accumulator. Aggregates that need the same accumulator share it.
+   */
   private record Cell(Operation operation, Expression of, @Nullable Operation before) {}
 
-  /** Computes an expression, unless it was the last one computed. */
+  /**
+   * Emits GPU instructions that compute an expression, unless it is the most recently computed one.
+   */
   private Value load(Expression e) throws UnsupportedException {
     Value value = values.get(e);
     if (value == null || !e.equals(loaded)) {
@@ -90,13 +94,19 @@ final class Aggregation {
     return value;
   }
 
-  /** What is known of an expression. */
+  /**
+   * Returns an expression's compile-time properties, such as its bounds and nullability, compiling
+   * it if necessary.
+   */
   private Value value(Expression e) throws UnsupportedException {
     Value known = values.get(e);
     return known == null ? load(e) : known;
   }
 
-  /** Accumulates the last computed value in a new cell. */
+  /**
+   * Allocates a per-group accumulator, and emits the instruction that updates it with the most
+   * recently computed value.
+   */
   private int add(Operation operation) throws UnsupportedException {
     if (cells.size() == Pass.CELLS_MAX) {
       throw new UnsupportedException("more than %d results", Pass.CELLS_MAX);
@@ -107,7 +117,8 @@ final class Aggregation {
   }
 
   /**
-   * The cell that accumulates an expression with an operation.
+   * Returns the index of the per-group accumulator for an expression and operation, creating it if
+   * necessary.
    *
    * @param before an operation to apply to the value first, or null
    */
@@ -129,7 +140,7 @@ final class Aggregation {
     return known;
   }
 
-  /** The cell with the number of values that are not NULL. */
+  /** Returns the index of the per-group accumulator that counts an expression's non-NULL values. */
   private int count(Expression e) throws UnsupportedException {
     return value(e).isNullable() ? cell(Operation.COUNT, e, null) : 0;
   }
@@ -203,7 +214,10 @@ final class Aggregation {
     };
   }
 
-  /** Sums that may need more than 64 bits are made of two halves. */
+  /**
+   * Compiles an integer SUM or AVG. If the sum may exceed 64 bits, the high and low halves of the
+   * values are summed separately.
+   */
   private Finish sum(Expression argument, boolean isAverage) throws UnsupportedException {
     Value value = value(argument);
     BigInteger most =
@@ -230,7 +244,8 @@ final class Aggregation {
       } else if (total.bitLength() < Long.SIZE && resultOf(type).holds(total.longValue())) {
         to.append(total.longValue());
       } else {
-        throw new UnsupportedException("a sum that is out of range"); // the CPU reports it
+        // The CPU fallback reports the error.
+        throw new UnsupportedException("a sum that is out of range");
       }
     };
   }
@@ -241,7 +256,7 @@ final class Aggregation {
         : Type.I64;
   }
 
-  /** Computes the groups. */
+  /** Runs the aggregation on the GPU, and returns the groups as a table. */
   Table run(Device device, DeviceMemory memory, Query query)
       throws DeviceException, UnsupportedException {
     long keys = 1;
@@ -278,7 +293,7 @@ final class Aggregation {
         device.download(groups.keys() + 8 * from, keys);
       }
       for (int i = 0; i < n; i++) {
-        // Without keys there is one group even if there are no rows.
+        // Without GROUP BY keys, there is one group even if there are no rows.
         if (all[i * width] > 0 || digits.isEmpty()) {
           writeKey(keys.length > 0 ? keys[i] : from + i, to);
           for (int j = 0; j < results.size(); j++) {

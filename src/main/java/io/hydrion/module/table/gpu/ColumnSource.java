@@ -5,17 +5,20 @@ import io.hydrion.module.table.encoding.Layout;
 import java.util.List;
 
 /**
- * A column that kernels read.
+ * A column that GPU kernels read.
  *
- * @param join the join that finds its rows, or -1 for a column of the scanned table
- * @param layouts one for each row group of the table, or a single one for a build side
- * @param low the smallest value of all, as in {@link Layout}; above {@code high} when all are NULL.
- *     Strings have none.
+ * @param join the index of the join whose build side has the column, or -1 for the scanned table
+ * @param layouts one per row group of the table, or a single one for a build side
+ * @param low the column's minimum, as in {@link Layout}; greater than {@code high} if all values
+ *     are NULL. Not meaningful for strings.
  */
 record ColumnSource(
     Type type, int join, List<Layout> layouts, boolean isNullable, long low, long high) {
   /**
-   * @param isOptional whether there may be no row
+   * Creates a column source, and computes its overall bounds.
+   *
+   * @param isOptional whether the row may be absent, as in an outer join, which makes the column
+   *     nullable
    */
   static ColumnSource of(Type type, int join, List<Layout> layouts, boolean isOptional) {
     boolean isNullable = isOptional;
@@ -35,7 +38,7 @@ record ColumnSource(
     return type.storage() == Type.Storage.BYTES;
   }
 
-  /** How many strings its dictionaries have. */
+  /** Returns the total number of strings in this column's dictionaries. */
   long texts() {
     long texts = 0;
     for (Layout layout : layouts) {

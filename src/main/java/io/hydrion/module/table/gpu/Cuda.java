@@ -26,12 +26,12 @@ final class Cuda implements Device {
   private final Map<String, CUfunc_st> kernels = new HashMap<>();
 
   /**
-   * Pinned memory for everything that is passed by address. JavaCPP's allocator is avoided: it
+   * A pinned host buffer for all data passed to CUDA by address. JavaCPP's allocator is avoided: it
    * forces garbage collections and fails once the process is much larger than its heap.
    */
   private final BytePointer stage = new BytePointer();
 
-  /** The binaries of the module, kept for as long as it is loaded. */
+  /** The binary image of the CUDA module, kept for as long as the module is loaded. */
   private final BytePointer image = new BytePointer();
 
   private int device;
@@ -75,7 +75,7 @@ final class Cuda implements Device {
     use();
     check("cuMemAllocHost", cuMemAllocHost(stage, STAGE_BYTES));
     check("cuDeviceGetName", cuDeviceGetName(stage, NAME_MAX, device));
-    name = stage.getString(); // ends at the first zero as long as the pointer has no capacity
+    name = stage.getString(); // reads up to the NUL only while the pointer's capacity is unset
     stage.capacity(STAGE_BYTES);
     byte[] fatbin = Driver.kernels();
     check("cuMemAllocHost", cuMemAllocHost(image, fatbin.length));
@@ -86,7 +86,7 @@ final class Cuda implements Device {
     return stage.asByteBuffer().order(ByteOrder.nativeOrder());
   }
 
-  /** Makes the device that of the calling thread. */
+  /** Makes this device's CUDA context current on the calling thread. */
   private void use() throws DeviceException {
     check("cuCtxSetCurrent", cuCtxSetCurrent(context));
   }
@@ -216,7 +216,8 @@ final class Cuda implements Device {
       check("cuModuleGetFunction", cuModuleGetFunction(function, module, kernel));
       kernels.put(kernel, function);
     }
-    // An array with the address of the only parameter, followed by that parameter.
+    // CUDA expects an array of parameter pointers. Write the single pointer, followed by the
+    // parameter that it points to.
     staged().putLong(stage.address() + Long.BYTES).put(arguments.duplicate());
     PointerPointer<?> parameters = new PointerPointer<>(stage);
     check(
@@ -225,7 +226,10 @@ final class Cuda implements Device {
     check("cuCtxSynchronize", cuCtxSynchronize());
   }
 
-  /** Releases everything. Errors are ignored: what is left goes with the context. */
+  /**
+   * Releases all CUDA resources. Errors are ignored, because anything left over is freed with the
+   * CUDA context.
+   */
   @Override
   public void close() {
     if (context.isNull()) {

@@ -14,49 +14,58 @@ interface Device extends AutoCloseable {
 
   int BLOCKS_OF_A_PROCESSOR = 4;
 
-  /** The most that one copy moves. */
+  /** The maximum size in bytes of one copy between host and GPU. */
   int BATCH_BYTES = 4 << 20;
 
-  /** Arrays begin at multiples of this, so that a warp reads whole cache lines. */
+  /** The alignment in bytes of arrays in GPU memory, so that a warp reads whole cache lines. */
   int ALIGNMENT = 256;
 
-  /** Where an array begins that follows so many bytes. */
+  /** Rounds a byte offset up to the alignment of arrays in GPU memory. */
   static long aligned(long bytes) {
     return Math.ceilDiv(bytes, ALIGNMENT) * ALIGNMENT;
   }
 
   String name();
 
-  /** The minimum number of blocks that run concurrently. */
+  /**
+   * Returns the number of GPU multiprocessors in use, which is the minimum number of thread blocks
+   * that run concurrently.
+   */
   int processors();
 
-  /** Makes later launches use no more processors than this. */
+  /** Limits the number of GPU multiprocessors that later kernel launches use. */
   void limitProcessors(int most);
 
-  /** As many blocks as run at once, but no more than there are tiles. */
+  /**
+   * Returns the number of thread blocks to launch: as many as run concurrently, but at most one per
+   * tile of {@link Scratch#ROWS} rows.
+   */
   default int blocks(long rows) {
     return Math.clamp(Math.ceilDiv(rows, Scratch.ROWS), 1, BLOCKS_OF_A_PROCESSOR * processors());
   }
 
-  /** The rows of each block, in whole tiles, for kernels that give each block a contiguous part. */
+  /**
+   * Returns the number of rows per thread block, rounded up to a multiple of {@link Scratch#ROWS},
+   * for kernels that give each block a contiguous range.
+   */
   default long part(long rows) {
     return Math.ceilDiv(rows, (long) blocks(rows) * Scratch.ROWS) * Scratch.ROWS;
   }
 
-  /** The memory that is free now. */
+  /** Returns the currently free GPU memory in bytes. */
   long freeBytes() throws DeviceException;
 
   long allocate(long bytes) throws DeviceException;
 
   void free(long address) throws DeviceException;
 
-  /** Copies arrays of primitive values to the device, each {@link #aligned} behind the last. */
+  /** Copies primitive arrays to consecutive {@link #aligned} addresses in GPU memory. */
   void upload(List<Object> arrays, long to) throws DeviceException;
 
-  /** Fills an array from the device. */
+  /** Copies GPU memory into an array, filling it completely. */
   void download(long from, long[] to) throws DeviceException;
 
-  /** Sets bytes to 0 or -1. */
+  /** Fills a range of GPU memory with the byte value 0 or -1. */
   void fill(long address, int value, long bytes) throws DeviceException;
 
   /**

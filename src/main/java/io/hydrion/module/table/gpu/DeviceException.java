@@ -4,11 +4,11 @@ package io.hydrion.module.table.gpu;
 final class DeviceException extends Exception {
   private static final long serialVersionUID = 1;
 
-  /** What follows for the device. */
+  /** What an error implies about the GPU's usability. */
   enum Kind {
-    /** This machine has none. */
+    /** No GPU is available on this machine. */
     ABSENT,
-    /** It only ran out of memory, and is still usable. */
+    /** The GPU ran out of memory, but is still usable. */
     MEMORY,
     FAILURE
   }

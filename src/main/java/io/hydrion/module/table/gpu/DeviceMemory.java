@@ -23,12 +23,12 @@ final class DeviceMemory {
    * dropped whole once a quarter of it is no longer cached, which bounds the waste.
    */
 
-  /** The share of the device for columns; the rest is for what queries allocate. */
+  /** The fraction of GPU memory used to cache columns. The rest is for per-query allocations. */
   private static final double COLUMNS_SHARE = 0.7;
 
   private static final long UNIT_BYTES = 1024;
 
-  /** One allocation with several arrays. */
+  /** A single GPU memory allocation that holds several column arrays. */
   private static final class Batch {
     final long address;
     final long bytes;
@@ -92,11 +92,11 @@ final class DeviceMemory {
   }
 
   /**
-   * Copies those of some arrays to the device that are not there yet. The arrays never change.
+   * Uploads those of the given immutable arrays that are not yet cached on the GPU.
    *
    * @param isPinned whether to exempt them from eviction, up to a limit
    * @param check called before each batch; may throw
-   * @return the address of each, valid until the query ends; 0 for an empty one
+   * @return each array's device address, valid until the query ends; 0 for an empty array
    */
   IdentityHashMap<Object, Long> load(List<Object> arrays, boolean isPinned, Runnable check)
       throws DeviceException {
@@ -166,14 +166,14 @@ final class DeviceMemory {
     return address;
   }
 
-  /** The same, with all bytes 0 or -1. */
+  /** Allocates GPU memory until the query ends, and fills it with the byte value 0 or -1. */
   long filled(long bytes, int value) throws DeviceException {
     long address = allocate(bytes);
     device.fill(address, value, Math.max(1, bytes));
     return address;
   }
 
-  /** The same, with a copy of an array in it. */
+  /** Copies an array into newly allocated GPU memory, which is freed when the query ends. */
   long upload(Object array) throws DeviceException {
     long address = allocate(bytes(array));
     device.upload(List.of(array), address);
@@ -196,7 +196,7 @@ final class DeviceMemory {
     }
   }
 
-  /** Drops all columns. */
+  /** Evicts all cached columns from GPU memory. */
   void clear() throws DeviceException {
     columns.invalidateAll();
     endQuery();

@@ -12,19 +12,22 @@ import org.jspecify.annotations.Nullable;
 
 /** Loads the CUDA binding on first use, and explains what to install if that fails. */
 final class Driver {
-  /** The system property that names the folder into which gpu/build has compiled. */
+  /** The system property that names the directory with the kernels compiled by gpu/build. */
   static final String FOLDER = "hydrion.gpu.folder";
 
   private static final String NOT_BUILT =
       "the kernels are not compiled: run ./hydrion build gpu and restart; see docs/guides/gpu.md";
 
-  /** The JVM tries to initialize a class only once, so the reason has to be remembered. */
+  /**
+   * The reason why the CUDA binding failed to load. It is cached because the JVM attempts class
+   * initialization only once.
+   */
   @GuardedBy("Driver.class")
   private static @Nullable String failure;
 
   private Driver() {}
 
-  /** Opens the first device. */
+  /** Opens the first CUDA device. */
   static synchronized Device open() throws DeviceException {
     DeferredJars.load();
     if (failure == null) {
@@ -37,7 +40,7 @@ final class Driver {
     throw new DeviceException(Kind.ABSENT, failure);
   }
 
-  /** The compiled kernels. */
+  /** Reads the compiled CUDA kernels from disk. */
   static byte[] kernels() throws DeviceException {
     String folder = System.getProperty(FOLDER);
     if (folder == null || !Files.exists(Path.of(folder, "kernels.fatbin"))) {

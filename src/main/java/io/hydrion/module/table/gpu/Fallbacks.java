@@ -13,8 +13,8 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
 /**
- * Counts and logs the queries that fall back to the CPU. Each reason gets one line a minute; the
- * next line says how many have had none. Thread-safe.
+ * Counts and logs queries that fall back from the GPU to the CPU. Each reason is logged at most
+ * once a minute, and the next message reports how many were suppressed. Thread-safe.
  */
 final class Fallbacks {
   static final int LINES_OF_A_MINUTE = 10;

@@ -38,16 +38,19 @@ import org.jspecify.annotations.Nullable;
  * rest. The device is detected and tested when a query could first use it. Thread-safe.
  */
 public final class GpuEngine implements AutoCloseable {
-  /** Where a query should run. */
+  /** Selects whether a query runs on the GPU or the CPU. */
   public enum Choice {
-    /** On the device when a table is large or pinned, and the device is free. */
+    /** Uses the GPU if a table is large or pinned, and the GPU is not busy. */
     AUTO,
-    /** Fails if the query can't run on the device. */
+    /** Requires the GPU, and fails if the query cannot run there. */
     GPU,
     CPU
   }
 
-  /** Smaller tables are faster on the CPU: a launch alone takes as long as this many rows. */
+  /**
+   * The minimum table size for using the GPU automatically. A kernel launch alone takes as long as
+   * processing this many rows on the CPU.
+   */
   private static final long ROWS_MIN = 1_000_000;
 
   private final SharedDevice device;
@@ -83,7 +86,7 @@ public final class GpuEngine implements AutoCloseable {
     } else if (choice == Choice.GPU) {
       throw TableException.invalid("DEVICE GPU: %s", attempt.reason());
     }
-    // Without a device, the CPU is no fallback.
+    // Running on the CPU does not count as a fallback if the machine has no GPU.
     if (attempt.refusal != null && device.state() != State.ABSENT) {
       fallbacks.add(attempt.refusal);
     }
@@ -91,7 +94,7 @@ public final class GpuEngine implements AutoCloseable {
     return new Result(plan.fields(), rows.pages());
   }
 
-  /** Explains where a plan would run, and why. */
+  /** Explains whether a plan would run on the GPU or the CPU, and why. */
   public String explain(Plan plan, Query query, Choice choice) {
     if (choice == Choice.CPU) {
       return "CPU, as wanted";
@@ -112,7 +115,10 @@ public final class GpuEngine implements AutoCloseable {
             : "");
   }
 
-  /** Packs and unpacks integers on the device. Its methods fail as {@link Choice#GPU} does. */
+  /**
+   * Returns an integer packer that runs on the GPU. As with {@link Choice#GPU}, its methods fail if
+   * the GPU cannot be used.
+   */
   public Packer packer(Query query) {
     return new Packer() {
       @Override
@@ -165,15 +171,19 @@ public final class GpuEngine implements AutoCloseable {
     private final boolean isDryRun;
     private final List<String> done = new ArrayList<>();
 
-    /** Why the first part that was meant for the device is left to the CPU. */
+    /**
+     * The reason for this plan's first fallback from the GPU to the CPU, or null if there was none.
+     */
     private @Nullable UnsupportedException refusal;
 
     /** The plan's rows, if the device has computed all of them. */
     private @Nullable Result whole;
 
     /**
-     * @param isDryRun whether the parts are only prepared, as if the build sides of joins had no
-     *     rows
+     * Creates an attempt to run a plan on the GPU.
+     *
+     * @param isDryRun whether to only compile the plan's parts, treating the build sides of joins
+     *     as empty
      */
     Attempt(Query query, Choice choice, boolean isDryRun) {
       this.query = query;
@@ -185,10 +195,13 @@ public final class GpuEngine implements AutoCloseable {
       return refusal == null ? "the device has nothing to do in this plan" : refusal.getMessage();
     }
 
-    /** Runs what it can of a whole plan on the device, and returns the rest. */
+    /**
+     * Runs as much of a plan as possible on the GPU, and returns the remaining plan for the CPU.
+     */
     Plan start(Plan plan) {
       if (Pipeline.isPipeline(plan)) {
-        // The result holds all these rows anyway. Below other operators, the CPU streams them.
+        // Offload a plain row pipeline only at the plan's root, where its rows must be materialized
+        // anyway. Below other operators, the CPU streams them.
         Plan rest = choice == Choice.GPU || isSelective(plan) ? offload(plan, this::select) : null;
         return rest != null ? rest : replace(plan);
       }
@@ -203,7 +216,8 @@ public final class GpuEngine implements AutoCloseable {
     }
 
     /**
-     * Whether a pipeline has conditions or joins, and no index or bounds spare most of its work.
+     * Returns whether a pipeline is worth running on the GPU: it has filters or joins, and no index
+     * or row group bounds already skip most of its rows.
      */
     private static boolean isSelective(Plan plan) {
       Scan scan = Pipeline.scan(plan);
@@ -267,9 +281,9 @@ public final class GpuEngine implements AutoCloseable {
     }
 
     /**
-     * Gives an operator to the device.
+     * Tries to run a plan operator on the GPU.
      *
-     * @return a plan for its rows, or null if it stays on the CPU
+     * @return a plan that yields the operator's result, or null if it must run on the CPU
      */
     private @Nullable Plan offload(Plan input, Operator operator) {
       if (!Pipeline.isPipeline(input)
@@ -348,8 +362,9 @@ public final class GpuEngine implements AutoCloseable {
     }
 
     /**
-     * Computes all columns on the device, or only which rows are left. The CPU copies strings
-     * faster than it could number them for the device.
+     * Runs a pipeline on the GPU, computing either all result columns or only the set of matching
+     * rows. The latter is preferred for strings, which the CPU copies faster than it could
+     * dictionary-encode them for the GPU.
      */
     private Plan select(Plan plan) throws UnsupportedException {
       boolean isFilter = !Pipeline.hasJoin(plan) && hasFilter(plan);
@@ -372,7 +387,10 @@ public final class GpuEngine implements AutoCloseable {
       return succeeded("rows", plan, plan);
     }
 
-    /** Detects unsupported plans before it computes the build sides of their joins. */
+    /**
+     * Compiles a plan for the GPU. A dry run comes first, so that unsupported plans are rejected
+     * before the build sides of their joins are computed.
+     */
     private <T> T compile(Plan plan, Compiler<T> compiler) throws UnsupportedException {
       T dry =
           compiler.compile(

@@ -3,13 +3,13 @@ package io.hydrion.module.table.gpu;
 import java.util.Map;
 
 /**
- * What INFO and the metrics say about the GPU.
+ * The GPU's status, as reported by INFO and the metrics.
  *
- * @param name of the device; empty until one is found
- * @param reason why it is not used; empty if it is
- * @param queries how many it has taken part in
- * @param fallbacks how many queries the CPU has computed in its place, by cause
- * @param columnBytes the device memory that holds columns
+ * @param name the device name; empty until a device is found
+ * @param reason why the GPU is not used; empty if it is
+ * @param queries the number of queries that have used the GPU
+ * @param fallbacks the number of queries that fell back to the CPU, by cause
+ * @param columnBytes the GPU memory used by cached columns
  */
 public record GpuStatus(
     State state,
@@ -18,9 +18,12 @@ public record GpuStatus(
     long queries,
     Map<Cause, Long> fallbacks,
     long columnBytes) {
-  /** What is known of the device. ABSENT and FAILED last until the server restarts. */
+  /** The availability of the GPU. ABSENT and FAILED last until the server restarts. */
   public enum State {
-    /** No query has needed it, or there was no memory for its self-test. */
+    /**
+     * The GPU has not been tested yet, because no query has needed it or its self-test lacked
+     * memory.
+     */
     UNTESTED,
     READY,
     ABSENT,

@@ -42,15 +42,20 @@ record Lookup(
   /** The value that represents NULL in a lookup table; kernels recognise it. */
   static final long NOTHING = 0x7ff4000000c0ffeeL;
 
-  /** The maximum size of a numeric column's value range. */
+  /** The largest value range of a numeric column for which a lookup table is precomputed. */
   static final int RANGE_MAX = 1 << 16;
 
-  /** Limits on the total number of dictionary strings: absolute, or relative to the row count. */
+  /**
+   * A lookup table is precomputed for a string column only if its dictionaries have at most this
+   * many strings, or few strings relative to the row count.
+   */
   static final int TEXTS_MAX = 1 << 16;
 
   private static final int ROWS_OF_A_TEXT = 16;
 
   /**
+   * Precomputes an expression for every possible value of a column.
+   *
    * @param rows the number of rows in the column
    */
   static Lookup of(Expression e, ColumnSource source, long rows, Budget memory)
@@ -66,7 +71,7 @@ record Lookup(
     return new Maker(e, source, memory).make();
   }
 
-  /** Computes the tables one after the other. */
+  /** Builds the lookup tables for one expression, one after another. */
   private static final class Maker {
     private final Evaluator evaluator;
     private final ColumnSource source;
@@ -109,7 +114,8 @@ record Lookup(
         return new Lookup(low, tables, ofNull[0], isNullable, texts, least, most);
       } catch (TableException | BudgetException e) {
 
-        // The failing value may not occur in any row.
+        // Fall back to the CPU instead of reporting the error, because the value that failed may
+        // not occur in any row.
         throw new UnsupportedException("an expression that may fail for some value");
       }
     }

@@ -7,8 +7,8 @@ import io.hydrion.module.table.encoding.Packer;
 import java.nio.ByteBuffer;
 
 /**
- * Does the work of a {@link Packer} with the kernels of {@code gpu/pack.h}. It reads all encodings,
- * but always writes packed bits.
+ * Implements {@link Packer}'s operations on the GPU, with the kernels of {@code gpu/pack.h}. It
+ * decodes all encodings, but always encodes with bit packing.
  */
 record Packing(Device device, DeviceMemory memory, boolean isDelta, long start) {
   Longs pack(long[] values) throws DeviceException {

@@ -19,13 +19,16 @@ import org.jspecify.annotations.Nullable;
  * are those of {@code gpu/query.h} and {@code gpu/column.h}: all fields have 8 bytes.
  */
 final class Pass {
-  /** The maximum number of cells per group. */
+  /** The maximum number of accumulators per group in a GPU aggregation. */
   static final int CELLS_MAX = 64;
 
-  /** The shared memory available to one block on any device. */
+  /** The bytes of shared memory that one thread block can use on any GPU. */
   private static final int SHARED_MAX = 32 << 10;
 
-  /** With this few groups, the rows of a warp are combined before they are accumulated. */
+  /**
+   * With at most this many groups, the kernel combines the rows within each warp before updating
+   * the group accumulators.
+   */
   private static final int FEW = 32;
 
   private static final int QUERY_BYTES = 19 * 8 + CELLS_MAX + 16 * Program.CODE_MAX;
@@ -48,7 +51,7 @@ final class Pass {
   private final long joins;
   private final int tiles;
 
-  /** The most rows that one row of the table becomes in the joins. */
+  /** The maximum number of output rows that the joins produce from one table row. */
   private long matches = 1;
 
   Pass(Device device, DeviceMemory memory, Pipeline pipeline, Program program, Query query)
@@ -92,7 +95,8 @@ final class Pass {
 
   private long columns(List<Column> columns, int layouts, boolean isPinned, Query query)
       throws DeviceException {
-    // Column by column: arrays that share a batch are used, and evicted, together.
+    // List the arrays column by column, so that arrays which share a GPU allocation are used and
+    // evicted together.
     List<Object> arrays = new ArrayList<>();
     for (Column column : columns) {
       for (Layout layout : column.source().layouts()) {
@@ -127,7 +131,7 @@ final class Pass {
     return memory.upload(to);
   }
 
-  /** Copies the tables of a lookup contiguously. */
+  /** Uploads a lookup's tables into one contiguous GPU allocation, and returns their addresses. */
   private long[] addresses(Lookup lookup) throws DeviceException {
     long[] known = lookups.get(lookup);
     if (known == null) {
@@ -198,15 +202,15 @@ final class Pass {
     return value[0];
   }
 
-  /** The location of the groups that the kernel has computed. */
+  /** The GPU addresses of an aggregation's group keys and accumulators, and the number of slots. */
   record Groups(long slots, long keys, long cells) {}
 
   /**
-   * Runs a program that ends with groups.
+   * Runs a GPU program that aggregates rows into groups.
    *
-   * @param cells the operation for each cell of a group
-   * @param slots how many keys there can be; they are hashed when {@code isHashed}
-   * @return null when there is no memory for all groups
+   * @param cells the operation for each accumulator of a group
+   * @param slots the number of group slots; keys are hashed into them if {@code isHashed}
+   * @return null if the groups do not fit into the slots
    */
   @Nullable Groups group(List<Operation> cells, long slots, boolean isHashed)
       throws DeviceException {
@@ -252,14 +256,14 @@ final class Pass {
     return read(failure) == 0;
   }
 
-  /** What EMIT and STORE have written, on the device. */
+  /** The GPU addresses and the count of the rows written by the EMIT and STORE instructions. */
   record Emitted(long keys, long rows, long cells, long size) {}
 
   /**
-   * Runs a program with an EMIT.
+   * Runs a GPU program that outputs rows with the EMIT instruction.
    *
-   * @param capacity for how many rows; with 0 they are only counted
-   * @param width the cells of a row, for STORE
+   * @param capacity the maximum number of rows, or 0 to only count them
+   * @param width the number of values that STORE writes per row
    */
   Emitted emit(long capacity, int width) throws DeviceException {
     long keys = memory.allocate(8 * capacity);
@@ -277,7 +281,9 @@ final class Pass {
     return new Emitted(keys, rows, cells, size);
   }
 
-  /** Copies emitted rows in the order of their keys, and returns the address of their cells. */
+  /**
+   * Copies the emitted rows into sort key order on the GPU, and returns the address of the copy.
+   */
   long gather(Emitted all, int width, long keysMax) throws DeviceException {
     long size = all.size * width;
     long to = memory.allocate(8 * size);
@@ -288,10 +294,10 @@ final class Pass {
   }
 
   /**
-   * Sorts what has been emitted (at least one row), and returns the address of the sorted row
-   * numbers.
+   * Radix-sorts the emitted rows on the GPU, and returns the address of the sorted row numbers.
+   * There must be at least one row.
    *
-   * @param keysMax the largest key that there can be
+   * @param keysMax the largest possible sort key
    */
   long sort(Emitted all, long keysMax) throws DeviceException {
     int blocks = device.blocks(all.size);

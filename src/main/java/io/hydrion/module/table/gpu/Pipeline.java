@@ -31,23 +31,29 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A table, and the steps applied to each of its rows: conditions and joins. This is what one pass
- * of a kernel computes. Expressions refer to sources: first the columns of the table, then those of
- * the build sides.
+ * A table scan with the filters and joins applied to each row, which one GPU kernel pass computes.
+ * Its expressions refer to source columns, numbered with the table's columns first, followed by
+ * those of the joins' build sides.
  */
 final class Pipeline implements Program.Sources {
-  /** The maximum number of joins; kernels keep the matched row of each. */
+  /**
+   * The maximum number of joins in a GPU pipeline. The kernel keeps the currently matched row of
+   * each join.
+   */
   private static final int JOINS_MAX = 4;
 
-  /** The most rows that joins may make of one: a kernel can't be cancelled while it visits them. */
+  /**
+   * The maximum number of rows that joins may produce from one input row. It is limited because a
+   * running GPU kernel cannot be cancelled.
+   */
   static final int MATCHES_MAX = 1024;
 
-  /** Computes the rows of a build side. */
+  /** Computes the rows of a join's build side. */
   interface Executor {
     Result execute(Plan plan);
   }
 
-  /** A step applied to each row. */
+  /** A filter or join probe that is applied to each row. */
   private sealed interface Step {}
 
   private record Condition(Expression expression) implements Step {}
@@ -55,9 +61,10 @@ final class Pipeline implements Program.Sources {
   private record Probe(int join, List<Expression> keys) implements Step {}
 
   /**
-   * The rows that a join looks up.
+   * The build side of a GPU join.
    *
-   * @param keys a number for each, made of digits; none is negative
+   * @param keys each row's join key, packed into a non-negative mixed-radix number with one digit
+   *     per key column
    */
   record Build(JoinKind kind, List<Digit> digits, long[] keys) {
     boolean keepsAllMatches() {
@@ -111,7 +118,8 @@ final class Pipeline implements Program.Sources {
   }
 
   /**
-   * The projections of a pipeline without joins, over rows that have already passed its filters.
+   * Rebuilds a join-free pipeline over a scan of already filtered rows, keeping only its
+   * projections.
    */
   static Plan withScan(Plan plan, Scan other) {
     return switch (plan) {
@@ -141,7 +149,10 @@ final class Pipeline implements Program.Sources {
         : rows();
   }
 
-  /** A bound for the numbers of the table's rows, which EMIT writes as ints. */
+  /**
+   * Returns an upper bound for the table's row numbers. Fails if they would not fit the ints that
+   * the EMIT instruction writes.
+   */
   long rowNumbers() throws UnsupportedException {
     long numbers = (long) rowGroups().size() * RowGroup.ROWS;
     if (numbers > Integer.MAX_VALUE) {
@@ -154,7 +165,10 @@ final class Pipeline implements Program.Sources {
     return builds;
   }
 
-  /** Rewrites an expression over the plan's columns in terms of sources. */
+  /**
+   * Rewrites an expression over the plan's output columns in terms of the columns of the scanned
+   * table and the build sides.
+   */
   Expression resolve(Expression e) {
     return Rewriter.fold(Rewriter.substitute(e, columns));
   }
@@ -209,7 +223,10 @@ final class Pipeline implements Program.Sources {
     return both;
   }
 
-  /** The rows of a build side that have keys, with the keys after the other columns. */
+  /**
+   * Computes the build-side rows whose join keys are not NULL, with the keys appended as extra
+   * columns.
+   */
   private List<Vector> rows(Plan right, List<Expression> keys) {
     List<Expression> all = new ArrayList<>(right.columns());
     all.addAll(keys);

@@ -33,11 +33,11 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Translates expressions into the program of a query's kernel. The inputs of expressions are
- * sources, identified by position.
+ * Compiles expressions into instructions for the GPU query kernel. Expressions refer to their
+ * source columns by position.
  *
- * <p>Kernels can't fail on a value: an expression is only accepted when the bounds of its columns
- * show that each step stays in the range of its type.
+ * <p>The kernel cannot report errors for individual values, so an expression is accepted only if
+ * its columns' bounds prove that no step can overflow its type.
  */
 final class Program {
   /** The kernel's operations, in the order in which {@code gpu/query.h} numbers them. */
@@ -84,14 +84,19 @@ final class Program {
 
   private static final int STACK_MAX = 8;
 
-  /** Keys are numbers below this. */
+  /**
+   * The exclusive upper bound for group, sort and join keys, each of which is packed into one long.
+   */
   private static final long KEYS_MAX = 1L << 62;
 
-  /** A column as kernels see it: as it is, or as an expression over it. */
+  /**
+   * A column as the GPU kernel reads it: either directly, or through a lookup table of precomputed
+   * expression results.
+   */
   record Column(ColumnSource source, @Nullable Lookup lookup) {}
 
   /**
-   * What is known about a value.
+   * The compile-time properties of an expression's result.
    *
    * @param low the lower bound of non-NULL values; for floating-point numbers, its {@link
    *     Doubles#order order}
@@ -102,7 +107,7 @@ final class Program {
     static final Value TRUTH = new Value(0, 1, true, null);
     static final Value NULL = new Value(Long.MAX_VALUE, Long.MIN_VALUE, true, null);
 
-    /** Whether it is always NULL. */
+    /** Returns whether the expression is known to be always NULL. */
     boolean isEmpty() {
       return low > high;
     }
@@ -112,15 +117,18 @@ final class Program {
     }
   }
 
-  /** The columns that expressions name. */
+  /** Provides the source columns that expressions refer to. */
   interface Sources {
     ColumnSource get(int column) throws UnsupportedException;
 
-    /** Counts what is computed from them. */
+    /** Returns the budget charged for data derived from the columns, such as lookup tables. */
     Budget memory();
   }
 
-  /** One component of a key. Its possible values are numbered from 0, with NULL last. */
+  /**
+   * One column of a composite key, encoded as a digit of a mixed-radix number. Its possible values
+   * are numbered from 0, with NULL last.
+   */
   record Digit(Type type, long low, long size, @Nullable StringTable texts) {}
 
   private final Sources sources;
@@ -132,6 +140,8 @@ final class Program {
   private int depth;
 
   /**
+   * Creates an empty GPU program.
+   *
    * @param rows the number of rows in the scanned table
    */
   Program(Sources sources, long rows) {
@@ -139,7 +149,7 @@ final class Program {
     this.rows = rows;
   }
 
-  /** The instructions so far. */
+  /** Returns the GPU instructions emitted so far. */
   ByteBuffer code() {
     return code.duplicate().order(code.order()).flip();
   }
@@ -170,13 +180,13 @@ final class Program {
     emit(Operation.PUSH);
   }
 
-  /** An operation whose left side has been pushed. */
+  /** Emits an operation that pops its left operands from the kernel's stack. */
   private void pop(Operation operation, int values) throws UnsupportedException {
     depth -= values;
     emit(operation);
   }
 
-  /** Keeps the rows for which a condition is true. */
+  /** Emits instructions that keep only the rows for which a condition is true. */
   void filter(Expression condition) throws UnsupportedException {
     for (Expression term : Rewriter.terms(condition)) {
       if (!term.equals(Expressions.TRUE)) {
@@ -189,8 +199,8 @@ final class Program {
   // ---- keys
 
   /**
-   * Computes the key of a row's group: equal values have the same number, NULLs being equal. The
-   * first digit is the lowest.
+   * Emits instructions that pack a row's GROUP BY values into one mixed-radix number, with the
+   * first value as the lowest digit. NULLs are equal to each other.
    */
   List<Digit> groupKey(List<Expression> keys) throws UnsupportedException {
     List<Digit> digits = new ArrayList<>();
@@ -207,9 +217,10 @@ final class Program {
   }
 
   /**
-   * Computes a number that is smaller for rows that sort earlier.
+   * Emits instructions that pack a row's sort keys into one number, which is smaller for rows that
+   * sort earlier.
    *
-   * @return how many such numbers there can be
+   * @return the number of possible key values
    */
   long sortKey(List<SortKey> keys) throws UnsupportedException {
     long size = 1;
@@ -232,7 +243,10 @@ final class Program {
     return size;
   }
 
-  /** Computes the key of a build side's row, or NULL when it has none. */
+  /**
+   * Emits instructions that pack a row's join keys into the number used to probe the build side, or
+   * NULL if a key is NULL or outside the build side's range.
+   */
   void joinKey(List<Expression> keys, List<Digit> digits) throws UnsupportedException {
     long size = 1;
     for (int i = 0; i < digits.size(); i++) {
@@ -247,7 +261,7 @@ final class Program {
     }
   }
 
-  /** A digit for the values of a type within the given bounds. */
+  /** Creates the key component for values of a type within the given bounds. */
   static Digit digit(Type type, Value value) throws UnsupportedException {
     if (value.isEmpty()) {
       return new Digit(type, 0, 1, value.texts);
@@ -265,7 +279,10 @@ final class Program {
     }
   }
 
-  /** Adds a digit to those that have been pushed, and returns how many keys there are now. */
+  /**
+   * Emits instructions that add the next component to the composite key on the stack. Returns the
+   * new number of possible keys.
+   */
   private long addDigit(long size, long more) throws UnsupportedException {
     if (size > 1) {
       emit(Operation.MULTIPLY, 1, size);
@@ -285,7 +302,7 @@ final class Program {
 
   // ---- expressions
 
-  /** Computes a value, floating-point numbers as integers of the same order. */
+  /** Compiles an expression, converting a floating-point result to an order-preserving integer. */
   Value order(Expression e) throws UnsupportedException {
     Value value = compile(e);
     if (e.type().isFloat()) {
@@ -294,7 +311,7 @@ final class Program {
     return value;
   }
 
-  /** Computes the value of an expression for each row. */
+  /** Emits the GPU instructions that compute an expression for each row. */
   Value compile(Expression e) throws UnsupportedException {
     if (readsTexts(e)) {
       return lookUp(e);
@@ -346,7 +363,10 @@ final class Program {
     return e.type().storage() == Type.Storage.BYTES;
   }
 
-  /** An expression over a single column, precomputed for each of its values. */
+  /**
+   * Compiles an expression over a single column as a lookup table, precomputed for each of the
+   * column's values.
+   */
   private Value lookUp(Expression e) throws UnsupportedException {
     int[] inputs = Rewriter.inputs(e).intStream().distinct().toArray();
     if (inputs.length != 1) {
@@ -567,7 +587,8 @@ final class Program {
         return new Value(least, most, left.isNullable || right.isNullable, null);
       }
     } catch (ArithmeticException e) {
-      // As below.
+      // The bounds overflow a long, so reject the expression like any other that may be out of
+      // range.
     }
     throw new UnsupportedException("a number that may be out of range for %s", type);
   }

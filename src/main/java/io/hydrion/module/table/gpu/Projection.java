@@ -16,7 +16,10 @@ import java.util.List;
  * rows, so that the second allocates no more than they need.
  */
 final class Projection {
-  /** A row's first cell has a bit for each column. */
+  /**
+   * The maximum number of result columns on the GPU. The first 64-bit word of each output row has
+   * one flag bit per column.
+   */
   private static final int COLUMNS_MAX = Long.SIZE - 1;
 
   private static final int CELLS_OF_A_PAGE = 1 << 16;

@@ -37,7 +37,7 @@ final class ResultTableBuilder {
     return fields.stream().map(field -> new ColumnBuilder(field.type(), memory)).toList();
   }
 
-  /** A column of the row that is being written. */
+  /** Returns the builder for column {@code i}, to which the current row's value is appended. */
   ColumnBuilder column(int i) {
     return columns.get(i);
   }

@@ -39,17 +39,21 @@ import java.util.Random;
 import java.util.function.Consumer;
 
 /**
- * Compares what each kernel computes with what the CPU computes. The rows keep many blocks busy for
- * several tiles each, and their threads compete for the same cells, slots and counters.
+ * Tests the GPU by comparing each kernel's results with the CPU's. The test data is large enough
+ * for many thread blocks to process several row batches each, so that threads contend for the same
+ * accumulators, hash slots and counters.
  */
 public final class SelfTest {
-  /** More would need more rows, and so more time and heap. */
+  /**
+   * The maximum number of GPU multiprocessors that the self-test uses. Exercising more would take
+   * more rows, time and heap.
+   */
   private static final int PROCESSORS_MAX = 8;
 
   private static final int TILES_OF_A_BLOCK = 2;
   private static final int WORDS = 50;
 
-  /** Between them, the columns have all encodings. */
+  /** The schema of the test table, whose columns together cover every encoding. */
   private static final Schema SCHEMA =
       Schema.builder()
           .column("id", Type.I64)
@@ -65,7 +69,10 @@ public final class SelfTest {
           .nullable("word", Type.TEXT)
           .build();
 
-  /** Between them, and with groups and joins, they need all operations. */
+  /**
+   * The test expressions. Together with the grouping and join tests, they cover every kernel
+   * operation.
+   */
   private static final String[] EXPRESSIONS = {
     "id * 3 - run + medium",
     "d * 2 + f - some / d",
@@ -91,11 +98,14 @@ public final class SelfTest {
     this.passed = passed;
     memory = new DeviceMemory(device);
     query = new Query(Runnable::run, 1, heap.child(), Clock.system());
-    // The last tile is not full.
+    // Subtract a few rows, so that the last batch is only partly filled.
     rows = TILES_OF_A_BLOCK * device.blocks(Integer.MAX_VALUE) * Scratch.ROWS - 77;
   }
 
-  /** Tests the first device of this machine, and reports on it in lines. True: it can be used. */
+  /**
+   * Tests this machine's first GPU, passing each line of the report to the consumer. Returns
+   * whether the GPU is usable.
+   */
   public static boolean check(Consumer<String> report) {
     try (Device device = Driver.open()) {
       long freeMb = device.freeBytes() >> 20;
@@ -111,9 +121,9 @@ public final class SelfTest {
   }
 
   /**
-   * Returns if the device passes.
+   * Runs the GPU self-test, and throws if it fails.
    *
-   * @param passed takes the name of each check that it passes
+   * @param passed receives the name of each check that passes
    * @throws TableException if the heap is full
    */
   static void run(Device device, Budget heap, Consumer<String> passed) throws DeviceException {
@@ -163,9 +173,12 @@ public final class SelfTest {
     return "the self-test has failed at " + name + ": " + why;
   }
 
-  // ---- rows
+  // ---- test data
 
-  /** Floating-point numbers are quarters, whose sums are exact in any order. */
+  /**
+   * Generates the test table. Its floating-point values are multiples of 0.25, so their sums are
+   * exact in any order.
+   */
   private Table table() {
     Table table = Table.empty(SCHEMA);
     for (int first = 0; first < rows; first += RowGroup.ROWS) {
@@ -201,7 +214,7 @@ public final class SelfTest {
     return new Filter(input, parse(input, condition));
   }
 
-  /** The build side has eight rows for each key, on average. */
+  /** Builds the test join, whose build side has eight rows per key on average. */
   private static Plan join(Plan table) {
     Plan some = filter(table, "id < 2000");
     Plan right =
@@ -257,7 +270,7 @@ public final class SelfTest {
     return areEqual(new Projection(plan, pipeline(plan)).run(device, memory, query), onCpu(plan));
   }
 
-  /** Each side unpacks what the other has packed. */
+  /** Checks that the CPU and the GPU can each unpack the integers that the other has packed. */
   private boolean packing(boolean isDelta) throws DeviceException {
     query.budget().reserve(4L * Long.BYTES * rows);
     long[] values = random.longs(rows, 5, 1L << 37).toArray();

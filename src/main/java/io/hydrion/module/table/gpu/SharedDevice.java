@@ -18,11 +18,11 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The device that queries queue for. It is opened on first use, used only once it has passed the
- * {@link SelfTest}, and given up on its first failure. Thread-safe.
+ * The GPU, which queries use one at a time. It is opened on first use, must pass the {@link
+ * SelfTest}, and is disabled after its first failure. Thread-safe.
  */
 final class SharedDevice implements AutoCloseable {
-  /** Something that is done with the device. */
+  /** A task that runs with exclusive access to the GPU. */
   interface Task<T> {
     T run(Device device, DeviceMemory memory) throws DeviceException, UnsupportedException;
   }
@@ -30,7 +30,7 @@ final class SharedDevice implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(SharedDevice.class);
   private static final long WAIT_MILLIS = 10;
 
-  /** How long a self-test that lacked memory is put off. */
+  /** The delay before retrying a GPU self-test that ran out of memory. */
   private static final long RETRY_MILLIS = 60_000;
 
   private record Health(State state, String reason) {}
@@ -68,7 +68,7 @@ final class SharedDevice implements AutoCloseable {
     return new GpuStatus(now.state, name, now.reason, queries, fallbacks, columnBytes);
   }
 
-  /** Why the device is not ready. */
+  /** Creates an exception that explains why the GPU is not ready. */
   UnsupportedException refusal() {
     Health now = health;
     return new UnsupportedException(
@@ -76,9 +76,9 @@ final class SharedDevice implements AutoCloseable {
   }
 
   /**
-   * Returns if the device is ready, after its self-test if need be.
+   * Ensures that the GPU is ready, running its self-test if necessary, and throws otherwise.
    *
-   * @param waits whether to wait while another query has the device
+   * @param waits whether to wait while another query is using the GPU
    */
   void prepare(Query query, boolean waits) throws UnsupportedException {
     if (state() == State.UNTESTED) {
@@ -96,7 +96,10 @@ final class SharedDevice implements AutoCloseable {
     }
   }
 
-  /** The self-test counts as the query's memory, but outlasts its timeout: others need it too. */
+  /**
+   * Opens and tests the GPU. The self-test is charged to the query's memory, but ignores its
+   * timeout, because other queries need the result too.
+   */
   @GuardedBy("lock")
   private void open(Query query) {
     Budget heap = query.budget().childWithoutDeadline();
@@ -114,7 +117,7 @@ final class SharedDevice implements AutoCloseable {
       } else {
         lose(e);
       }
-    } catch (NoMemoryException | BudgetException e) { // it may time out while it waits for memory
+    } catch (NoMemoryException | BudgetException e) { // waiting for memory can time out too
       putOff("the self-test lacks memory");
     } finally {
       heap.releaseAll();
@@ -182,7 +185,10 @@ final class SharedDevice implements AutoCloseable {
     }
   }
 
-  /** A device that fails is not used again: after some errors nothing on it can be relied on. */
+  /**
+   * Disables the GPU until the server restarts, because its state cannot be trusted after some
+   * errors.
+   */
   @GuardedBy("lock")
   private void lose(DeviceException e) {
     if (e.kind() == Kind.ABSENT) {

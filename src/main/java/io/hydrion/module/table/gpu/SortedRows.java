@@ -16,8 +16,8 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * Filters the rows of a table, and sorts them if there are keys. The device returns only their
- * numbers; the CPU engine then fetches their values.
+ * Filters a table's rows on the GPU, and sorts them if there are sort keys. The GPU returns only
+ * row numbers; the CPU engine then fetches the values.
  */
 final class SortedRows {
   private static final int GROUP_WORDS = RowGroup.ROWS / Long.SIZE;
@@ -49,7 +49,10 @@ final class SortedRows {
     program.emit(Operation.EMIT, 0, 0);
   }
 
-  /** The numbers of a range of the sorted rows. */
+  /**
+   * Runs the filter and sort on the GPU, and returns the row numbers for the given offset and
+   * count.
+   */
   int[] run(Device device, DeviceMemory memory, long offset, long count, Query query)
       throws DeviceException, UnsupportedException {
     Pass pass = new Pass(device, memory, pipeline, program, query);
@@ -59,7 +62,7 @@ final class SortedRows {
       return new int[0];
     }
     query.budget().reserve(8L * size);
-    // Downloads are made of longs, each of which holds two numbers.
+    // GPU memory is downloaded as longs, each of which holds two 32-bit row numbers.
     long[] pairs = new long[(size + 1) / 2];
     device.download(pass.sort(all, keys - 1) + Integer.BYTES * offset, pairs);
     int[] rows = new int[size];
@@ -68,8 +71,8 @@ final class SortedRows {
   }
 
   /**
-   * A plan that returns the rows with these numbers: in this order, or without keys in that of the
-   * table. Overwrites the numbers.
+   * Returns a plan that produces the rows with the given numbers: in the given order or, without
+   * sort keys, in table order. Overwrites the array.
    */
   Plan fetch(int[] rows, Query query) {
     query.budget().reserve(20L * words);
@@ -85,8 +88,8 @@ final class SortedRows {
     if (sort.keys().isEmpty()) {
       return stored;
     }
-    // Encoded columns are read fastest in stored order, so each number becomes a position in that
-    // order.
+    // Encoded columns are fastest to read in stored order, so convert each row number to its
+    // position among the selected rows in that order.
     for (int i = 0; i < rows.length; i++) {
       int word = rows[i] / Long.SIZE;
       rows[i] = before[word] + Long.bitCount(wanted[word] & ((1L << rows[i]) - 1));

@@ -3,7 +3,7 @@ package io.hydrion.module.table.gpu;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
-/** Memory for C structs. */
+/** Allocates native-order buffers for the C structs passed to GPU kernels. */
 final class Structure {
   private Structure() {}
 

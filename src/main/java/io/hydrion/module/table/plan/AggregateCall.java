@@ -30,28 +30,40 @@ public record AggregateCall(
   /** The aggregate functions. */
   public enum Kind {
     COUNT,
-    /** Integers as I64, decimals with 18 digits: a sum that does not fit is an error. */
+    /**
+     * The sum, computed as an I64 for integers and with 18 digits for decimals. Overflow is an
+     * error.
+     */
     SUM,
     MIN,
     MAX,
-    /** Always F64. */
+    /** The average, which is always an F64. */
     AVG,
-    /** Of F64 values, as are the next two. NULL for a single value. */
+    /**
+     * The sample variance, which is NULL for a single value. Like {@link #VAR_POP} and {@link
+     * #PERCENTILE_CONT}, it takes F64 values.
+     */
     VAR_SAMP,
     VAR_POP,
-    /** Interpolates between the two nearest values. */
+    /** A percentile that interpolates between the two nearest values. */
     PERCENTILE_CONT,
-    /** The first value with which the fraction is reached. */
+    /**
+     * A percentile without interpolation: the first value whose cumulative distribution reaches the
+     * fraction.
+     */
     PERCENTILE_DISC,
-    /** The most frequent value; of several, the first in order. */
+    /** The most frequent value. On a tie, the first in sort order wins. */
     MODE,
     STRING_AGG,
-    /** The value of the only row, even if it is NULL; more than one row is an error. */
+    /** The value of a group's only row, even if it is NULL. More than one row is an error. */
     SINGLE,
-    /** The first argument of a row with the smallest second one. */
+    /** {@code ARG_MIN(value, key)}: the value from a row with the smallest key. */
     ARG_MIN,
     ARG_MAX,
-    /** Of two F64 values y and x, as are the rest. */
+    /**
+     * The sample covariance. Like the other covariance, correlation and regression functions, it
+     * takes two F64 values, y and x.
+     */
     COVAR_SAMP,
     COVAR_POP,
     CORR,
@@ -59,12 +71,14 @@ public record AggregateCall(
     REGR_INTERCEPT,
     REGR_R2;
 
-    /** Whether it has two arguments, and ignores the rows in which either is NULL. */
+    /**
+     * Returns whether this aggregate takes two arguments, ignoring rows in which either is NULL.
+     */
     public boolean takesPairs() {
       return this == ARG_MIN || this == ARG_MAX || isBivariate();
     }
 
-    /** Whether it is a statistic of two numbers. */
+    /** Returns whether this is a two-variable statistic, such as covariance or correlation. */
     public boolean isBivariate() {
       return switch (this) {
         case COVAR_SAMP, COVAR_POP, CORR, REGR_SLOPE, REGR_INTERCEPT, REGR_R2 -> true;
@@ -72,7 +86,7 @@ public record AggregateCall(
       };
     }
 
-    /** Whether it needs all values, in order. */
+    /** Returns whether this aggregate needs all of a group's values in order. */
     public boolean sorts() {
       return this == PERCENTILE_CONT
           || this == PERCENTILE_DISC
@@ -124,7 +138,7 @@ public record AggregateCall(
     return new AggregateCall(kind, argument, false);
   }
 
-  /** The same with another argument. */
+  /** Returns a copy of this call with the function applied to its arguments and sort keys. */
   public AggregateCall map(UnaryOperator<Expression> by) {
     List<SortKey> keys = order.stream().map(key -> key.map(by)).toList();
     return argument == null
@@ -138,7 +152,10 @@ public record AggregateCall(
             keys);
   }
 
-  /** What is evaluated for each row: the arguments, if any, and then the keys of the order. */
+  /**
+   * Returns the expressions evaluated for each row: the aggregate's arguments, followed by its
+   * ORDER BY keys.
+   */
   public List<Expression> arguments() {
     return Stream.concat(
             Stream.concat(Stream.ofNullable(argument), Stream.ofNullable(second)),
@@ -146,7 +163,7 @@ public record AggregateCall(
         .toList();
   }
 
-  /** The argument of a function that has one. */
+  /** Returns the aggregate's argument, which must be present. */
   public Expression required() {
     return Objects.requireNonNull(argument);
   }

@@ -58,7 +58,7 @@ final class ColumnPruner {
     return wanted;
   }
 
-  /** The wanted columns and no others, in their old order. */
+  /** Prunes a plan to exactly the wanted columns, keeping their order. */
   private static Pruned exact(Plan plan, BitSet wanted) {
     Pruned pruned = prune(plan, wanted);
     int[] places = new int[plan.fields().size()];

@@ -80,7 +80,10 @@ public final class Estimates {
     };
   }
 
-  /** Assumes that one side's keys refer to the other's, so that both share the smaller domain. */
+  /**
+   * Estimates a join's row count. It assumes a foreign key relationship, so both sides' keys come
+   * from the smaller set of distinct values.
+   */
   private double matches(Join join) {
     double keys =
         Math.min(domain(join.left(), join.leftKeys()), domain(join.right(), join.rightKeys()));
@@ -139,8 +142,9 @@ public final class Estimates {
   }
 
   /**
-   * A column has no more values than its range holds, or than it has changes from row to row. If
-   * values recur within the sample, the sample has seen most of them.
+   * Estimates a column's distinct value count from a sample. The count is bounded by the value
+   * range and by the number of changes between adjacent rows. If values recur in the sample, the
+   * sample is assumed to contain most of them.
    */
   private static double sampleDomain(Scan scan, int column) {
     LongList values = new LongArrayList();
@@ -194,7 +198,10 @@ public final class Estimates {
     return seen.getSum() == 0 ? guess : Math.max(0.5, (double) kept.getSum()) / seen.getSum();
   }
 
-  /** Without a sample, a condition keeps a fifth of the rows, and an equality a twentieth. */
+  /**
+   * Guesses a condition's selectivity without sampling: 5 % for each equality, and 20 % for any
+   * other term.
+   */
   private static double selectivity(Expression condition) {
     double share = 1;
     for (Expression term : Rewriter.terms(condition)) {
@@ -229,7 +236,7 @@ public final class Estimates {
         }
       }
     } catch (TableException | NoMemoryException | BudgetException ignored) {
-      // The sample ends here. The query itself fails only if it needs the same row.
+      // Stop sampling on an error. The query itself fails only if it evaluates the same row.
     }
   }
 

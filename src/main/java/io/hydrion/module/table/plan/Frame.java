@@ -5,28 +5,34 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.UnaryOperator;
 
-/** The rows of its partition that a window function sees from a row. Both bounds are included. */
+/**
+ * A window frame: the rows of a partition that a window function uses for the current row. Both
+ * bounds are inclusive.
+ */
 public record Frame(Bound start, Bound end) {
-  /** The first or the last row of a frame. */
+  /** The start or end of a window frame. */
   public sealed interface Bound {}
 
-  /** The first or last row of the partition, or of the row's peers in the sort order. */
+  /**
+   * A window frame bound at the edge of the partition, or of the current row's peers (the rows with
+   * equal sort keys).
+   */
   public enum Edge implements Bound {
     PARTITION,
     PEERS
   }
 
-  /** The row at a distance, which is negative for a preceding one. */
+  /** A ROWS frame bound: an offset from the current row, negative for preceding rows. */
   public record Offset(long rows) implements Bound {}
 
   /**
-   * Where a value would be in the window's order.
+   * A RANGE frame bound: the position where {@code limit} falls in the window's sort order.
    *
-   * @param key the window's only sort key, in the type of the limit
+   * @param key the window's only sort key, cast to the type of the limit
    */
   public record Value(Expression key, Expression limit) implements Bound {}
 
-  /** The key and the limit of each bound that has them. */
+  /** Returns the sort key and limit expressions of each RANGE bound of this frame. */
   public List<Expression> arguments() {
     List<Expression> all = new ArrayList<>();
     for (Bound bound : List.of(start, end)) {

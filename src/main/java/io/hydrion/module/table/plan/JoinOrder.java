@@ -28,14 +28,19 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Orders adjacent inner joins greedily: it always joins the two parts with the smallest estimated
- * result (Fegaras, DEXA 1998), and builds the hash table from the smaller of them.
+ * Orders adjacent inner joins greedily: it always joins the two subplans with the smallest
+ * estimated result (Fegaras, DEXA 1998), and builds the hash table from the smaller of them.
  */
 final class JoinOrder {
-  /** Larger groups of joins are ordered in pieces. */
+  /**
+   * The maximum number of join inputs that are reordered together. Larger join trees are reordered
+   * in pieces.
+   */
   private static final int INPUTS_MAX = 64;
 
-  /** A plan, and the numbers that its columns have among those of all inputs. */
+  /**
+   * A subplan to be joined, with the positions of its columns among the columns of all join inputs.
+   */
   private record Part(Plan plan, IntList columns) {
     boolean covers(Expression e) {
       return columns.containsAll(Rewriter.inputs(e));
@@ -45,13 +50,13 @@ final class JoinOrder {
   private final Estimates estimates;
   private final List<Part> parts = new ArrayList<>();
 
-  /** The conditions that no part applies yet. */
+  /** The conditions that have not yet been assigned to an input or a join. */
   private final List<Expression> terms = new ArrayList<>();
 
   private int nextColumn;
   private int inputs = 1;
 
-  /** How many columns the inputs have, including those that were not visited yet. */
+  /** The total column count of all join inputs, including inputs not yet visited. */
   private int width;
 
   private JoinOrder(Estimates estimates, int width) {
@@ -85,7 +90,10 @@ final class JoinOrder {
         : new Project(all.plan, result, join.fields().stream().map(Field::name).toList());
   }
 
-  /** Collects a plan's inputs and conditions, and returns its columns in terms of theirs. */
+  /**
+   * Flattens a tree of inner joins into its inputs and conditions, and returns its output columns
+   * as expressions over the input columns.
+   */
   private List<Expression> flatten(Plan plan) {
     if (inputs < INPUTS_MAX && leadsToJoin(plan)) {
       if (plan instanceof Join join) {
@@ -140,7 +148,10 @@ final class JoinOrder {
     return columns;
   }
 
-  /** Adds a condition. A comparison that all branches of an OR share may be a join key. */
+  /**
+   * Adds a condition. A comparison common to all branches of an OR is also added separately,
+   * because it may serve as a join key.
+   */
   private void add(Expression condition) {
     for (Expression term : Rewriter.terms(Rewriter.fold(condition))) {
       if (term instanceof Or or) {
@@ -192,7 +203,8 @@ final class JoinOrder {
   }
 
   private void joinCheapest() {
-    // Most pairs have no condition, and trying them all takes cubic time.
+    // First consider only pairs of inputs that a condition links. Most pairs have none, and trying
+    // them all takes cubic time overall.
     Set<IntSet> linked = new HashSet<>();
     for (Expression term : terms) {
       IntSet columns = new IntOpenHashSet(Rewriter.inputs(term));
@@ -210,7 +222,7 @@ final class JoinOrder {
     terms.removeIf(best.joined::covers);
   }
 
-  /** The join of two parts. */
+  /** A candidate for the next join: the indexes of two subplans, and the result of joining them. */
   private record Candidate(int first, int second, Part joined) {}
 
   private @Nullable Candidate cheapest(Predicate<IntSet> isTried) {
@@ -228,7 +240,10 @@ final class JoinOrder {
     return best;
   }
 
-  /** Joins without keys compare all pairs, so they come last. */
+  /**
+   * Compares two joins by estimated result size. Joins without keys always rank last, because they
+   * compare all pairs of rows.
+   */
   private boolean isCheaper(Join a, Join b) {
     return a.leftKeys().isEmpty() == b.leftKeys().isEmpty()
         ? estimates.rows(a) < estimates.rows(b)

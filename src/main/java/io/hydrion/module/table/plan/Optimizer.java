@@ -46,7 +46,8 @@ public final class Optimizer {
         yield new Scan(scan.name(), scan.table(), scan.schema(), Expressions.and(all));
       }
       case Filter filter -> {
-        // The filter's own terms come first: later ones may rely on them.
+        // Put the filter's own terms first, because the conditions pushed down from above may rely
+        // on them as guards.
         List<Expression> all = terms(filter.condition());
         all.addAll(conditions);
         yield push(filter.input(), all);
@@ -77,8 +78,9 @@ public final class Optimizer {
   }
 
   /**
-   * Whether conditions stay small when expressions take the place of their columns. One that names
-   * a column twice would double with each projection that it passes.
+   * Returns whether conditions stay small when a projection's expressions are substituted for their
+   * columns. A condition that uses a column twice could otherwise double in size at each
+   * projection.
    */
   private static boolean staySmall(List<Expression> conditions, List<Expression> columns) {
     long size = 0;
@@ -105,7 +107,10 @@ public final class Optimizer {
     return conditions.isEmpty() ? plan : new Filter(plan, Expressions.and(conditions));
   }
 
-  /** Conditions on keys hold for all rows of a group or for none. */
+  /**
+   * Pushes conditions that use only GROUP BY keys below the aggregation, since they hold for either
+   * all rows of a group or none.
+   */
   private Plan push(Aggregate aggregate, List<Expression> conditions) {
     int keys = aggregate.keys().size();
     List<Expression> below = new ArrayList<>();
@@ -127,7 +132,10 @@ public final class Optimizer {
         above);
   }
 
-  /** Conditions on partition keys hold for all rows of a partition or for none. */
+  /**
+   * Pushes conditions that use only partition keys below the window, since they hold for either all
+   * rows of a partition or none.
+   */
   private Plan push(Window window, List<Expression> conditions) {
     List<Expression> below = new ArrayList<>();
     List<Expression> above = new ArrayList<>();
@@ -157,7 +165,8 @@ public final class Optimizer {
     List<Expression> leftKeys = new ArrayList<>(join.leftKeys());
     List<Expression> rightKeys = new ArrayList<>(join.rightKeys());
     for (Expression condition : conditions) {
-      // A condition above an outer join sees its NULLs; one on left columns doesn't care.
+      // Only conditions on left columns can be pushed below an outer join. Other conditions must
+      // see the NULLs that the join adds.
       if (isBelow(condition, width)) {
         left.add(condition);
       } else {

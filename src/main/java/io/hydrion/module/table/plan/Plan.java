@@ -10,14 +10,14 @@ import io.hydrion.module.table.expression.Expressions;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A relation, computed from others. Expressions refer to input columns by position. */
+/** A node of a relational query plan. Its expressions refer to input columns by position. */
 public sealed interface Plan {
   /** The maximum number of columns in a relation. */
   int COLUMNS_MAX = 4096;
 
   List<Field> fields();
 
-  /** The relations that it is computed from. */
+  /** Returns this plan node's input plans. */
   default List<Plan> inputs() {
     return switch (this) {
       case Scan scan -> List.of();
@@ -54,7 +54,7 @@ public sealed interface Plan {
     return new Input(i, fields().get(i).type());
   }
 
-  /** All columns in their order. */
+  /** Returns a column reference for each of this plan's output columns, in order. */
   default List<Expression> columns() {
     List<Expression> all = new ArrayList<>();
     for (int i = 0; i < fields().size(); i++) {
@@ -92,7 +92,7 @@ public sealed interface Plan {
     }
   }
 
-  /** An expression for each column. */
+  /** A projection, which computes each output column from an expression. */
   record Project(Plan input, List<Expression> expressions, List<String> names) implements Plan {
     public Project {
       expressions = List.copyOf(expressions);
@@ -112,15 +112,15 @@ public sealed interface Plan {
     }
   }
 
-  /** What a join keeps. */
+  /** The join types. */
   enum JoinKind {
-    /** Each pair that matches: the left columns, then the right ones. */
+    /** An inner join: each matching pair of rows, with the left columns first. */
     INNER,
-    /** The same, and left rows without a match, with NULLs on the right. */
+    /** A left outer join: all matching pairs, plus unmatched left rows padded with NULLs. */
     LEFT,
-    /** Left rows that have a match. */
+    /** A semi-join: the left rows that have at least one match. */
     SEMI,
-    /** Left rows that have none. */
+    /** An anti-join: the left rows that have no match. */
     ANTI
   }
 
@@ -241,7 +241,7 @@ public sealed interface Plan {
     }
   }
 
-  /** The sorted rows. The order of ties is unspecified. */
+  /** Sorts the input rows. The order of ties is unspecified. */
   record Sort(Plan input, List<SortKey> keys) implements Plan {
     public Sort {
       keys = List.copyOf(keys);
@@ -253,7 +253,7 @@ public sealed interface Plan {
     }
   }
 
-  /** Some of the rows, in the order of a sort below, if there is one. */
+  /** Applies LIMIT and OFFSET, preserving the order of a sorted input. */
   record Limit(Plan input, long offset, long count) implements Plan {
     public Limit {
       if (offset < 0 || count < 0) {
@@ -267,7 +267,9 @@ public sealed interface Plan {
     }
   }
 
-  /** The rows of all inputs, which have columns of the same types; the first input names them. */
+  /**
+   * UNION ALL of inputs with identical column types. The column names come from the first input.
+   */
   record Union(List<Plan> inputs) implements Plan {
     public Union {
       inputs = List.copyOf(inputs);
@@ -289,7 +291,7 @@ public sealed interface Plan {
     }
   }
 
-  /** The rows without duplicates. */
+  /** Removes duplicate rows from its input. */
   record Distinct(Plan input) implements Plan {
     @Override
     public List<Field> fields() {

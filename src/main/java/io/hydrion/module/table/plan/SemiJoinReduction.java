@@ -19,12 +19,15 @@ import org.jspecify.annotations.Nullable;
  * @param small appears twice in {@code join}, and must be computed only once
  */
 public record SemiJoinReduction(Plan small, Join join) {
-  /** The large side must have this many times more keys than the small side has rows. */
+  /**
+   * A semi-join reduction requires the join's large side to have this many times more distinct keys
+   * than its small side has rows.
+   */
   private static final int RATIO_MIN = 3;
 
   private static final int SMALL_ROWS_MAX = 1 << 20;
 
-  /** Returns null if no side is worth reducing. */
+  /** Plans a semi-join reduction for a join, or returns null if neither side is worth filtering. */
   public static @Nullable SemiJoinReduction of(Join join, Estimates estimates) {
     if (join.leftKeys().isEmpty()) {
       return null;
@@ -50,10 +53,11 @@ public record SemiJoinReduction(Plan small, Join join) {
     return new Join(left, right, join.kind(), join.leftKeys(), join.rightKeys(), join.condition());
   }
 
-  /** The keys of the small side. */
+  /** The join keys of a join's small side, used to filter its large side. */
   private record Keys(Plan source, List<Expression> values, Estimates estimates) {
     /**
-     * Filters a plan as early as possible; null if that does not pay off.
+     * Adds a semi-join filter as deep in a plan as possible, or returns null if that does not pay
+     * off.
      *
      * @param isHeld whether the plan's rows go into a hash table
      */

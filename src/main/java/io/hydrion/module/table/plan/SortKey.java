@@ -5,17 +5,17 @@ import java.util.function.UnaryOperator;
 
 /** A sort expression, and where NULLs go. */
 public record SortKey(Expression value, boolean descending, boolean nullsFirst) {
-  /** NULLs last. */
+  /** Creates an ascending sort key, with NULLs last. */
   public static SortKey ascending(Expression value) {
     return new SortKey(value, false, false);
   }
 
-  /** NULLs first, as if they were the largest. */
+  /** Creates a descending sort key, with NULLs first, as if they were the largest values. */
   public static SortKey descending(Expression value) {
     return new SortKey(value, true, true);
   }
 
-  /** The same key with another expression. */
+  /** Returns a copy of this sort key with the function applied to its expression. */
   SortKey map(UnaryOperator<Expression> by) {
     return new SortKey(by.apply(value), descending, nullsFirst);
   }

@@ -7,26 +7,34 @@ import java.util.List;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
-/** A value for each row that depends on the other rows of its partition, and on their order. */
+/**
+ * A window function call. Its value for a row depends on the other rows of the partition, and on
+ * their order.
+ */
 public sealed interface WindowCall {
   Type type();
 
-  /** The expressions that are evaluated for each row independently. */
+  /**
+   * Returns this window function's argument expressions, which are evaluated independently for each
+   * row.
+   */
   List<Expression> arguments();
 
-  /** The same with other arguments. */
+  /** Returns a copy of this window call with the function applied to each argument. */
   WindowCall map(UnaryOperator<Expression> by);
 
-  /** The position of a row, from 1 or as a share. */
+  /** The ranking window functions, which give a row's position counted from 1, or as a fraction. */
   enum Rank implements WindowCall {
     ROW_NUMBER,
-    /** The position of the row's first peer in the sort order. */
+    /**
+     * The rank with gaps: the position of the first row that ties with this row in the sort order.
+     */
     RANK,
-    /** The same, as if equal rows were one. */
+    /** The rank without gaps, in which tied rows count as one. */
     DENSE_RANK,
-    /** The share of the other rows that come before the row's first peer. */
+    /** The relative rank: (rank - 1) / (rows in the partition - 1). */
     PERCENT_RANK,
-    /** The share of the rows that come no later than the row's last peer. */
+    /** The fraction of the partition's rows that sort before this row or tie with it. */
     CUME_DIST;
 
     @Override
@@ -46,7 +54,7 @@ public sealed interface WindowCall {
   }
 
   /**
-   * A value of another row.
+   * LAG or LEAD, which returns a value from another row.
    *
    * @param distance the offset of that row; negative for a preceding row
    * @param otherwise the value where there is no such row, of the same type
@@ -74,7 +82,10 @@ public sealed interface WindowCall {
     }
   }
 
-  /** The 1-based number of a row's tile, of which the first ones may have one row more. */
+  /**
+   * NTILE, which divides a partition into buckets numbered from 1. The first buckets may have one
+   * extra row.
+   */
   record Tile(long tiles) implements WindowCall {
     @Override
     public Type type() {
@@ -93,7 +104,8 @@ public sealed interface WindowCall {
   }
 
   /**
-   * The value of a row of the frame, or NULL.
+   * FIRST_VALUE, LAST_VALUE or NTH_VALUE: the value at a position in the window frame, or NULL if
+   * there is no such row.
    *
    * @param place 1 for the first row, -1 for the last
    */
@@ -115,7 +127,7 @@ public sealed interface WindowCall {
     }
   }
 
-  /** An aggregate of the rows of a frame. */
+  /** An aggregate function computed over a window frame. */
   record Running(AggregateCall call, Frame frame) implements WindowCall {
     public Running {
       if (!call.order().isEmpty()) {

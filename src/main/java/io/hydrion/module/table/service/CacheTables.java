@@ -36,7 +36,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Tables made of the keys of a server or a cluster (decision 150). */
+/** Loads tables from the Redis keys of a server or cluster (decision 150). */
 final class CacheTables {
 
   private final TableService tables;
@@ -49,7 +49,10 @@ final class CacheTables {
     this.cluster = cluster;
   }
 
-  /** TABLE.SCAN: a page for another node. */
+  /**
+   * Implements TABLE.SCAN, with which another cluster node fetches a page of this node's keys as
+   * rows.
+   */
   void scan(Request request, RespWriter out) {
     long cursor = TableArguments.number(request, 1, 0, Long.MAX_VALUE);
     if (request.argc() - 4 > Schema.COLUMNS_MAX) {
@@ -71,7 +74,7 @@ final class CacheTables {
     }
   }
 
-  /** TABLE.LOAD with FROM. */
+  /** Implements TABLE.LOAD with FROM, which loads rows from keys instead of a file. */
   void load(Request request) {
     int last = request.argc() - 1;
     boolean replaces = last > 4 && request.is(last, "replace");
@@ -96,7 +99,9 @@ final class CacheTables {
   }
 
   /**
-   * @param hasFields whether the values decide what the columns of a new table are
+   * Runs a table load in the background, and then stores its result.
+   *
+   * @param hasFields whether a new table's columns are inferred from the values loaded
    */
   private void await(
       Request request,
@@ -111,14 +116,14 @@ final class CacheTables {
         task,
         (again, to, loaded) -> {
           if (old == null && loaded.rows() == 0 && hasFields) {
-            to.integer(0); // a table without the fields would leave them out of later loads
+            to.integer(0); // create no table: it would lack the columns that later loads need
           } else {
             TableChanges.finishLoad(again, to, loaded, old);
           }
         });
   }
 
-  /** One TABLE.LOAD. Used by one thread at a time. */
+  /** The state of one TABLE.LOAD from keys. Used by one thread at a time. */
   private final class Load {
     final Query query = tables.query(TableChanges.MILLIS_MAX);
     private final Source source;
@@ -145,7 +150,10 @@ final class CacheTables {
       return Loaded.of(old, insertion(old.schema(), row -> {}), replaces, query);
     }
 
-    /** No row is kept before the columns are known. If they widen later, it starts over. */
+    /**
+     * Loads keys into a new table. A first pass infers the columns without keeping any rows. If the
+     * second pass changes the inferred schema, the load starts over.
+     */
     Loaded intoNewTable() {
       if (source.hasFields()) {
         forEachRow(this::infer);
@@ -198,7 +206,10 @@ final class CacheTables {
           });
     }
 
-    /** Goes through the slots in order, wherever they are, so that it reads each once. */
+    /**
+     * Reads the matching keys as rows. It visits the hash slots in order, on whichever node owns
+     * them, so that each slot is read exactly once.
+     */
     private void forEachRow(Consumer<List<byte[]>> to) {
       checkSlots();
       Budget memory = query.budget().child();
@@ -213,7 +224,10 @@ final class CacheTables {
       } while (cursor != 0);
     }
 
-    /** Fails early, since the proxy of another node repeats a command after TRYAGAIN. */
+    /**
+     * Fails up front if a slot is unavailable or migrating. Failing later would waste work, because
+     * a forwarding node retries the command after TRYAGAIN.
+     */
     private void checkSlots() {
       for (int slot = scan.walk.firstSlot();
           nodes != null && slot <= scan.walk.lastSlot();

@@ -14,7 +14,7 @@ import io.hydrion.util.Bytes;
 import java.util.Arrays;
 import java.util.List;
 
-/** CODEC.*: compresses what a client sends, on the threads for queries. */
+/** The CODEC.* commands, which compress and decompress client data on the query threads. */
 public final class CodecCommands {
   private static final String SYNTAX =
       "<LZ4 | ZSTD | BROTLI | PACK | DELTA> data [DEVICE <AUTO | GPU | CPU>]";
@@ -25,7 +25,7 @@ public final class CodecCommands {
     this.tables = tables;
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the CODEC.* commands. */
   public List<CommandDefinition> table() {
     return List.of(
         row("CODEC.DECODE", -3, "table", "0.1.0", NOSCRIPT | NO_MULTI, SYNTAX)
@@ -38,7 +38,10 @@ public final class CodecCommands {
             .run(TableAccess.refusing((request, out) -> run(request, true))));
   }
 
-  /** AUTO means the CPU, because copies would use up most of the gain (decision 56). */
+  /**
+   * Parses the DEVICE option. AUTO means the CPU, because copying data to and from the GPU would
+   * cancel most of the gain (decision 56).
+   */
   private static boolean wantsGpu(Request request) {
     if (request.argc() == 3) {
       return false;

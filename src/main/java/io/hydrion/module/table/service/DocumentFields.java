@@ -13,18 +13,23 @@ import java.util.List;
 import java.util.TreeSet;
 import java.util.function.BiConsumer;
 
-/** The members of JSON objects as the fields of rows. A nested one has a name like {@code a.b}. */
+/**
+ * Flattens the members of a JSON object into row fields. Nested members get dotted names such as
+ * {@code a.b}.
+ */
 final class DocumentFields {
   private static final byte[] DOT = {'.'};
 
-  /** No column has a longer name, in bytes. */
+  /** The maximum length of a column name in UTF-8 bytes. */
   private static final int NAME_BYTES_MAX = 4 * Schema.NAME_MAX;
 
-  /** Sorted, with a character for each byte. */
+  /** The sorted names of the requested fields, as strings with one char per byte. */
   private final TreeSet<String> wanted = new TreeSet<>();
 
   /**
-   * @param fields those that are wanted; none: all that are not objects
+   * Creates an extractor for JSON fields.
+   *
+   * @param fields the fields to extract; if empty, all members that are not themselves objects
    */
   DocumentFields(List<byte[]> fields) {
     fields.stream()
@@ -33,7 +38,10 @@ final class DocumentFields {
         .forEach(wanted::add);
   }
 
-  /** Passes on the fields that are not null, and returns how many members it has looked at. */
+  /**
+   * Passes each non-null field of a JSON object to the consumer, and returns the number of members
+   * visited.
+   */
   int forEach(Json object, BiConsumer<byte[], Json> to) {
     int[] count = {0};
     return forEach(

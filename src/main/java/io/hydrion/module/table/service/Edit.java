@@ -14,10 +14,10 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What to do with rows.
+ * An update or deletion of table rows.
  *
- * @param condition which ones; null: all
- * @param values expressions for columns by their names; null: the rows are deleted
+ * @param condition selects the rows; null selects all
+ * @param values the new value's expression for each column name, or null to delete the rows
  */
 record Edit(@Nullable String condition, @Nullable Map<String, String> values)
     implements TableChanges.Change {

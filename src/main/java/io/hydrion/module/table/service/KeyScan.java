@@ -31,16 +31,18 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads the keys of a {@link KeyWalk} as rows. Used by one thread at a time. */
 final class KeyScan {
-  /** What becomes a row. */
+  /** The kind of data that is loaded as table rows: key metadata, hashes or JSON documents. */
   enum Source {
     KEYS("pttl", "name"),
     HASHES("hgetall", "__key"),
     JSON("json.get", "__key");
 
-    /** A key is left out unless the user may run this command on it. */
+    /**
+     * The command that the user's ACL permissions must allow on a key for that key to be included.
+     */
     private final String command;
 
-    /** The column with the names of the keys. */
+    /** The name of the table column that holds the Redis key names. */
     final String keyColumn;
 
     Source(String command, String keyColumn) {
@@ -48,7 +50,7 @@ final class KeyScan {
       this.keyColumn = keyColumn;
     }
 
-    /** Whether the values decide what the columns are. */
+    /** Returns whether the table's columns are inferred from the fields in the keys' values. */
     boolean hasFields() {
       return this != KEYS;
     }
@@ -63,15 +65,15 @@ final class KeyScan {
   }
 
   /**
-   * Some rows, each a key followed by fields and their values.
+   * A page of rows, each a key followed by alternating field names and values.
    *
-   * @param cursor where to continue; 0: this is the end
+   * @param cursor the cursor for the next page, or 0 at the end
    */
   record Page(long cursor, List<List<byte[]>> rows) {}
 
   private static final int WORK_A_PAGE = 16 * KeyWalk.STEP;
 
-  /** What a value takes in a page besides its bytes. */
+  /** The heap overhead in bytes per value in a page of rows. */
   private static final int VALUE_BYTES = 32;
 
   private final Source source;
@@ -82,9 +84,9 @@ final class KeyScan {
   final KeyWalk walk;
 
   /**
-   * Checks the client's permissions.
+   * Creates a scan, after checking the user's ACL permissions.
    *
-   * @param fields those that are wanted of hashes or documents; none: all
+   * @param fields the hash or JSON fields to read; empty for all
    */
   KeyScan(
       Request request, Source source, byte[] glob, List<byte[]> fields, @Nullable Cluster cluster) {
@@ -97,7 +99,7 @@ final class KeyScan {
     Authorization.keysOf(request, "table.scan");
   }
 
-  /** The source that an argument names. */
+  /** Parses argument {@code i} as KEYS, HASHES or JSON. */
   static Source source(Request request, int i) {
     return Arrays.stream(Source.values())
         .filter(source -> request.is(i, Bytes.lower(source.name())))
@@ -105,13 +107,13 @@ final class KeyScan {
         .orElseThrow(() -> new CommandError(Errors.SYNTAX));
   }
 
-  /** The page at a cursor, as {@link KeyWalk#read} reads it. */
+  /** Reads the page of rows that starts at a cursor; see {@link KeyWalk#read}. */
   Page read(long cursor, Budget memory) {
     RowReader reader = new RowReader(memory);
     return new Page(walk.read(cursor, WORK_A_PAGE, reader), reader.rows);
   }
 
-  /** The reading of one page. A field counts as a unit of work. */
+  /** Collects the rows of one page. Each field counts as one unit of work. */
   private final class RowReader extends KeyWalk.Reader {
     final List<List<byte[]>> rows = new ArrayList<>();
     final Budget memory;
@@ -179,7 +181,8 @@ final class KeyScan {
         }
       }
       hash.setNow(now(), false, null);
-      // All its fields may have expired. Those of a large hash are not counted under the lock.
+      // Skip a hash whose fields have all expired. A large hash is assumed to have live fields, to
+      // avoid counting them under the lock.
       if (row.size() > 1 || hash.size() > KeyWalk.STEP || hash.liveSize() > 0) {
         rows.add(row);
       }

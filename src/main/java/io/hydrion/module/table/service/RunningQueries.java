@@ -9,7 +9,7 @@ import java.util.List;
 
 /** Lists and cancels the queries that clients wait for, those of other modules included. */
 record RunningQueries(QueryRunner runner) {
-  /** TABLE.QUERIES. */
+  /** Implements TABLE.QUERIES, which lists the running queries. */
   void list(Request request, RespWriter out) {
     List<BackgroundQuery> visible = visibleTo(request);
     out.array(visible.size());
@@ -32,7 +32,7 @@ record RunningQueries(QueryRunner runner) {
     }
   }
 
-  /** TABLE.KILL. */
+  /** Implements TABLE.KILL, which cancels a running query by its ID. */
   void kill(Request request, RespWriter out) {
     long id = request.integer(1);
     List<BackgroundQuery> found = visibleTo(request).stream().filter(q -> q.id() == id).toList();
@@ -40,7 +40,10 @@ record RunningQueries(QueryRunner runner) {
     out.integer(found.size());
   }
 
-  /** A query names keys and values, so those of other users need access to all keys. */
+  /**
+   * Returns the running queries that a client may see. Seeing other users' queries requires access
+   * to all keys, because query texts reveal keys and values.
+   */
   private List<BackgroundQuery> visibleTo(Request request) {
     return runner.inBackground().stream()
         .filter(

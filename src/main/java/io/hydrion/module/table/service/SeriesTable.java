@@ -21,7 +21,10 @@ import java.util.Collection;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** One TABLE.LOAD FROM SERIES: a row for each sample. Used by one thread at a time. */
+/**
+ * Runs one TABLE.LOAD FROM SERIES, which creates a row per time series sample. Used by one thread
+ * at a time.
+ */
 final class SeriesTable {
   private static final String KEY = "__key";
   private static final String TIME = "__time";
@@ -33,7 +36,9 @@ final class SeriesTable {
   private final Budget samples;
 
   /**
-   * @param end the position after the last condition
+   * Parses the label filters that select the time series.
+   *
+   * @param end the argument index after the last filter
    */
   SeriesTable(LabelIndex index, Request request, int end, Query query) {
     search = SeriesSearch.ofAllSamples(index, request, 4, end);
@@ -43,7 +48,9 @@ final class SeriesTable {
   }
 
   /**
-   * @param old null: the columns follow from the labels
+   * Loads the samples of the matching time series.
+   *
+   * @param old the existing table's definition, or null to infer the columns from the labels
    */
   Loaded load(@Nullable Definition old, boolean replaces) {
     Collection<Match> matches = search.run(samples);
@@ -77,7 +84,7 @@ final class SeriesTable {
             .column(VALUE, Type.F64));
   }
 
-  /** The key of a series, and then its labels as fields. */
+  /** Builds a record from a time series' key, followed by its label names and values. */
   private static List<byte[]> record(Match match) {
     List<byte[]> record = new ArrayList<>();
     record.add(Bytes.of(match.key()));

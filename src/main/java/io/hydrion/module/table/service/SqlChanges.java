@@ -21,8 +21,9 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A TABLE.SQL that changes the table at its first key. The rows are computed without locks, from a
- * snapshot of all its keys; after a conflicting change, that is repeated (decision 148).
+ * Runs a TABLE.SQL statement that modifies the table at its first key. The changed rows are
+ * computed without locks, from a snapshot of all tables involved, and are recomputed after a
+ * conflicting write (decision 148).
  */
 final class SqlChanges {
   private static final int FIRST = 2;
@@ -62,7 +63,10 @@ final class SqlChanges {
     }
   }
 
-  /** Permissions have been checked for writing the first key only. */
+  /**
+   * Requires the modified table to be the command's first key, because write permission has been
+   * checked only for that key.
+   */
   private void checkName(Request request, String name) {
     List<String> names =
         IntStream.range(FIRST, FIRST + keys)
@@ -73,7 +77,10 @@ final class SqlChanges {
     }
   }
 
-  /** The tables of all keys, given that of the first. */
+  /**
+   * Takes a snapshot of the tables at all of the command's keys. The caller supplies the first
+   * table.
+   */
   private SqlRows snapshot(Request request, @Nullable TableValue first) {
     List<Plan.Scan> scans = new ArrayList<>();
     for (int key = first == null ? FIRST + 1 : FIRST; key < FIRST + keys; key++) {

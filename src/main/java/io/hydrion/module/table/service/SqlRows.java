@@ -31,7 +31,10 @@ import java.util.stream.IntStream;
 
 /** Computes the rows that a statement inserts and deletes. Used by one thread at a time. */
 final class SqlRows {
-  /** What a query calls the table whose rows it numbers. No key has this name. */
+  /**
+   * The internal name under which a generated query reads the target table with its row numbers. It
+   * cannot clash with a key name.
+   */
   private static final String NUMBERED = Column.ROW_NUMBER.name();
 
   private static final Pattern POSITION = Pattern.compile("( at )?line \\d+, column \\d+(: )?");
@@ -42,7 +45,9 @@ final class SqlRows {
   private boolean hasReadFirst;
 
   /**
-   * @param tables those that the statement may read, in the order of the keys
+   * Creates an evaluator for one SQL statement.
+   *
+   * @param tables the tables that the statement may read, in the order of the keys
    * @param engine executes the queries of INSERT and CREATE TABLE
    */
   SqlRows(List<Plan.Scan> tables, Query query, Function<Plan, Result> engine) {
@@ -51,17 +56,17 @@ final class SqlRows {
     this.engine = engine;
   }
 
-  /** Whether any query so far has read the first table. */
+  /** Returns whether any query so far has read the table at the command's first key. */
   boolean hasReadFirst() {
     return hasReadFirst;
   }
 
-  /** The rows of a query. */
+  /** Plans and runs a SELECT, and returns its rows. */
   Result select(Fragment select) {
     return engine.apply(plan(select, tables));
   }
 
-  /** The rows of an INSERT into the first table. */
+  /** Computes the rows that an INSERT adds to the table at the command's first key. */
   Rows inserted(SqlChange.Insert insert) {
     Schema schema = tables.getFirst().schema();
     int[] columns =
@@ -95,7 +100,10 @@ final class SqlRows {
     }
   }
 
-  /** All values that are no constants are computed by one query, as its only row. */
+  /**
+   * Adds the rows of a VALUES list. All its non-constant expressions are evaluated together by a
+   * single one-row query.
+   */
   private void addTuples(List<List<Operand>> tuples, int[] columns, Rows rows) {
     List<Fragment> fragments = new ArrayList<>();
     List<Type> types = new ArrayList<>();
@@ -131,7 +139,10 @@ final class SqlRows {
     return engine.apply(project(plan, values)).slice(0, 1).pages().getFirst().columns();
   }
 
-  /** What an UPDATE or DELETE does to the first table. */
+  /**
+   * Computes the rows that an UPDATE or DELETE removes from, and inserts into, the table at the
+   * command's first key.
+   */
   TableUpdates.Change changed(SqlChange.Update update) {
     Schema schema = tables.getFirst().schema();
     int width = schema.columns().size();
@@ -152,13 +163,17 @@ final class SqlRows {
     }
     int[] columns = IntStream.range(0, values.size()).toArray();
     values.add(plan.column(width));
-    Result result = CpuEngine.execute(project(plan, values), query); // a GPU has no row numbers
+    // Only the CPU yields row numbers.
+    Result result = CpuEngine.execute(project(plan, values), query);
     Rows rows = new Rows(schema, query.budget());
     add(result, columns, rows);
     return new TableUpdates.Change(rowNumbers(result), rows);
   }
 
-  /** The rows that match: their columns, their numbers, and the values that are no constants. */
+  /**
+   * Plans the query for the rows that an UPDATE or DELETE matches. It returns their columns, their
+   * row numbers, and the non-constant SET values.
+   */
   private Plan matches(SqlChange.Update update) {
     Table table = tables.getFirst().table();
     List<Column> columns = new ArrayList<>(table.schema().columns());
@@ -208,7 +223,10 @@ final class SqlRows {
     return new Fragment(text.toString(), parameters);
   }
 
-  /** Errors name no position, since the client has not seen the text. */
+  /**
+   * Plans an internally generated query. Line and column positions are removed from errors, because
+   * the client never saw that SQL text.
+   */
   private Plan planGenerated(Fragment select, List<Plan.Scan> scans) {
     try {
       return plan(select, scans);

@@ -11,18 +11,18 @@ import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import java.util.function.Supplier;
 
-/** How TABLE.* commands get at the tables of their keys, and report errors. */
+/** Helpers with which TABLE.* commands look up tables and report errors. */
 public final class TableAccess {
   private static final String NO_TABLE = "WRONGTYPE Key is not a table";
 
   private TableAccess() {}
 
-  /** Replies what is wrong with a request. */
+  /** Wraps a command handler so that a {@link TableException} becomes an error reply. */
   static CommandHandler refusing(CommandHandler handler) {
     return (request, out) -> refusing(() -> handler.handle(request, out));
   }
 
-  /** Runs a step, and turns what is wrong with the request into its error reply. */
+  /** Runs an action, converting a {@link TableException} into a command error. */
   static void refusing(Runnable step) {
     try {
       step.run();
@@ -31,7 +31,7 @@ public final class TableAccess {
     }
   }
 
-  /** As above, for a step with a result. */
+  /** Computes a result, converting a {@link TableException} into a command error. */
   static <T> T computing(Supplier<T> step) {
     try {
       return step.get();
@@ -41,7 +41,7 @@ public final class TableAccess {
   }
 
   private static CommandError error(TableException e) {
-    // Each character of an error is written as one byte.
+    // Encode the message as UTF-8, because error replies are written with one byte per char.
     return new CommandError("ERR " + Bytes.string(Bytes.utf8(String.valueOf(e.getMessage()))));
   }
 
@@ -54,7 +54,7 @@ public final class TableAccess {
     throw new CommandError(entry.isString() ? NO_TABLE : Errors.WRONG_TYPE);
   }
 
-  /** The table at a key, to be read. */
+  /** Looks up the table at a key argument for reading. Fails if the key does not exist. */
   static TableValue read(Request request, int key) {
     Entry entry = request.key(key);
     if (!request.db().read(entry)) {
@@ -63,7 +63,10 @@ public final class TableAccess {
     return table(request, entry);
   }
 
-  /** The key at an argument, to be kept. */
+  /**
+   * Returns a copy of a key argument together with its database, which stays valid after the
+   * command ends.
+   */
   static DatabaseKey name(Request request, int key) {
     return new DatabaseKey(request.db().index(), new ByteKey(request.copy(key)));
   }

@@ -23,7 +23,10 @@ final class TableArguments {
     return text;
   }
 
-  /** The name of the table at a key. A key that is not UTF-8 gets a name that no text can have. */
+  /**
+   * Returns the table name for a key. A key that is not valid UTF-8 gets a name that no query can
+   * refer to.
+   */
   static String tableName(Request request, int key) {
     String text = request.utf8(key);
     return text == null ? Character.MIN_LOW_SURROGATE + request.text(key) : text;
@@ -39,7 +42,10 @@ final class TableArguments {
     return request.longAt(i);
   }
 
-  /** The columns from an argument to the last: their number, then names and types. */
+  /**
+   * Parses a schema from the remaining arguments: the column count, followed by each column's name
+   * and type.
+   */
   static Schema schema(Request request, int from) {
     long columns = number(request, from, 1, Schema.COLUMNS_MAX);
     Schema.Builder schema = Schema.builder();
@@ -60,7 +66,7 @@ final class TableArguments {
     return schema.build();
   }
 
-  /** The schema with the column that a TABLE.ALTER ... ADD names. */
+  /** Returns the schema extended by the column given in TABLE.ALTER ... ADD. */
   static Schema added(Request request, Schema schema) {
     Type type = Type.parse(text(request, 4));
     boolean nullable = request.argc() > 5 && request.is(5, "null");
@@ -79,7 +85,7 @@ final class TableArguments {
     return schema.add(text(request, 3), type, nullable, initial);
   }
 
-  /** The rows of a TABLE.INSERT. */
+  /** Parses the rows of a TABLE.INSERT command. */
   static Rows rows(Request request, Schema schema) {
     int at = 2;
     byte[] missing = null;

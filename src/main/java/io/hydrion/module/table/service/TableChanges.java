@@ -38,16 +38,16 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The commands that change tables. Each change is a part of {@link TableLog}, and is logged as
- * TABLE.APPLY. What takes long is done on a thread for queries, from the table as it was; the part
- * is applied if the table has only got more rows since, otherwise the work is done again.
+ * The commands that change tables. Each change is encoded by {@link TableLog}, and is propagated as
+ * TABLE.APPLY. Slow changes are computed on a query thread from a snapshot of the table. The result
+ * is applied if the table has received only inserts since then; otherwise it is recomputed.
  */
 final class TableChanges {
   static final long MILLIS_MAX = 600_000;
 
   static final String EXISTS = "BUSYKEY Target key name already exists.";
 
-  /** A compaction is dropped if more rows than this have been inserted meanwhile. */
+  /** A table compaction is abandoned if more rows than this were inserted while it ran. */
   private static final int MOVED_ROWS_MAX = RowGroup.ROWS;
 
   private final TableService tables;
@@ -58,7 +58,7 @@ final class TableChanges {
 
   // ---- storing and logging
 
-  /** A whole table, with the parts that create it. */
+  /** A complete table, together with the encoded change records that recreate it. */
   record Built(TableValue table, List<byte[]> parts) {
     static Built of(Definition definition, List<byte[]> insertions, Runnable check) {
       List<byte[]> parts = new ArrayList<>(insertions);
@@ -75,7 +75,10 @@ final class TableChanges {
     }
   }
 
-  /** The position of the key that a command changes; TABLE.SQL counts its keys first. */
+  /**
+   * Returns the argument index of the key that a command changes. In TABLE.SQL, numkeys precedes
+   * the key.
+   */
   private static int keyOf(Request request) {
     return request.command().hasOneKey() ? 1 : 2;
   }
@@ -117,13 +120,16 @@ final class TableChanges {
     }
   }
 
-  /** Appends a part that only inserts rows. */
+  /**
+   * Applies and propagates a change that only inserts rows, after checking the table's resulting
+   * size.
+   */
   static void insert(Request request, TableValue table, Part part, long rows) {
     checkSize(request, table.version().memoryBytesWith(rows, part.bytes().length));
     append(request, table, part);
   }
 
-  /** Stores a whole table at the key at an argument, whatever that holds. */
+  /** Stores a complete table at the key in the given argument, replacing any existing value. */
   static void store(Request request, int key, Built built, boolean keepsExpiry) {
     reserveForLog(request, built.loggedBytes());
     set(request, key, built.table, keepsExpiry);
@@ -139,7 +145,10 @@ final class TableChanges {
     return next;
   }
 
-  /** TABLE.APPLY: repeats a logged change. */
+  /**
+   * Implements TABLE.APPLY, which replays a table change from the append log or the replication
+   * stream.
+   */
   static void apply(Request request, RespWriter out) {
     MemoryCheck.forArguments(request);
     if (request.is(2, "append")) {
@@ -154,7 +163,7 @@ final class TableChanges {
     out.ok();
   }
 
-  /** A new table with the rows of a result, whose columns may all be NULL. */
+  /** Builds a new table from a query result. All its columns are nullable. */
   static Built table(Result result, Query query) {
     Schema.Builder columns = Schema.builder();
     result.fields().forEach(field -> columns.nullable(field.name(), field.type()));
@@ -182,7 +191,7 @@ final class TableChanges {
     }
   }
 
-  // ---- rows from the client
+  // ---- inserting rows sent by the client
 
   static void create(Request request, RespWriter out) {
     boolean quietly = request.is(2, "nx");
@@ -211,10 +220,11 @@ final class TableChanges {
   }
 
   /**
-   * Rows that have been read from a file.
+   * Rows loaded from a file.
    *
-   * @param whole the new table; null when there is a part to append
-   * @param note see {@link TableFile#note}
+   * @param whole the new table, or null if the rows are appended to an existing table through
+   *     {@code part}
+   * @param note an optional notice for the user; see {@link TableFile#note}
    */
   record Loaded(long rows, @Nullable Part part, @Nullable Built whole, @Nullable String note) {
     static Loaded of(Definition table, TableLog.Insertion insertion, boolean isWhole, Query query) {
@@ -292,15 +302,21 @@ final class TableChanges {
     }
   }
 
-  // ---- rows that are there
+  // ---- updating and deleting existing rows
 
-  /** A change of the rows that a table has. */
+  /** An operation that updates or deletes a table's existing rows. */
   interface Change {
-    /** Takes what it needs under the command's locks, and returns the work to do without them. */
+    /**
+     * Captures the change's inputs under the command's locks, and returns a computation that runs
+     * without the locks.
+     */
     Supplier<TableUpdates.Change> prepare(Request request, TableValue table, Query query);
   }
 
-  /** The part that changes some rows, and perhaps a compact table to store instead. */
+  /**
+   * A computed row change: its change record, and optionally a compacted table to store instead of
+   * applying the record.
+   */
   private record Changed(Part part, long rows, Optional<Built> remainder) {}
 
   void delete(Request request, RespWriter out) {
@@ -330,9 +346,10 @@ final class TableChanges {
   }
 
   /**
-   * Changes rows of a table as it is now.
+   * Updates or deletes rows in the current version of a table.
    *
-   * @param mayCompact whether a table that has become much larger than its rows is compacted first
+   * @param mayCompact whether to compact the table first if it is much larger than its live rows
+   *     require
    */
   void change(Request request, Change change, boolean mayCompact, Query query) {
     TableValue table = find(request);
@@ -367,7 +384,10 @@ final class TableChanges {
         });
   }
 
-  /** Rewrites a table without its deleted rows, unless too much happens to it meanwhile. */
+  /**
+   * Rewrites a table without its deleted rows. The result is discarded if conflicting changes or
+   * too many inserts happen meanwhile.
+   */
   private void compact(Request request, TableValue table, Query query, CommandHandler then) {
     Table old = table.version();
     if (table.bytes() > tables.availableBytes() / 3) {
@@ -390,8 +410,9 @@ final class TableChanges {
   }
 
   /**
-   * What a deletion leaves of a table, if most rows are then deleted and there is space. Compacting
-   * afterwards could fail a command that has already had its effect.
+   * Builds a compacted table of the rows that survive a deletion, if most rows are deleted and
+   * there is enough memory. This happens up front, because compacting afterwards could fail a
+   * command that has already taken effect.
    */
   private Optional<Built> remainder(TableValue table, TableUpdates.Change change, Query query) {
     Table old = table.version();
@@ -413,7 +434,10 @@ final class TableChanges {
                 query::check));
   }
 
-  /** Stores a rewritten table; false if too much has happened to the old one, or space is short. */
+  /**
+   * Stores a compacted table. Returns false if the original has changed too much in the meantime,
+   * or if memory is short.
+   */
   private static boolean replace(Request request, TableValue old, Built built, Query query) {
     TableValue now = find(request);
     long firstRow = old.version().nextRow();
@@ -439,8 +463,8 @@ final class TableChanges {
   }
 
   /**
-   * Compacts a table of which there is no memory for a copy: group by group, as far as there is
-   * space.
+   * Compacts a table one row group at a time, as far as memory allows. Used when a full copy of the
+   * table would not fit.
    */
   private void relocateSparseGroup(
       Request request, TableValue table, Query query, CommandHandler then) {
@@ -472,7 +496,10 @@ final class TableChanges {
         });
   }
 
-  /** Compaction is optional: a lack of memory must not keep rows from being deleted. */
+  /**
+   * Runs optional compaction work, returning empty if memory runs out. A lack of memory must not
+   * prevent rows from being deleted.
+   */
   private static <T> Optional<T> ifMemory(Supplier<T> work) {
     try {
       return Optional.of(work.get());

@@ -45,7 +45,10 @@ import org.jspecify.annotations.Nullable;
 public final class TableCommands {
   private static final String SINCE = "0.1.0";
 
-  /** They wait for a thread of their own, so a transaction or a script can't have them. */
+  /**
+   * The flags of commands that wait for a background thread, and so cannot run in a transaction or
+   * script.
+   */
   private static final int ALONE = NOSCRIPT | NO_MULTI;
 
   private static final String KEYS = "numkeys [key [key ...]]";
@@ -70,14 +73,15 @@ public final class TableCommands {
       " [XX] [DELIMITER delimiter] [QUOTE quote] [HEADER | NOHEADER] [SKIP lines:integer] [NULL"
           + " text] [DATEFORMAT dateformat] [<TYPE column type>]";
 
-  /** How many rows TABLE.CURSOR READ replies when it isn't told. */
+  /** The default number of rows that TABLE.CURSOR READ returns. */
   private static final long CURSOR_ROWS = 1000;
 
   private static final int CURSORS_MAX = 1000;
   private static final long CURSOR_IDLE_MILLIS = 300_000;
 
   /**
-   * A query that reads or computes more than this is not answered at once, however few its rows.
+   * The memory limit for a query that runs inline on the event loop. A query that needs more runs
+   * in the background, however few rows it has.
    */
   private static final long AT_ONCE_BYTES_MAX = 256 * 1024;
 
@@ -95,7 +99,7 @@ public final class TableCommands {
     running = new RunningQueries(tables.runner);
   }
 
-  /** The rows of the family. */
+  /** Returns the definitions of the TABLE.* commands. */
   public List<CommandDefinition> table() {
     return List.of(
         row("TABLE.ALTER", -4, "table", SINCE, WRITE | DENYOOM | ALONE)
@@ -106,7 +110,8 @@ public final class TableCommands {
             .complexity("O(N), N = columns; to convert values, N = rows")
             .summary("Adds, drops, renames or converts a column of a table.")
             .event("table.alter")
-            .flagsBy(call -> (call.argc() == 4 ? WRITE : WRITE | DENYOOM) | ALONE) // DROP
+            // DROP skips DENYOOM.
+            .flagsBy(call -> (call.argc() == 4 ? WRITE : WRITE | DENYOOM) | ALONE)
             .run(refusing(changes::alter)),
         row("TABLE.APPLY", 4, "table", SINCE, WRITE | DENYOOM)
             .syntax("key <NEW | REPLACE | APPEND> change")
@@ -227,7 +232,7 @@ public final class TableCommands {
             .run(refusing(changes::update)));
   }
 
-  /** A command that reads tables, and writes only with INTO. */
+  /** Starts the definition of a query command, which is read-only unless it has an INTO clause. */
   private static CommandDefinition.Builder querying(String name, int arity, String syntax) {
     return row(name, arity, "table", SINCE, WRITE | DENYOOM | ALONE)
         .syntax(KEYS + " [INTO destination]" + syntax + OPTIONS)
@@ -311,7 +316,7 @@ public final class TableCommands {
     coded.forEach(column -> out.bulk(Bytes.utf8(column.name())));
   }
 
-  /** Reads the stages that begin at an argument. */
+  /** Parses a query's pipeline stages, starting at an argument index. */
   private interface Parser {
     TableStages parse(Request request, int at);
   }
@@ -365,8 +370,8 @@ public final class TableCommands {
   }
 
   /**
-   * Answers a query that takes microseconds, because an index finds its few rows, on the thread
-   * that asks: another one would take longer to wake up. False: the query is of another kind.
+   * Answers a query on the calling thread if it takes only microseconds, as when an index finds a
+   * few rows. Waking another thread would take longer. Returns false if the query does not qualify.
    */
   private boolean isAnsweredAtOnce(Inputs inputs, TableStages stages, RespWriter out) {
     if (stages.device() == GpuEngine.Choice.GPU || stages.cursorRows() > 0) {
@@ -388,7 +393,7 @@ public final class TableCommands {
     }
   }
 
-  /** A query whose result becomes a table. */
+  /** Runs a query with INTO, which stores its result as a table. */
   private void store(Request request, int keys, Parser parser) {
     int into = 3 + keys;
     if (into == request.argc()) {
@@ -416,16 +421,16 @@ public final class TableCommands {
   }
 
   /**
-   * The rows of a result that are still to be read.
+   * A cursor over the unread rows of a query result.
    *
-   * @param owner the first key of its query
-   * @param id 0 until it has been kept for the first time
+   * @param owner the query's first key
+   * @param id the cursor ID, or 0 until the cursor is first registered
    */
   private record TableCursor(
       DatabaseKey owner, long id, Result result, TableReplies.Format format, long next)
       implements Cursors.Cursor {}
 
-  /** Replies the next rows of a cursor and its number, which is 0 when there are no more. */
+  /** Replies with a cursor's next rows and its ID, which is 0 if no rows remain. */
   private void read(TableCursor cursor, long rows, RunningQuery query, RespWriter out) {
     long end = cursor.next + rows;
     out.array(2);
@@ -486,7 +491,7 @@ public final class TableCommands {
         (again, to, text) -> to.bulk(text));
   }
 
-  /** Makes something of a plan, on a thread for queries. */
+  /** Computes a command's result from its query plan. Runs on a query thread. */
   private interface Answer<T> {
     T of(Plan plan, Query query);
   }
@@ -509,7 +514,10 @@ public final class TableCommands {
     return new Inputs(tables);
   }
 
-  /** Finishes a command with what is made of its stages. */
+  /**
+   * Plans the query and computes its answer on a query thread, and then completes the command with
+   * that answer.
+   */
   private <T> void plan(
       Request request,
       Inputs inputs,

@@ -20,7 +20,7 @@ import io.hydrion.util.text.Printable;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Tables, with SQL and a GPU for their queries. */
+/** The table module: columnar tables with SQL queries and optional GPU acceleration. */
 public final class TableModule implements ServerModule {
   public static final Directive<Integer> TABLE_QUERY_TIMEOUT_MAX =
       integer("table-query-timeout-max", 1, Integer.MAX_VALUE, 300_000).hiddenName();

@@ -14,19 +14,19 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
 
-/** Results of queries as replies, written on the threads of the queries. */
+/** Writes query results as RESP replies. Runs on the query's own thread. */
 final class TableReplies {
   private TableReplies() {}
 
-  /** How a result is replied. */
+  /** The reply formats for a query result. */
   enum Format {
-    /** Names, types, and rows. */
+    /** Replies with the column names and types, followed by the values row by row. */
     ROWS,
-    /** Names, types, and the values of each column. */
+    /** Replies with the column names and types, followed by the values column by column. */
     COLUMNS,
-    /** A stream of Apache Arrow as one string. */
+    /** Replies with an Apache Arrow IPC stream in one bulk string. */
     ARROW,
-    /** A header and the rows as one string. */
+    /** Replies with CSV, including a header line, in one bulk string. */
     CSV
   }
 
@@ -69,7 +69,10 @@ final class TableReplies {
     }
   }
 
-  /** Unlike a ByteArrayOutputStream, a RespWriter asks the heap before it grows. */
+  /**
+   * Adapts a RespWriter to an OutputStream. Unlike a ByteArrayOutputStream, a RespWriter checks for
+   * free heap before it grows.
+   */
   private static OutputStream asStream(RespWriter out, Budget budget) {
     return new OutputStream() {
       @Override
@@ -119,7 +122,7 @@ final class TableReplies {
       case F32 -> {
         float value = (float) column.doubles()[row];
         if (Float.isFinite(value)) {
-          out.real(Float.toString(value)); // fewer digits than the same number as a double
+          out.real(Float.toString(value)); // formatting as a double would add spurious digits
         } else {
           out.real(value);
         }

@@ -29,7 +29,7 @@ public final class TableService implements AutoCloseable {
     gpu = new GpuEngine(clock);
   }
 
-  /** How much more queries could take now, in bytes. */
+  /** Returns the memory currently available to queries, in bytes. */
   long availableBytes() {
     return work.available();
   }
@@ -46,21 +46,28 @@ public final class TableService implements AutoCloseable {
     return new Query(runner.helpers(), threads, budget, clock);
   }
 
-  /** The same on the caller's thread alone, for so little memory that it needs no reservation. */
+  /**
+   * Creates a query that runs only on the calling thread, with a memory limit so small that it
+   * needs no reservation.
+   */
   Query smallQuery(long timeoutMillis, long bytesMax) {
     long nanos = TimeUnit.MILLISECONDS.toNanos(timeoutMillis);
     return new Query(Runnable::run, 1, bytesMax, nanos, clock);
   }
 
-  /** Lets the client wait for a task that writes its reply. */
+  /** Suspends the client while a background task runs and writes the reply. */
   void reply(Request request, RespWriter out, Budget budget, QueryRunner.Task task) {
     QueryRunner.Task refusing = (query, to) -> TableAccess.refusing(() -> task.run(query, to));
     runner.replyLater(request, out, budget, Mode.PARALLEL, refusing, () -> {});
   }
 
-  /** Lets the client wait for a task, and then completes the command with its result. */
+  /**
+   * Suspends the client while a background task runs, and then completes the command with the
+   * task's result.
+   */
   <T> void await(Request request, Query query, Supplier<T> task, QueryRunner.Finish<T> finish) {
-    // Only queries have movable keys. One with INTO may run as long as any other.
+    // MOVABLEKEYS identifies the query commands. A query with INTO writes, but is scheduled like
+    // any other query because it may run just as long.
     boolean isChange =
         request.hasFlag(CommandFlags.WRITE) && !request.hasFlag(CommandFlags.MOVABLEKEYS);
     await(request, query, isChange ? Mode.PARALLEL_WRITE : Mode.PARALLEL, task, finish);
@@ -77,7 +84,9 @@ public final class TableService implements AutoCloseable {
         () -> {});
   }
 
-  /** Releases the GPU. Queries have been cancelled before, with the commands that wait for them. */
+  /**
+   * Releases the GPU. By now, all queries and the commands waiting for them have been cancelled.
+   */
   @Override
   public void close() {
     gpu.close();

@@ -20,36 +20,45 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the arguments of a TABLE.QUERY behind its keys: stages, each of which takes the rows of the
- * one before, and options. What they mean shows when the tables' columns are known.
+ * Parses the arguments that follow the keys of a TABLE.QUERY: options, and pipeline stages that
+ * each consume the previous stage's rows. The stages are resolved later, once the tables' columns
+ * are known.
  */
 final class TableStages {
-  /** Plans are gone through by recursion. */
+  /**
+   * The maximum number of stages in a query. It bounds stack depth, because plans are traversed
+   * recursively.
+   */
   private static final int STAGES_MAX = 100;
 
-  /** What a query for a few rows may have, to be answered at once. */
+  /**
+   * The maximum stage count and command size of a query that may be answered inline on the event
+   * loop.
+   */
   private static final int SHORT_STAGES = 4;
 
   private static final int SHORT_BYTES = 512;
 
   private static final long TIMEOUT_MILLIS = 30_000;
 
-  /** A step from one plan to the next. */
+  /** A TABLE.QUERY stage, which adds an operator on top of the plan so far. */
   private interface Stage {
     /**
-     * @param tables the tables that the command names, by their keys
+     * Returns the input plan extended by this stage.
+     *
+     * @param tables the command's tables, by key name
      */
     Plan apply(Plan input, Map<String, Plan> tables);
   }
 
-  /** A statement of SQL, whose rows come in place of the first table's. */
+  /** An SQL statement whose result is the input of the later stages, instead of the first table. */
   private record Statement(String text, List<String> parameters) {
     Plan plan(List<Plan.Scan> tables, Query query) {
       return Sql.plan(text, tables, parameters, query.now(), query.budget());
     }
   }
 
-  /** An expression, and the name its values get. */
+  /** An expression, with the optional name of its result column. */
   private record Item(String text, @Nullable String name) {
     Expression of(Plan input) {
       return ExpressionParser.parse(text, input::column);
@@ -96,15 +105,15 @@ final class TableStages {
   }
 
   /**
-   * Reads all arguments from a position on.
+   * Parses all arguments from index {@code at} onward.
    *
-   * @throws TableException when they make no sense
+   * @throws TableException if they are invalid
    */
   static TableStages parse(Request request, int at) {
     return new TableStages(request, at).parse();
   }
 
-  /** Reads a statement of SQL and what comes behind it. */
+  /** Parses an SQL statement argument, and the stages and options that follow it. */
   static TableStages parseSql(Request request, int at) {
     TableStages all = new TableStages(request, at);
     all.sql();
@@ -125,12 +134,12 @@ final class TableStages {
     return format == null ? TableReplies.Format.ROWS : format;
   }
 
-  /** How many rows are replied at a time; 0: all at once. */
+  /** Returns the cursor's page size in rows, or 0 if the whole result is returned at once. */
   long cursorRows() {
     return cursorRows;
   }
 
-  /** The statement, which must change a table. */
+  /** Parses the command's SQL statement, which must be one that modifies a table. */
   SqlChange change() {
     if (first == null || !stages.isEmpty() || hasReplyOptions()) {
       throw TableException.invalid("stages, FORMAT and WITHCURSOR go only with a query");
@@ -138,7 +147,7 @@ final class TableStages {
     return SqlChange.parse(first.text, first.parameters);
   }
 
-  /** Whether there are options on how to reply. */
+  /** Returns whether the command has a FORMAT or WITHCURSOR option. */
   boolean hasReplyOptions() {
     return format != null || cursorRows > 0;
   }
@@ -152,9 +161,10 @@ final class TableStages {
   }
 
   /**
-   * What the stages make of the first table.
+   * Builds the query plan by applying the stages to the first table, or to the SQL statement's
+   * result.
    *
-   * @param tables scans by their keys, in order
+   * @param tables the table scans by key name, in argument order
    */
   Plan plan(Map<String, Plan> tables, Query query) {
     return apply(first == null ? firstTable(tables) : first.plan(scans(tables), query), tables);
@@ -179,7 +189,10 @@ final class TableStages {
     return tables.values().stream().map(Plan.Scan.class::cast).toList();
   }
 
-  /** As {@link #plan}; null unless that takes only microseconds. */
+  /**
+   * Builds the query plan like {@link #plan}, or returns null if planning would take more than
+   * microseconds.
+   */
   @Nullable Plan planIfShort(Map<String, Plan> tables, Query query) {
     if (stages.size() > SHORT_STAGES || request.byteCount() > SHORT_BYTES) {
       return null;
@@ -239,7 +252,7 @@ final class TableStages {
     }
   }
 
-  /** A statement, and the values of its parameters. */
+  /** Reads an SQL statement and its PARAMS values from the arguments. */
   private void sql() {
     String statement = text();
     List<String> parameters = new ArrayList<>();
@@ -300,7 +313,7 @@ final class TableStages {
         });
   }
 
-  /** Puts an alias before the names of columns that the other side has too. */
+  /** Prefixes the alias to the names of a join's right columns that clash with left columns. */
   private static Plan rename(Plan left, Plan right, String alias) {
     List<String> names = new ArrayList<>();
     for (var field : right.fields()) {
@@ -381,7 +394,10 @@ final class TableStages {
     return TableArguments.number(request, at++, low, high);
   }
 
-  /** How many items follow; a relation can't have more columns. */
+  /**
+   * Parses the count that precedes a list of items. It may not exceed the maximum number of
+   * columns.
+   */
   private long count(long low) {
     return number(low, Plan.COLUMNS_MAX);
   }

@@ -21,10 +21,10 @@ import java.io.IOException;
 import java.io.OutputStream;
 
 /**
- * A table as the value of a key. Immutable: each change stores a successor, which shares the
+ * A table as the value of a key. Immutable: each change stores a new version, which shares the
  * unchanged rows, so queries and snapshots need no copy.
  *
- * @param lineage shared by versions between which rows have only been inserted
+ * @param lineage an identity token shared by versions that differ only by inserted rows
  */
 public record TableValue(Table version, Object lineage) implements ObjectValue {
   public static final ObjectType TYPE = new ObjectType("table", "hyd-table", new Loader());
@@ -59,7 +59,7 @@ public record TableValue(Table version, Object lineage) implements ObjectValue {
     return TableLog.decode(part, schema(), version.nextRow());
   }
 
-  /** The table after a change. */
+  /** Returns the new version of this table that results from applying a change. */
   TableValue with(TableLog.Part part) {
     Table.Successor next = version.next();
     part.change().accept(next);

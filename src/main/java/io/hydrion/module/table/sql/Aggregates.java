@@ -27,10 +27,13 @@ import org.apache.calcite.util.Optionality;
 
 /** The aggregate functions that we declare to Calcite, and the translation of all of them. */
 final class Aggregates {
-  /** Ends the name of a percentile or MODE that counts from the largest value. */
+  /** The name suffix of a percentile or MODE function that sorts its values in descending order. */
   static final String DESCENDING = " DESC";
 
-  /** Ends the name of a function over a frame: Calcite does not see that one may be empty. */
+  /**
+   * The name suffix of our window variants of aggregate functions. They are needed because Calcite
+   * overlooks that a window frame may be empty.
+   */
   static final String OF_FRAME = " OVER";
 
   private static final SqlOperandTypeChecker ANY_AND_FRACTION =
@@ -114,7 +117,7 @@ final class Aggregates {
     return new Own(name, kind, ReturnTypes.ARG0, OperandTypes.ANY_ANY);
   }
 
-  /** Whether the second argument of a function is a value of each row, and no constant. */
+  /** Returns whether an aggregate's second argument is a per-row value rather than a constant. */
   static boolean takesPairs(SqlOperator function) {
     return function instanceof Own own && own.ours.takesPairs();
   }
@@ -132,7 +135,7 @@ final class Aggregates {
   }
 
   /**
-   * Our call for one of Calcite's.
+   * Translates a Calcite aggregate call into an {@link AggregateCall}.
    *
    * @param a the arguments, over the columns of {@code input}
    */
@@ -187,7 +190,10 @@ final class Aggregates {
     };
   }
 
-  /** The result of a function, from that of our call for it. */
+  /**
+   * Derives an SQL aggregate's result from the underlying aggregate's value, such as STDDEV from
+   * the variance.
+   */
   static Expression result(SqlOperator function, Expression value) {
     if (function.getKind() == SqlKind.SUM0) {
       return Expressions.coalesce(
@@ -204,7 +210,10 @@ final class Aggregates {
     throw TableException.invalid("the fraction of a percentile is between 0 and 1");
   }
 
-  /** The value of an argument that must be the same for all rows. Calcite makes it a column. */
+  /**
+   * Returns the value of an aggregate argument that must be constant. Calcite turns such arguments
+   * into columns, so the column is traced back to its literal.
+   */
   static Literal constant(Expression e, Type type, Plan input) {
     if (!(origin(e, input) instanceof Literal constant) || constant.value() == null) {
       throw TableException.invalid(
@@ -213,7 +222,10 @@ final class Aggregates {
     return (Literal) Expressions.cast(constant, type);
   }
 
-  /** The constant that a column has, or else any other expression. */
+  /**
+   * Traces a column reference down through the plan. Returns a literal if the column is constant,
+   * and some other expression if it is not.
+   */
   private static Expression origin(Expression e, Plan input) {
     if (!(e instanceof Expression.Input column)) {
       return Rewriter.fold(e);

@@ -14,13 +14,16 @@ import org.apache.calcite.sql.type.SqlTypeUtil;
 import org.apache.calcite.sql.validate.SqlValidator;
 import org.apache.calcite.sql.validate.implicit.TypeCoercionImpl;
 
-/** The implicit casts in which DuckDB differs from Calcite. */
+/** Overrides Calcite's implicit casts where they differ from DuckDB's. */
 final class Coercion extends TypeCoercionImpl {
   Coercion(RelDataTypeFactory types, SqlValidator validator) {
     super(types, validator);
   }
 
-  /** TRUE equals 1. For Calcite it equals every constant but 0. */
+  /**
+   * Makes TRUE equal only 1 when compared with a number. In Calcite, it equals every non-zero
+   * constant.
+   */
   @Override
   protected boolean booleanEquality(SqlCallBinding call, RelDataType left, RelDataType right) {
     int side = SqlTypeUtil.isBoolean(left) ? 0 : 1;
@@ -30,7 +33,10 @@ final class Coercion extends TypeCoercionImpl {
         && coerceOperandType(call.getScope(), call.getCall(), side, other);
   }
 
-  /** In {@code COALESCE(n, '10')} the text becomes a number. Calcite would make n a text. */
+  /**
+   * Converts string literals in CASE and COALESCE to the type of the other values. In {@code
+   * COALESCE(n, '10')}, Calcite would instead convert the number n to a string.
+   */
   @Override
   public boolean caseOrEquivalentCoercion(SqlCallBinding call) {
     if (!(call.getCall() instanceof SqlCase choice)) {

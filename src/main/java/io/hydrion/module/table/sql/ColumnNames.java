@@ -17,9 +17,12 @@ import org.apache.calcite.sql.parser.babel.SqlBabelParserImpl;
 import org.apache.calcite.sql.parser.babel.Token;
 import org.apache.calcite.sql.validate.SqlValidatorUtil;
 
-/** Names each selected expression that has no alias after its text. */
+/** Gives each unaliased SELECT expression its own SQL text as the column name. */
 final class ColumnNames {
-  /** Leaves room for the number of a repeated name. */
+  /**
+   * The maximum length of a generated column name, leaving space for a numeric suffix on
+   * duplicates.
+   */
   private static final int LENGTH_MAX = Schema.NAME_MAX - 8;
 
   private static final Pattern CLAUSE =
@@ -33,11 +36,15 @@ final class ColumnNames {
   /** The index of each SELECT among the tokens. */
   private final Map<Position, Integer> selects = new HashMap<>();
 
-  /** See {@link Tokens#closers}. */
+  /**
+   * The token index of each opening bracket's matching closing bracket; see {@link Tokens#closers}.
+   */
   private final int[] closers;
 
   /**
-   * @param tokens those of the statement as it was written, up to and with its end
+   * Locates the SELECT keywords of a statement.
+   *
+   * @param tokens the original statement's tokens, including the end-of-input token
    */
   ColumnNames(List<Token> tokens) {
     this.tokens = tokens;
@@ -100,7 +107,10 @@ final class ColumnNames {
     return tokens.get(index).kind == kind;
   }
 
-  /** One blank stands for all space and comments between two tokens. */
+  /**
+   * Returns the SQL text of a token range, collapsing whitespace and comments between tokens to one
+   * space.
+   */
   private String text(int start, int end) {
     StringBuilder text = new StringBuilder();
     for (int i = start; i < end && text.length() < LENGTH_MAX; i++) {

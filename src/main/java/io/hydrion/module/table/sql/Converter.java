@@ -34,13 +34,14 @@ import org.apache.calcite.util.ImmutableBitSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Calcite's translation of a query into a plan, with our own for subqueries that use group keys.
+ * Calcite's SQL-to-plan converter, with custom handling for subqueries that refer to GROUP BY keys.
  */
 final class Converter extends SqlToRelConverter {
   /*
-   * Of the keys that the subqueries of a grouped query name, Calcite finds only the first in the
-   * grouped row, and reads other columns for the rest. So it does not get to see them: each is a
-   * parameter with a negative number until the grouped query has been converted.
+   * This works around a Calcite bug: if subqueries of a grouped query refer to several GROUP BY
+   * keys, Calcite resolves only the first correctly, and reads the wrong columns for the rest. Each
+   * reference is therefore replaced by a dynamic parameter with a negative index until the grouped
+   * query has been converted.
    */
 
   /** A grouped query that is being converted. */
@@ -48,10 +49,13 @@ final class Converter extends SqlToRelConverter {
     final Blackboard board;
     final SqlSelect select;
 
-    /** The column of the grouped row for each parameter. */
+    /** Maps each placeholder parameter's index to the GROUP BY key column that it stands for. */
     final Map<Integer, Integer> columns = new HashMap<>();
 
-    /** Null while the keys and the arguments of aggregates are converted. */
+    /**
+     * The converted aggregate node. Null while the group keys and the aggregates' arguments are
+     * still being converted.
+     */
     @Nullable RelNode aggregate;
 
     Grouping(Blackboard board, SqlSelect select) {
@@ -141,7 +145,10 @@ final class Converter extends SqlToRelConverter {
     return key;
   }
 
-  /** Lets the select list and the HAVING above an aggregate pass its rows to their subqueries. */
+  /**
+   * Correlates the subqueries in the select list and HAVING clause with the aggregate's output
+   * rows.
+   */
   private RelNode correlate(RelNode node, Grouping grouping) {
     if (node == grouping.aggregate || !(node instanceof Project || node instanceof Filter)) {
       return node;
@@ -157,7 +164,10 @@ final class Converter extends SqlToRelConverter {
             input, ((Filter) bound).getCondition(), rows);
   }
 
-  /** Replaces the parameters of a grouping, in subqueries of any depth. */
+  /**
+   * Replaces the placeholder parameters for GROUP BY keys with correlated column references, in
+   * subqueries of any depth.
+   */
   private final class Binder extends RexShuttle {
     private final Grouping grouping;
     private final RexNode row;

@@ -29,7 +29,10 @@ import org.apache.calcite.util.ImmutableBitSet;
  * for the whole domain at once, with the outer values as additional last columns.
  */
 final class Decorrelator {
-  /** Each use of the domain repeats operations of the outer query. */
+  /**
+   * The maximum number of operators in a decorrelated plan. Decorrelation copies parts of the outer
+   * query repeatedly, so plans can grow quickly.
+   */
   private static final int OPERATIONS_MAX = 5000;
 
   private final Correlate correlate;
@@ -41,7 +44,8 @@ final class Decorrelator {
     this.correlate = correlate;
     this.builder = builder;
     outerColumns = correlate.getRequiredColumns().asList();
-    // Other subqueries of the same rows add no values.
+    // Skip other subqueries attached to the same outer rows, since they contribute no outer values
+    // that this subquery uses.
     RelNode outer = correlate.getLeft();
     while (outer instanceof Correlate other
         && correlate.getRequiredColumns().length() <= width(other.getLeft())) {
@@ -135,9 +139,11 @@ final class Decorrelator {
   }
 
   /**
-   * Gives each outer value without groups the rows that the aggregate has for an empty input.
+   * For each outer query value that has no groups, adds the aggregate's result for empty input,
+   * such as a COUNT of 0.
    *
-   * @param groups their columns, then the outer values, then one that is never NULL
+   * @param groups the grouped rows: the aggregate's columns, then the outer values, then a non-NULL
+   *     marker column
    */
   private RelNode withEmptyGroups(Aggregate aggregate, RelNode groups) {
     int count = outerColumns.size();
@@ -161,7 +167,10 @@ final class Decorrelator {
     return finish(aggregate, columns, columns(0, count));
   }
 
-  /** LIMIT and OFFSET count the rows of each outer value. */
+  /**
+   * Decorrelates a sort with LIMIT or OFFSET, using ROW_NUMBER so that the limit applies separately
+   * to each value of the outer query.
+   */
   private RelNode unnestSort(Sort sort) {
     builder.push(unnest(sort.getInput()));
     List<RexNode> outer = outerValues();
@@ -219,7 +228,10 @@ final class Decorrelator {
     return columns(width(builder.peek()) - outerColumns.size(), outerColumns.size());
   }
 
-  /** The conditions under which the two topmost relations have the same outer values. */
+  /**
+   * Builds the join conditions that equate the outer query values of the top two relations on the
+   * builder's stack.
+   */
   private List<RexNode> matches(List<Integer> left, int firstRight) {
     List<RexNode> terms = new ArrayList<>();
     for (int i = 0; i < left.size(); i++) {
@@ -232,7 +244,10 @@ final class Decorrelator {
     return terms;
   }
 
-  /** Builds the relation with the types of the original, on which later expressions rely. */
+  /**
+   * Builds the rewritten relation, cast to the original's column types because later expressions
+   * rely on them.
+   */
   private RelNode finish(RelNode original, List<RexNode> columns, List<RexNode> outer) {
     List<RexNode> all = new ArrayList<>(columns);
     all.addAll(outer);
@@ -241,7 +256,10 @@ final class Decorrelator {
     return builder.project(all).convert(types.uniquify().build(), false).build();
   }
 
-  /** Replaces references to the outer query by columns, which also partition each window. */
+  /**
+   * Replaces references to the outer query with columns, and adds those columns to the partition
+   * keys of every window.
+   */
   private RexNode bind(RexNode expression, List<RexNode> outer) {
     return expression.accept(
         new RexShuttle() {

@@ -14,9 +14,12 @@ import org.apache.calcite.sql.validate.SelectScope;
 import org.apache.calcite.sql.validate.SqlValidatorNamespace;
 import org.jspecify.annotations.Nullable;
 
-/** The columns of a validated FROM clause. USING and NATURAL make one of two, and put it first. */
+/**
+ * The columns of a validated FROM clause. USING and NATURAL joins merge each pair of join columns
+ * into one, which comes first.
+ */
 final class FromColumns {
-  /** A name, and an expression in which each column has its table. */
+  /** A column's name, and its expression with table-qualified column references. */
   record Column(String name, SqlNode value) {}
 
   private final Validator validator;
@@ -32,17 +35,20 @@ final class FromColumns {
     all = from == null ? List.of() : columns(from);
   }
 
-  /** In the order of {@code *}. */
+  /** Returns all columns, in the order of {@code SELECT *}. */
   List<Column> all() {
     return all;
   }
 
-  /** The names that a join has merged; the set ignores case. */
+  /** Returns the case-insensitive set of column names merged by USING or NATURAL joins. */
   Set<String> common() {
     return common;
   }
 
-  /** Null unless exactly one column has the name. */
+  /**
+   * Returns the qualified expression for a column name, or null if the name is unknown or
+   * ambiguous.
+   */
   @Nullable SqlNode find(SqlIdentifier name) {
     List<Column> found = named(name.getSimple(), all);
     return found.size() == 1 ? found.getFirst().value.clone(name.getParserPosition()) : null;

@@ -22,8 +22,9 @@ import org.apache.calcite.sql.parser.SqlParserPos;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An interval of a statement, as expressions for its three parts; a part that it lacks is null. No
- * column has intervals, so the syntax alone tells what is one. See decision 152.
+ * An SQL interval, as separate expressions for its months, days and microseconds. Absent parts are
+ * null. There is no interval column type, so intervals can be recognized from syntax alone. See
+ * decision 152.
  */
 record Interval(@Nullable SqlNode months, @Nullable SqlNode days, @Nullable SqlNode micros) {
   private static final SqlParserPos NOWHERE = SqlParserPos.ZERO;
@@ -41,7 +42,7 @@ record Interval(@Nullable SqlNode months, @Nullable SqlNode days, @Nullable SqlN
   private static final List<String> FIELDS =
       List.of("YEAR", "MONTH", "DAY", "HOUR", "MINUTE", "SECOND");
 
-  /** Null if a node is something else. */
+  /** Converts a syntax node to an interval, or returns null if it is not an interval expression. */
   static @Nullable Interval of(SqlNode node) {
     if (node instanceof SqlIntervalLiteral literal) {
       var value = literal.getValueAs(SqlIntervalLiteral.IntervalValue.class);
@@ -78,7 +79,10 @@ record Interval(@Nullable SqlNode months, @Nullable SqlNode days, @Nullable SqlN
     };
   }
 
-  /** What a sum or a difference adds to its first operand, if that is an interval. */
+  /**
+   * Returns the right operand of a sum or difference as an interval, negated for a difference.
+   * Returns null if that operand is not an interval.
+   */
   static @Nullable Interval signed(SqlBasicCall sum) {
     Interval right = of(sum.getOperandList().getLast());
     return right == null || sum.getOperator().equals(SqlStdOperatorTable.PLUS)
@@ -137,7 +141,10 @@ record Interval(@Nullable SqlNode months, @Nullable SqlNode days, @Nullable SqlN
     return TableException.invalid("'%s' is not a valid interval", Printable.abbreviate(text, 60));
   }
 
-  /** With the unit outside the quotes, DuckDB and PostgreSQL drop a fraction. */
+  /**
+   * Creates an interval whose unit is outside the quotes. Fractions of units other than seconds are
+   * rejected, because DuckDB and PostgreSQL would silently drop them.
+   */
   private static Interval ofUnit(BigDecimal n, String unit) {
     Interval interval = of(n, unit);
     if (n.stripTrailingZeros().scale() > 0 && !unit.equals("SECOND")) {
@@ -196,7 +203,10 @@ record Interval(@Nullable SqlNode months, @Nullable SqlNode days, @Nullable SqlN
     return a == null ? b : b == null ? a : SqlStdOperatorTable.PLUS.createCall(NOWHERE, a, b);
   }
 
-  /** Adds the months, then the days, then the rest. */
+  /**
+   * Builds an expression that adds this interval to a time: first the months, then the days, then
+   * the microseconds.
+   */
   SqlNode addTo(SqlNode time, SqlParserPos position) {
     return add(
         "MICROSECOND",
@@ -213,7 +223,10 @@ record Interval(@Nullable SqlNode months, @Nullable SqlNode days, @Nullable SqlN
             position, SqlLiteral.createCharString(unit, position), count, time);
   }
 
-  /** The length in microseconds. */
+  /**
+   * Builds an expression for this interval's length in microseconds. Fails if the interval has
+   * months.
+   */
   SqlNode length() {
     SqlNode ofDays =
         days instanceof SqlNumericLiteral n
@@ -226,7 +239,7 @@ record Interval(@Nullable SqlNode months, @Nullable SqlNode days, @Nullable SqlN
     return all;
   }
 
-  /** The same as one of Calcite's literals, which the bound of a frame must be. */
+  /** Converts this interval to a Calcite interval literal, as required for a window frame bound. */
   SqlNode literal(SqlParserPos position) {
     boolean isMonths = days == null && micros == null;
     SqlNode amount = isMonths ? months : length();

@@ -23,14 +23,17 @@ import org.apache.calcite.util.NlsString;
 import org.apache.calcite.util.TimestampString;
 import org.jspecify.annotations.Nullable;
 
-/** Makes Calcite's constants follow the rules of our columns. */
+/** Makes Calcite parse and compare literals by the same rules as table column values. */
 final class Literals {
   private static final Pattern SINGLE_DIGIT = Pattern.compile("(?<=[- :])\\d(?!\\d)");
   static final int FRACTION_DIGITS = 6;
 
   private static final Collator BY_BYTES = new Utf8Order();
 
-  /** Equals the default collation, so Calcite does not replace it. */
+  /**
+   * A collation that compares UTF-8 bytes. It counts as equal to Calcite's default collation, so
+   * Calcite does not replace it.
+   */
   private static final SqlCollation COLLATION =
       new SqlCollation(SqlCollation.Coercibility.COERCIBLE) {
         @Override
@@ -41,7 +44,10 @@ final class Literals {
 
   private Literals() {}
 
-  /** Reads a DATE or TIMESTAMP; null for other types. Calcite knows neither a T nor a Z. */
+  /**
+   * Parses a DATE or TIMESTAMP literal, or returns null for other types. Calcite's own parser does
+   * not accept ISO 8601's "T" and "Z".
+   */
   static @Nullable SqlLiteral time(SqlUnknownLiteral literal) {
     return switch (literal.tag) {
       case "DATE" ->
@@ -67,11 +73,14 @@ final class Literals {
     return (Long) Objects.requireNonNull(Expressions.literal(type, padded).value());
   }
 
-  /** A builder whose texts compare in UTF-8. In UTF-16, emoji come before some letters. */
+  /**
+   * Returns an expression builder whose string literals compare in UTF-8 order. Java's UTF-16 order
+   * would put emoji before some letters.
+   */
   static RexBuilder builder(SqlTypes types) {
     return new RexBuilder(types) {
       @Override
-      @SuppressWarnings("rawtypes") // as Calcite declares it
+      @SuppressWarnings("rawtypes") // the overridden Calcite method uses a raw type
       protected RexLiteral makeLiteral(
           @Nullable Comparable value, RelDataType type, SqlTypeName name) {
         return super.makeLiteral(

@@ -23,7 +23,7 @@ import org.apache.calcite.sql.validate.SelectScope;
 import org.apache.calcite.sql.validate.SqlValidatorUtil;
 import org.jspecify.annotations.Nullable;
 
-/** What the names in one SELECT refer to, where Calcite's rules differ from those of DuckDB. */
+/** Resolves the names in one SELECT by DuckDB's rules, where those differ from Calcite's. */
 final class Names {
   static final Set<SqlKind> DIRECTIONS =
       Set.of(SqlKind.DESCENDING, SqlKind.NULLS_FIRST, SqlKind.NULLS_LAST);
@@ -42,7 +42,10 @@ final class Names {
     from = new FromColumns(validator, scope);
   }
 
-  /** A sort key that is only a name means an alias first; a name in an expression a column. */
+  /**
+   * Resolves an ORDER BY key. A bare name prefers a select alias, whereas a name inside an
+   * expression prefers a column.
+   */
   SqlNode sortKey(SqlNode key) {
     return withoutDirection(key) instanceof SqlIdentifier name && isSelected(name.names.getLast())
         ? key
@@ -63,7 +66,10 @@ final class Names {
     return value;
   }
 
-  /** In HAVING, a column comes before an alias if it is a key of the groups. */
+  /**
+   * Resolves the names in HAVING, where a column takes precedence over a select alias only if it is
+   * a GROUP BY key.
+   */
   SqlNode having(SqlNode condition, SqlNodeList groups) {
     List<String> keys = keys(groups).toList();
     return qualify(
@@ -79,7 +85,9 @@ final class Names {
         : Stream.empty();
   }
 
-  /** Puts its table before each column of an expression, so that no alias hides it. */
+  /**
+   * Qualifies each column in an expression with its table, so that no select alias can shadow it.
+   */
   SqlNode qualify(SqlNode expression) {
     return qualify(expression, ALL);
   }
@@ -90,7 +98,7 @@ final class Names {
           @Override
           public @Nullable SqlNode visit(SqlCall call) {
             if (!isMeant.equals(ALL) && call.isA(Set.of(SqlKind.FILTER, SqlKind.WITHIN_GROUP))) {
-              return qualify(call); // these parts of an aggregate see rows, not groups
+              return qualify(call); // FILTER and WITHIN GROUP refer to input rows
             }
             return call.isA(SqlKind.QUERY) ? call : super.visit(call);
           }
@@ -138,7 +146,7 @@ final class Names {
       }
       items.add(alias == null ? value : SqlValidatorUtil.addAlias(value, alias));
     }
-    select.getSelectList().clear(); // in place: the validator holds this list
+    select.getSelectList().clear(); // modify in place: the validator refers to this list
     select.getSelectList().addAll(items);
     if (select.getWhere() != null) {
       select.setWhere(qualify(select.getWhere(), common::contains));
@@ -148,7 +156,10 @@ final class Names {
     }
   }
 
-  /** Calcite mixes up the common columns with the items before the star. */
+  /**
+   * Expands {@code *} for USING and NATURAL joins. Calcite's own expansion confuses the merged
+   * columns with the select items before the star.
+   */
   private List<SqlNode> expandStar(Set<String> used) {
     if (used.size() > Plan.COLUMNS_MAX) {
       throw TableException.invalid("the statement is too complex");
@@ -162,8 +173,9 @@ final class Names {
   }
 
   /**
-   * Refuses an aggregate of only outer columns in a validated clause. By the standard it groups the
-   * rows of the outer query, but Calcite would compute it in this one.
+   * Rejects an aggregate in a subquery that uses only columns of the outer query. The SQL standard
+   * computes it over the outer query's rows, but Calcite would compute it in the subquery. The
+   * clause must already be validated.
    */
   void checkAggregates(@Nullable SqlNode node) {
     if (node instanceof SqlCall over && over.getKind() == SqlKind.OVER) {
@@ -189,14 +201,14 @@ final class Names {
         && !scope.getChildren().contains(scope.fullyQualify(name).namespace);
   }
 
-  /** The names and subqueries of an expression. */
+  /** Returns the identifiers and subqueries that an expression contains. */
   private static Stream<SqlNode> sources(SqlNode node) {
     return node instanceof SqlIdentifier || node.isA(SqlKind.QUERY)
         ? Stream.of(node)
         : parts(node).flatMap(Names::sources);
   }
 
-  /** A subquery has none. */
+  /** Returns the children of a syntax node, treating a subquery as a leaf. */
   static Stream<SqlNode> parts(@Nullable SqlNode node) {
     List<SqlNode> parts =
         node instanceof SqlCall call && !call.isA(SqlKind.QUERY)

@@ -62,18 +62,24 @@ import org.jspecify.annotations.Nullable;
  * operator whose result differs in our engine is replaced by one that Calcite knows nothing about.
  */
 final class Operators implements SqlOperatorTable {
-  /** A cast that only our engine computes. The call has the target type. */
+  /**
+   * A cast operator that Calcite cannot simplify, so that only our engine evaluates it. The call's
+   * type is the target type.
+   */
   static final SqlOperator CAST =
       SqlBasicFunction.create("$CAST", ReturnTypes.ARG0, OperandTypes.ANY);
 
-  /** The same for a cast of a text that the user wrote: see {@link Expressions#explicitCast}. */
+  /**
+   * The operator for an explicit CAST of a string, which Calcite cannot simplify; see {@link
+   * Expressions#explicitCast}.
+   */
   static final SqlOperator PARSE =
       SqlBasicFunction.create("$PARSE", ReturnTypes.ARG0, OperandTypes.ANY);
 
   static final SqlReturnTypeInference REMAINDER_TYPE =
       ReturnTypes.LEAST_RESTRICTIVE.andThen(SqlTypeTransforms.FORCE_NULLABLE);
 
-  /** Gives an F64 even for integers, and NULL for a divisor of zero. */
+  /** The division operator. It returns an F64 even for integers, and NULL for a zero divisor. */
   static final SqlOperator DIVIDE =
       division(
           "/",
@@ -92,7 +98,10 @@ final class Operators implements SqlOperatorTable {
   /** The units that can be added to a DATE without making it a TIMESTAMP. */
   private static final Set<String> DATE_UNITS = Set.of("YEAR", "QUARTER", "MONTH", "WEEK", "DAY");
 
-  /** Calcite's own forms of these two count milliseconds. The unit is a string. */
+  /**
+   * Replacements for Calcite's TIMESTAMPADD and TIMESTAMPDIFF, which have only millisecond
+   * precision. The unit is passed as a string.
+   */
   static final SqlOperator TIMESTAMPADD =
       function("TIMESTAMPADD", Operators::shiftedType, 3, VARCHAR, BIGINT, TIMESTAMP);
 
@@ -101,7 +110,10 @@ final class Operators implements SqlOperatorTable {
   static final SqlOperator DATE_PART =
       function("DATE_PART", Operators::fieldType, 2, VARCHAR, TIMESTAMP);
 
-  /** {@code EXTRACT(EPOCH FROM a - b)}, of two times or of a date and days. */
+  /**
+   * The operator for {@code EXTRACT(EPOCH FROM a - b)}, where the operands are two times, or a date
+   * and a number of days.
+   */
   static final SqlOperator EPOCH_OF_MINUS =
       SqlBasicFunction.create(
               "$EPOCH_OF_MINUS",
@@ -110,25 +122,34 @@ final class Operators implements SqlOperatorTable {
                   .or(OperandTypes.family(SqlTypeFamily.DATETIME, SqlTypeFamily.NUMERIC)))
           .withOperandTypeInference(parameters(List.of(TIMESTAMP, TIMESTAMP)));
 
-  /** Takes a width in microseconds, and a time. */
+  /** The internal TIME_BUCKET operator, which takes a bucket width in microseconds and a time. */
   static final SqlOperator TIME_BUCKET =
       function("$TIME_BUCKET", ReturnTypes.ARG1, 2, BIGINT, TIMESTAMP);
 
-  /** Takes a value, and a NULL of the target type. */
+  /** The internal TRY_CAST operator, which takes a value and a NULL of the target type. */
   static final SqlOperator TRY_CAST =
       SqlBasicFunction.create(
           "$TRY_CAST",
           ReturnTypes.ARG1.andThen(SqlTypeTransforms.FORCE_NULLABLE),
           OperandTypes.ANY_ANY);
 
-  /** The functions whose times may be written as strings. */
+  /**
+   * Matches the names of the date difference functions, whose time arguments may be given as
+   * strings.
+   */
   private static final Pattern DIFFERENCE =
       Pattern.compile("(?i)DATE_?DIFF|DATE_SUB|TIMESTAMPDIFF");
 
-  /** That of a DECIMAL without digits, as in DuckDB. Calcite would round to integers. */
+  /**
+   * The scale of a DECIMAL declared without precision and scale, as in DuckDB. Calcite's default
+   * would round to integers.
+   */
   private static final int DEFAULT_SCALE = 3;
 
-  /** Those that are not among {@link ScalarFunctions} or {@link Aggregates}. */
+  /**
+   * The additional SQL operators that are not defined in {@link ScalarFunctions} or {@link
+   * Aggregates}.
+   */
   private static final List<SqlOperator> OWN =
       List.of(
           TRY_CAST,
@@ -144,7 +165,10 @@ final class Operators implements SqlOperatorTable {
           SqlLibraryOperators.ILIKE,
           SqlLibraryOperators.NOT_ILIKE);
 
-  /** A function that is NULL when an argument is. Those after the required ones may be left out. */
+  /**
+   * Declares an SQL function that returns NULL if any argument is NULL. Arguments after the first
+   * {@code required} are optional.
+   */
   static SqlOperator function(
       String name, SqlReturnTypeInference type, int required, SqlTypeName... operands) {
     List<SqlTypeFamily> families = new ArrayList<>();
@@ -163,7 +187,9 @@ final class Operators implements SqlOperatorTable {
         .withOperandTypeInference(parameters(List.of(operands)));
   }
 
-  /** The types that placeholders get as the arguments of a function. */
+  /**
+   * Returns the rule that assigns types to {@code ?} placeholders used as a function's arguments.
+   */
   static SqlOperandTypeInference parameters(List<SqlTypeName> types) {
     return (call, result, inferred) -> {
       for (int i = 0; i < Math.min(inferred.length, types.size()); i++) {
@@ -190,7 +216,10 @@ final class Operators implements SqlOperatorTable {
     return unit;
   }
 
-  /** Calcite believes that most frames are never empty. */
+  /**
+   * Declares FIRST_VALUE or LAST_VALUE with a nullable result, because Calcite wrongly assumes that
+   * most window frames are never empty.
+   */
   private static SqlOperator edge(SqlKind kind) {
     return new SqlFirstLastValueAggFunction(kind) {
       @Override
@@ -209,7 +238,9 @@ final class Operators implements SqlOperatorTable {
     };
   }
 
-  /** A sum or difference of dates and days, which Calcite's operators refuse. */
+  /**
+   * Declares a + or - operator for dates and day counts, which Calcite's standard operators reject.
+   */
   static SqlOperator ofDates(SqlOperator standard, SqlTypeName type) {
     return new SqlBinaryOperator(
         standard.getName(),
@@ -219,7 +250,8 @@ final class Operators implements SqlOperatorTable {
         ReturnTypes.explicit(type).andThen(SqlTypeTransforms.TO_NULLABLE),
         null,
         OperandTypes.ANY_ANY) {
-      // Does not look up the name, which is that of the standard operator.
+      // Skip Calcite's operator lookup by name, which would find the standard operator instead of
+      // this one.
       @Override
       public RelDataType deriveType(SqlValidator validator, SqlValidatorScope scope, SqlCall call) {
         call.getOperandList().forEach(operand -> validator.deriveType(scope, operand));
@@ -234,7 +266,10 @@ final class Operators implements SqlOperatorTable {
         : call.getTypeFactory().createSqlType(TIMESTAMP);
   }
 
-  /** Calcite believes that LAG and LEAD with a default are never NULL. */
+  /**
+   * Declares LAG or LEAD with a nullable result, because Calcite wrongly assumes that they are
+   * never NULL if they have a default.
+   */
   private static SqlOperator neighbour(SqlKind kind) {
     return new SqlLeadLagAggFunction(kind) {
       @Override
@@ -287,7 +322,8 @@ final class Operators implements SqlOperatorTable {
   }
 
   /**
-   * Gives a parsed call our operator, and the type of a cast its standard name, without a length.
+   * Replaces a parsed call's operator with our variant, if there is one. For a cast, normalizes the
+   * type name and drops its length.
    */
   static void adapt(SqlBasicCall call) {
     if (call.getOperator().equals(SqlStdOperatorTable.DIVIDE)) {
@@ -332,7 +368,7 @@ final class Operators implements SqlOperatorTable {
     }
   }
 
-  /** Null if a type stays as it is written. */
+  /** Returns the standard form of an SQL type name, or null if the name needs no change. */
   private static @Nullable SqlTypeNameSpec standardName(SqlTypeNameSpec type) {
     SqlParserPos position = type.getParserPos();
     String written = Bytes.upper(type.getTypeName().toString());
@@ -362,7 +398,7 @@ final class Operators implements SqlOperatorTable {
     call.setOperand(0, SqlLiteral.createCharString(unit(unit), unit.getParserPosition()));
   }
 
-  /** The name of a qualifier's first unit. */
+  /** Returns the name of an interval qualifier's first unit, such as DAY for DAY TO MINUTE. */
   static String unit(SqlIntervalQualifier unit) {
     String name = unit.timeFrameName == null ? unit.getStartUnit().name() : unit.timeFrameName;
     return Bytes.upper(name).replace("SQL_TSI_", "");
@@ -376,7 +412,10 @@ final class Operators implements SqlOperatorTable {
             || call.getOperator().equals(REMAINDER));
   }
 
-  /** How a validated call becomes an expression. */
+  /**
+   * Returns the Calcite converter that turns a validated call into an expression, with custom
+   * handling for casts.
+   */
   static @Nullable SqlRexConvertlet convertlet(SqlCall call) {
     SqlRexConvertlet standard = StandardConvertletTable.INSTANCE.get(call);
     if (standard == null || call.getKind() != SqlKind.CAST || call.operandCount() != 2) {
@@ -385,7 +424,10 @@ final class Operators implements SqlOperatorTable {
     return (context, cast) -> convertCast(context, cast, standard);
   }
 
-  /** Calcite keeps the casts that only give a type, and those that it added to widen a value. */
+  /**
+   * Converts a CAST to our own cast operator. Casts that only assign a type, and widening casts
+   * that Calcite added itself, are left to Calcite.
+   */
   private static RexNode convertCast(
       SqlRexContext context, SqlCall cast, SqlRexConvertlet standard) {
     SqlNode operand = cast.operand(0);

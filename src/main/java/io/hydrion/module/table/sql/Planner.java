@@ -80,19 +80,21 @@ final class Planner {
           return false;
         }
 
-        // Or else b'01' would be the column b.
+        // Disallow string literals as aliases. Otherwise, b'01' would be parsed as column b with
+        // the alias '01'.
         @Override
         public boolean allowCharLiteralAlias() {
           return false;
         }
 
-        // Or else one offset of LIMIT 1, 2 OFFSET 3 would be dropped.
+        // Disallow the syntax "LIMIT offset, count". Otherwise, LIMIT 1, 2 OFFSET 3 would silently
+        // lose one of its offsets.
         @Override
         public boolean isLimitStartCountAllowed() {
           return false;
         }
 
-        // For casts of BOOLEAN to integers.
+        // Lenient coercion is needed to allow casts from BOOLEAN to integers.
         @Override
         public boolean allowLenientCoercion() {
           return true;
@@ -116,7 +118,8 @@ final class Planner {
   private static final SqlToRelConverter.Config CONVERTER =
       SqlToRelConverter.config()
           .withExpand(false)
-          // No merging of projections: a correlated one would keep its old input, and misread it.
+          // Do not let Calcite merge projections: a correlated projection would still refer to its
+          // old input, and read the wrong columns.
           .addRelBuilderConfigTransform(builder -> builder.withBloat(-1))
           .withRemoveSortInSubQuery(false)
           .withTrimUnusedFields(false)
@@ -128,11 +131,17 @@ final class Planner {
           CoreRules.PROJECT_SUB_QUERY_TO_CORRELATE,
           CoreRules.JOIN_SUB_QUERY_TO_CORRELATE);
 
-  /** Filters the rows of an outer query before its subqueries are computed for them. */
+  /**
+   * The Calcite rules that filter an outer query's rows before its subqueries are evaluated for
+   * them.
+   */
   private static final HepProgram OUTER_ROWS =
       program(CoreRules.FILTER_CORRELATE, CoreRules.FILTER_INTO_JOIN);
 
-  /** Puts the conditions of joins where they belong. */
+  /**
+   * The Calcite rules that push filter conditions into and below joins, and simplify set operations
+   * and projections.
+   */
   private static final HepProgram JOINS =
       program(
           CoreRules.INTERSECT_TO_DISTINCT,
@@ -189,7 +198,7 @@ final class Planner {
     return new CalciteConnectionConfigImpl(properties);
   }
 
-  /** What Calcite knows of a table. */
+  /** Exposes a table's columns to Calcite. */
   private static final class Relation extends AbstractTable {
     private final List<Column> columns;
 
@@ -208,7 +217,10 @@ final class Planner {
     }
   }
 
-  /** For what holds of an INTERSECT, Calcite would compile conditions, and fail on subqueries. */
+  /**
+   * Disables Calcite's predicate inference for INTERSECT, which would compile conditions and fail
+   * on subqueries.
+   */
   private static final class Metadata extends RelMetadataQuery {
     @Override
     public RelOptPredicateList getPulledUpPredicates(RelNode node) {
@@ -242,7 +254,10 @@ final class Planner {
       return super.visit(call);
     }
 
-    /** A repeated key gives equal grouping sets, of which Calcite would keep only one. */
+    /**
+     * Rejects a repeated key in ROLLUP or CUBE. It would produce duplicate grouping sets, of which
+     * Calcite keeps only one.
+     */
     private static void checkDistinct(SqlCall keys, Set<String> seen) {
       for (SqlNode key : keys.getOperandList()) {
         if (key instanceof SqlCall row && row.getKind() == SqlKind.ROW) {
@@ -254,7 +269,10 @@ final class Planner {
     }
   }
 
-  /** The tokens of a text, and its end. Rejects one that is nested too deeply for the parser. */
+  /**
+   * Tokenizes a statement, including the end-of-input token. Rejects a statement that is nested too
+   * deeply for the parser.
+   */
   private static List<Token> scan(String text) {
     SqlBabelParserImpl lexer = new SqlBabelParserImpl(new StringReader(text + " "));
     lexer.switchTo(SqlAbstractParserImpl.LexicalState.DQID);
@@ -283,9 +301,10 @@ final class Planner {
   }
 
   /**
-   * Adapts the calls in a part of a statement, and bounds its depth and size.
+   * Rewrites the calls in a syntax subtree to our operators, and limits the subtree's depth and
+   * size.
    *
-   * @return how many nodes it has once Calcite has expanded the calls that repeat their operands
+   * @return its node count after Calcite has expanded the calls that duplicate their operands
    */
   private static int adapt(@Nullable SqlNode node, int depth, ColumnNames names) {
     if (depth > DEPTH_MAX) {
@@ -405,14 +424,15 @@ final class Planner {
   private static SqlNode parse(String text) throws SqlParseException {
     String stripped = text.stripTrailing();
     String query = stripped.endsWith(";") ? stripped.substring(0, stripped.length() - 1) : text;
-    // The lexer fails on a text without characters.
+    // Append a space, because Calcite's lexer fails on empty input.
     return SqlParser.create(query + " ", PARSER).parseQuery();
   }
 
   private static Sql.Statement prepare(String text, Map<String, Scan> tables, Runnable check)
       throws SqlParseException {
     List<Token> tokens = scan(text);
-    // Calcite counts the placeholders only after it has repeated some.
+    // Count the ? placeholders in the tokens, because Calcite counts them only after its rewrites
+    // have duplicated some.
     int parameters =
         (int) tokens.stream().filter(token -> token.kind == SqlBabelParserImpl.HOOK).count();
     SqlNode parsed = parse(text);
@@ -427,7 +447,7 @@ final class Planner {
     CalciteCatalogReader catalog = new CalciteCatalogReader(schema, List.of(), types, config());
     SqlValidator validator = new Validator(catalog, types, VALIDATOR, check);
     SqlNode valid = validator.validate(parsed);
-    valid.accept(new Groupings()); // now that each key has one spelling
+    valid.accept(new Groupings()); // check again, now that the group keys are normalized
     HepPlanner planner = planner(SUBQUERIES);
     RelOptCluster cluster = RelOptCluster.create(planner, Literals.builder(types));
     cluster.setMetadataQuerySupplier(Metadata::new);
@@ -440,7 +460,7 @@ final class Planner {
         Subqueries.areSimple(plan)
             ? RelDecorrelator.decorrelateQuery(plan, builder)
             : run(planner(OUTER_ROWS), plan);
-    plan = Decorrelator.decorrelate(plan, builder); // also those that Calcite has left
+    plan = Decorrelator.decorrelate(plan, builder); // handles subqueries Calcite left correlated
     plan = run(planner(JOINS), plan);
     plan = run(planner(WINDOWS), plan);
     cluster.invalidateMetadataQuery();
@@ -462,13 +482,17 @@ final class Planner {
   /**
    * A statement as planned by Calcite.
    *
-   * @param names those of its columns, which the plan loses with a projection that only renames
-   * @param wanted how many parameters it has
+   * @param names the result column names, kept separately because the plan drops projections that
+   *     only rename
+   * @param wanted the number of parameters
    */
   private record Planned(
       RelNode plan, List<String> names, int wanted, RexBuilder builder, boolean isShort)
       implements Sql.Statement {
-    /** A short statement with this many operations takes a few microseconds to translate. */
+    /**
+     * The maximum number of plan operators for a statement to count as short, meaning that it
+     * translates in a few microseconds.
+     */
     private static final int SHORT = 8;
 
     static Planned of(RelNode plan, List<String> names, int wanted, RexBuilder builder) {

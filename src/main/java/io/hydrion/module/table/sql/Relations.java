@@ -54,10 +54,13 @@ import org.apache.calcite.util.ImmutableBitSet;
 
 /** Turns Calcite's relational operators into ours. */
 final class Relations {
-  /** Plans are traversed recursively. */
+  /** The maximum depth of a plan. It bounds stack use, because plans are traversed recursively. */
   private static final int DEPTH_MAX = 250;
 
-  /** The limit on a repeated input's operation count times its number of repetitions. */
+  /**
+   * The maximum total number of operators when a subplan is duplicated: its size times the number
+   * of copies.
+   */
   private static final int REPEATED_MAX = 5000;
 
   /** The levels that EXCEPT ALL or INTERSECT ALL adds to a plan, besides its own. */
@@ -114,7 +117,8 @@ final class Relations {
   }
 
   /**
-   * Builds a union of plans that share their inputs: nesting would multiply the size at each level.
+   * Builds a union of plans that duplicate the same input. Its size is limited, because nested
+   * duplication would grow exponentially.
    */
   private static Plan repeating(List<Plan> parts) {
     if (parts.size() * size(parts.getFirst()) > REPEATED_MAX) {
@@ -159,7 +163,10 @@ final class Relations {
     return new Plan.Join(left, right, kind, List.of(), List.of(), on);
   }
 
-  /** A join that keeps rows of the right side; the left columns come first nevertheless. */
+  /**
+   * Builds a right outer join or right anti-join by swapping the inputs. The output still has the
+   * left columns first.
+   */
   private static Plan right(Plan left, Plan right, JoinKind kind, Expression on) {
     int leftWidth = left.fields().size();
     int rightWidth = right.fields().size();
@@ -190,7 +197,7 @@ final class Relations {
     return parts.size() == 1 ? parts.getFirst() : repeating(parts);
   }
 
-  /** The groups by some of the keys; the others are NULL. */
+  /** Builds the aggregation for one grouping set. GROUP BY keys outside that set are NULL. */
   private Plan aggregate(Aggregate aggregate, ImmutableBitSet group, Plan input) {
     List<String> names = aggregate.getRowType().getFieldNames();
     List<Expression> keys = new ArrayList<>();
@@ -223,7 +230,8 @@ final class Relations {
         columns.add(Expressions.literal(missing));
         continue;
       }
-      // Without rows, the constants and the order of a call are lost, and don't matter.
+      // If Calcite has reduced the input to no rows, an aggregate's constant arguments and ordering
+      // are lost. They cannot affect the result, so omit them.
       boolean isEmpty = aggregate.getInput() instanceof Values values && values.tuples.isEmpty();
       AggregateCall ours =
           call(
@@ -243,7 +251,10 @@ final class Relations {
     return columns.equals(groups.columns()) ? groups : new Plan.Project(groups, columns, names);
   }
 
-  /** The key that an argument of GROUPING repeats. Calcite misses it if it has a cast. */
+  /**
+   * Finds the GROUP BY key that an argument of GROUPING refers to. Calcite fails to match a key
+   * that contains a cast.
+   */
   private static int key(Aggregate aggregate, int argument, Plan input) {
     if (aggregate.getGroupSet().get(argument)) {
       return argument;
@@ -287,10 +298,13 @@ final class Relations {
 
   // ---- windows
 
-  /** Each group of calls has partition keys, an order and a frame of its own. */
+  /**
+   * Translates Calcite's window operator. Each group of calls has its own partition keys, order and
+   * frame.
+   */
   private Plan window(Window window) {
     Plan plan = translate(window.getInput());
-    // Calls refer to the input's columns, followed by the constants.
+    // Calcite's window calls index into the input columns, followed by the window's constants.
     List<Expression> inputs = new ArrayList<>(plan.columns());
     for (RexLiteral constant : window.constants) {
       inputs.add(Scalars.literal(constant));
@@ -419,7 +433,7 @@ final class Relations {
     return new Frame.Value(Expressions.cast(key.value(), limit.type()), limit);
   }
 
-  // ---- order
+  // ---- sorting
 
   private static List<SortKey> keys(RelCollation collation, Plan plan) {
     List<SortKey> keys = new ArrayList<>();
@@ -456,7 +470,10 @@ final class Relations {
     return union.all ? all : new Plan.Distinct(all);
   }
 
-  /** Numbers the copies of each row on each side, and then counts the sides that have each copy. */
+  /**
+   * Translates EXCEPT ALL or INTERSECT ALL. It numbers the duplicates of each row within each
+   * input, and then counts the inputs that have each numbered duplicate.
+   */
   private Plan exceptOrIntersectAll(SetOp operation) {
     depth += SET_OPERATION_DEPTH;
     List<Plan> inputs = inputs(operation);
@@ -478,7 +495,10 @@ final class Relations {
     return new Plan.Project(kept, kept.columns().subList(0, width), names(inputs.getFirst()));
   }
 
-  /** Adds two columns: the number of each row among its copies, and a constant weight. */
+  /**
+   * Appends two columns for EXCEPT ALL and INTERSECT ALL: each row's number among its duplicates,
+   * and a constant weight.
+   */
   private static Plan numbered(Plan input, int weight) {
     Plan rows =
         new Plan.Window(
@@ -504,7 +524,8 @@ final class Relations {
     for (RelNode input : operation.getInputs()) {
       inputs.add(translate(input));
     }
-    // One type for each column, as for the branches of a CASE.
+    // Find each column's common type across the inputs, by the same rules as for the branches of a
+    // CASE.
     List<Type> types = new ArrayList<>();
     for (int i = 0; i < operation.getRowType().getFieldCount(); i++) {
       int column = i;
@@ -529,7 +550,7 @@ final class Relations {
     return series.of(call.getOperator(), a);
   }
 
-  /** Constant rows are a table of their own. */
+  /** Translates a VALUES list into a scan of a temporary table. */
   private Plan values(Values values) {
     List<String> names = values.getRowType().getFieldNames();
     Schema.Builder schema = Schema.builder();

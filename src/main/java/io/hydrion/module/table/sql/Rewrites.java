@@ -36,7 +36,7 @@ final class Rewrites {
 
   private Rewrites() {}
 
-  /** Rewrites the direct parts of a node in place. */
+  /** Rewrites the direct children of a syntax node in place. */
   static void partsOf(SqlNode parent) {
     if (parent instanceof SqlNodeList list) {
       for (int i = 0; i < list.size(); i++) {
@@ -56,7 +56,7 @@ final class Rewrites {
     }
   }
 
-  /** Null if a node stays as it is. */
+  /** Returns the replacement for a syntax node, or null if it needs no rewrite. */
   private static @Nullable SqlNode rewrite(SqlNode node, SqlNode parent) {
     SqlParserPos position = node.getParserPosition();
     Interval interval = Interval.of(node);
@@ -94,7 +94,8 @@ final class Rewrites {
               ? epoch(call.operand(1), position)
               : null;
       case OTHER_FUNCTION -> function(call, parent);
-      case AS -> // The alias of a series also names its column.
+      // The table alias of a series function such as generate_series also names its column.
+      case AS ->
           call.operandCount() == 2 && call.operand(0).getKind() == SqlKind.COLLECTION_TABLE
               ? call.getOperator()
                   .createCall(
@@ -116,7 +117,10 @@ final class Rewrites {
     };
   }
 
-  /** The functions that are other spellings of syntax, and those that take intervals. */
+  /**
+   * Rewrites functions that are shorthand for other syntax, such as IF, and functions that take
+   * intervals.
+   */
   private static @Nullable SqlNode function(SqlBasicCall call, SqlNode parent) {
     SqlParserPos position = call.getParserPosition();
     List<SqlNode> a = call.getOperandList();
@@ -133,7 +137,8 @@ final class Rewrites {
       case "DATE_ADD/2" -> interval(a.get(1), name).addTo(a.get(0), position);
       case "TIME_BUCKET/2" ->
           Operators.TIME_BUCKET.createCall(position, interval(a.get(0), name).length(), a.get(1));
-      case "STRFTIME/2" -> // SQLite has the format first, and DuckDB takes either order.
+      // Accept STRFTIME's format as the first argument too, as SQLite and DuckDB do.
+      case "STRFTIME/2" ->
           a.get(0) instanceof SqlCharStringLiteral
               ? call.getOperator().createCall(position, a.get(1), a.get(0))
               : null;
@@ -151,13 +156,13 @@ final class Rewrites {
 
   /** Refuses the calls that Calcite would get wrong. */
   private static void check(SqlBasicCall call) {
-    // Its grammar reads a + b || c as a + (b || c).
+    // Calcite's grammar would parse a + b || c as a + (b || c).
     if (Operators.isArithmetic(call)
         && call.getOperandList().stream()
             .anyMatch(side -> SqlUtil.isCallTo(side, SqlStdOperatorTable.CONCAT))) {
       throw TableException.invalid("arithmetic beside || needs brackets, as in (a + 1) || 'x'");
     }
-    // It shortens %% to %, whatever the escape is.
+    // Calcite simplifies %% in a LIKE pattern to %, even if % is the escape character.
     if (call.getKind() == SqlKind.LIKE
         && call.operandCount() == 3
         && call.operand(2) instanceof SqlCharStringLiteral escape
@@ -166,7 +171,10 @@ final class Rewrites {
     }
   }
 
-  /** Makes {@code a, b RIGHT JOIN c} join b and c first. The grammar goes from left to right. */
+  /**
+   * Regroups {@code a, b RIGHT JOIN c} so that b and c are joined first. Calcite's grammar would
+   * join from left to right.
+   */
   private static @Nullable SqlNode commaLast(SqlJoin join) {
     if (!join.isNatural()
         && join.getConditionType() != JoinConditionType.USING
@@ -235,7 +243,10 @@ final class Rewrites {
         && isInterval(call.operand(1));
   }
 
-  /** Calcite believes that these seconds are whole. */
+  /**
+   * Rewrites EPOCH extraction to keep fractional seconds, because Calcite assumes an integer
+   * result.
+   */
   private static SqlNode epoch(SqlNode from, SqlParserPos position) {
     if (isDifference(from)) {
       return Operators.EPOCH_OF_MINUS.createCall(position, ((SqlCall) from).getOperandList());
@@ -273,7 +284,10 @@ final class Rewrites {
             isMode ? List.of(value) : List.of(value, call.<SqlNode>operand(0)));
   }
 
-  /** The parser makes an ORDER BY the last argument. */
+  /**
+   * Rewrites STRING_AGG to our own function. The parser passes its ORDER BY as the last argument,
+   * which becomes a WITHIN GROUP clause.
+   */
   private static SqlNode stringAgg(SqlBasicCall call) {
     SqlParserPos position = call.getParserPosition();
     List<SqlNode> a = call.getOperandList();

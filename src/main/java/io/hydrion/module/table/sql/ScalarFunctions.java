@@ -37,8 +37,8 @@ import org.apache.calcite.sql.type.SqlTypeUtil;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The table of SQL's scalar functions: what Calcite is told of each, and the expression that a call
- * becomes. It includes all {@link RowFunctions}.
+ * The registry of SQL scalar functions, with each one's Calcite declaration and its translation to
+ * an expression. It includes all {@link RowFunctions}.
  */
 final class ScalarFunctions {
   /** Builds the expression of a call from those of its arguments. */
@@ -47,13 +47,13 @@ final class ScalarFunctions {
   }
 
   /**
-   * A function.
+   * A registered SQL function.
    *
-   * @param operator null if Calcite's standard one will do
+   * @param operator its Calcite declaration, or null to use Calcite's standard operator
    */
   private record Row(@Nullable SqlOperator operator, Translation translation) {}
 
-  /** By upper-case names. Not changed once the class is initialised. */
+  /** The scalar functions, by upper-case name. Not modified after class initialization. */
   private static final Map<String, Row> ROWS = new HashMap<>();
 
   static {
@@ -144,7 +144,7 @@ final class ScalarFunctions {
     }
   }
 
-  // ---- rows
+  // ---- registering functions
 
   private static void standard(String names) {
     for (String name : names.split(" ", -1)) {
@@ -197,7 +197,7 @@ final class ScalarFunctions {
     return ((SqlTypes) call.getTypeFactory()).of(isTime ? Type.I64 : Type.TIMESTAMP, true);
   }
 
-  /** The operators that Calcite must be told of. */
+  /** Returns the custom operators that must be registered with Calcite. */
   static Stream<SqlOperator> operators() {
     return ROWS.values().stream().flatMap(row -> Stream.ofNullable(row.operator));
   }
@@ -226,13 +226,13 @@ final class ScalarFunctions {
     return Expressions.call(Function.LENGTH, Expressions.cast(a.getFirst(), Type.BYTES));
   }
 
-  /** Pads with blanks by default. */
+  /** Translates LPAD or RPAD, which pad with spaces by default. */
   private static Translation padding(String name) {
     RowFunction pad = RowFunctions.find(name).orElseThrow();
     return a -> pad.call(a.get(0), a.get(1), a.size() > 2 ? a.get(2) : Expressions.literal(" "));
   }
 
-  /** To the base that comes first, or to 10. */
+  /** Translates {@code LOG(base, x)}, and {@code LOG(x)}, which uses base 10. */
   private static Expression log(List<Expression> a) {
     Expression decimal = Expressions.call(Function.LOG10, a.getLast());
     return a.size() == 1
@@ -256,7 +256,8 @@ final class ScalarFunctions {
     if (value.type().isFloat()) {
       Expression factor = Expressions.literal(Math.pow(10, n.doubleValue()));
       Expression scaled = Expressions.call(Function.MULTIPLY, value, factor);
-      // From 2^52 on there is no fraction, and the product might overflow.
+      // Leave values above 2^52 unchanged: they have no fractional part, and scaling them might
+      // overflow.
       Expression size = Expressions.call(Function.ABS, value);
       Expression isWhole =
           Expressions.compare(Comparison.GREATER, size, Expressions.literal(0x1p52));
@@ -277,7 +278,10 @@ final class ScalarFunctions {
         Function.ROUND, Expressions.call(Function.SUBTRACT, value, rest), digits);
   }
 
-  /** Puts the separator before each value that is not NULL, and cuts off the first one. */
+  /**
+   * Translates CONCAT_WS by prefixing each non-NULL value with the separator, and then removing the
+   * leading separator.
+   */
   private static Expression concatWithSeparator(List<Expression> a) {
     Expression separator = Expressions.cast(a.getFirst(), Type.TEXT);
     List<Expression> parts =

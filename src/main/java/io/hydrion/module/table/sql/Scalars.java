@@ -43,7 +43,10 @@ import org.apache.calcite.util.TimestampString;
  */
 final class Scalars {
 
-  /** Expressions are traversed recursively. */
+  /**
+   * The maximum depth of an expression. It bounds stack use, because expressions are traversed
+   * recursively.
+   */
   private static final int DEPTH_MAX = 250;
 
   private final RexBuilder builder;
@@ -52,6 +55,8 @@ final class Scalars {
   private int depth;
 
   /**
+   * Creates a translator for one execution of a statement.
+   *
    * @param parameters the values of the placeholders, as strings
    */
   Scalars(RexBuilder builder, List<String> parameters, long now) {
@@ -121,7 +126,7 @@ final class Scalars {
     return Objects.requireNonNull(literal.getValueAs(type));
   }
 
-  /** The value of a placeholder. Numbers keep all their digits. */
+  /** Converts the value of a {@code ?} placeholder to a literal. Numbers keep all their digits. */
   private Literal parameter(RexDynamicParam parameter) {
     int i = parameter.getIndex();
     if (i >= parameters.size()) {
@@ -144,7 +149,7 @@ final class Scalars {
     }
   }
 
-  /** A number of rows. */
+  /** Evaluates a LIMIT or OFFSET argument, which must be an integer. */
   long count(RexNode node) {
     Literal count = (Literal) translate(node, List.of());
     if (count.value() instanceof Long n && count.type().scale() == 0) {
@@ -212,7 +217,9 @@ final class Scalars {
     };
   }
 
-  /** Functions that Calcite knows by name only. */
+  /**
+   * Translates a function that has no specific {@code SqlKind} in Calcite, by looking up its name.
+   */
   private Expression named(RexCall call, List<Expression> a) {
     String name = Bytes.upper(call.getOperator().getName());
     ScalarFunctions.Translation function = ScalarFunctions.find(name);
@@ -244,7 +251,10 @@ final class Scalars {
     };
   }
 
-  /** Equalities of one value with constants become an IN, which an index can answer. */
+  /**
+   * Builds an OR. If the terms compare one value with constants for equality, builds an IN instead,
+   * which can use an index.
+   */
   private static Expression or(List<Expression> terms) {
     List<Literal> list = new ArrayList<>();
     Expression value =
@@ -279,8 +289,8 @@ final class Scalars {
   }
 
   /**
-   * Equality for which NULL equals NULL. Nullable operands are compared in two parts, as
-   * equalities: a join can use these as keys.
+   * Translates IS NOT DISTINCT FROM. For nullable operands, it uses two plain equalities, one for
+   * the values and one for their nullness, so that a join can use them as keys.
    */
   private static Expression same(RexCall call, List<Expression> a) {
     Expression.Compare equal = (Expression.Compare) Expressions.equal(a.get(0), a.get(1));
@@ -292,7 +302,7 @@ final class Scalars {
         Expressions.equal(Expressions.isNull(a.get(0)), Expressions.isNull(a.get(1))));
   }
 
-  /** A value, or any constant when it is NULL. */
+  /** Wraps an expression so that NULL is replaced by an arbitrary constant of its type. */
   private static Expression known(Expression value) {
     Type type = value.type();
     Object some =
@@ -315,7 +325,8 @@ final class Scalars {
 
   private static Expression cast(RexCall call, Expression value) {
     Type type = SqlTypes.of(call.getType());
-    // Calcite only means to widen, but does not know how many digits a parameter or a sum has.
+    // Skip implicit casts that would lose precision. Calcite intends them to widen, but does not
+    // know the actual precision of a parameter or a sum.
     boolean rounds =
         type.isNumber()
             && !type.isFloat()
@@ -334,7 +345,10 @@ final class Scalars {
                 : type);
   }
 
-  /** Other casts take the nearest of our types; here its range would decide what is NULL. */
+  /**
+   * Translates TRY_CAST, rejecting target types that tables lack. An ordinary cast uses the closest
+   * supported type, but for TRY_CAST its different range would change which values become NULL.
+   */
   private static Expression tryCast(Expression value, RelDataType to) {
     SqlTypeName name = to.getSqlTypeName();
     if (name == SqlTypeName.TINYINT
@@ -356,7 +370,10 @@ final class Scalars {
     return Expressions.call(function, translate(a.get(2), columns), translate(a.get(1), columns));
   }
 
-  /** A pattern whose escape character is the one that was given, or none. */
+  /**
+   * Translates LIKE or ILIKE. The pattern has no escape character unless the ESCAPE clause gives
+   * one.
+   */
   private static Expression like(List<Expression> a, boolean isCaseSensitive) {
     Expression text = a.getFirst();
     Expression escape = a.size() > 2 ? a.get(2) : Expressions.literal("");
@@ -368,7 +385,10 @@ final class Scalars {
     return Expressions.call(Function.LIKE, text, Rewriter.fold(pattern));
   }
 
-  /** Whether a value is in ranges; Calcite derives this from comparisons with constants. */
+  /**
+   * Translates Calcite's SEARCH operator, a test against a set of ranges that Calcite derives from
+   * comparisons with constants.
+   */
   private Expression search(RexCall call, List<Expression> columns) {
     RexLiteral ranges = (RexLiteral) call.getOperands().get(1);
     Sarg<?> sarg = value(ranges, Sarg.class);

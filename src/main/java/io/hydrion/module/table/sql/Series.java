@@ -41,9 +41,9 @@ import org.apache.calcite.sql.type.SqlTypeName;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The table functions GENERATE_SERIES, and RANGE, which leaves out its end. Calcite sees up to
- * three integers, or two times and the months and microseconds of a step. One instance makes the
- * series of one statement.
+ * The table functions GENERATE_SERIES and RANGE; the latter excludes its end value. Calcite sees
+ * their arguments as up to three integers, or as two times plus the step's months and microseconds.
+ * Each statement uses its own instance.
  */
 final class Series {
   static final List<SqlOperator> OPERATORS =
@@ -51,10 +51,15 @@ final class Series {
 
   private static final int TIME_OPERANDS = 4;
 
-  /** The rows of all series of a statement. */
+  /**
+   * The maximum total number of rows that GENERATE_SERIES and RANGE may produce in one statement.
+   */
   private static final long ROWS_MAX = 100_000_000;
 
-  /** A row's number is the sum of two columns, so that full row groups can share the long one. */
+  /**
+   * The schema of a generated number sequence. Each number is its row group's first value plus an
+   * offset, so that all full row groups can share one offset column.
+   */
   private static final Schema NUMBERS =
       Schema.builder().column("first", Type.I64).column("offset", Type.I64).build();
 
@@ -92,7 +97,10 @@ final class Series {
     return OPERATORS.stream().anyMatch(own -> own.getName().equalsIgnoreCase(word));
   }
 
-  /** Splits the interval of a parsed series; null for any other call. */
+  /**
+   * Rewrites a GENERATE_SERIES or RANGE call, splitting its interval step into months and
+   * microseconds. Returns null for any other call.
+   */
   static @Nullable SqlNode rewrite(SqlBasicCall call, SqlNode parent) {
     String name = call.getOperator().getName();
     if (!isName(name)) {
@@ -127,7 +135,7 @@ final class Series {
             + " INTERVAL");
   }
 
-  /** The rows of a call. */
+  /** Builds the plan that produces the rows of a GENERATE_SERIES or RANGE call. */
   Plan of(SqlOperator function, List<Expression> a) {
     boolean isTime = a.size() == TIME_OPERANDS;
     Type type = isTime ? Type.TIMESTAMP : Type.I64;
@@ -175,7 +183,10 @@ final class Series {
     throw wrongArguments();
   }
 
-  /** From a later day, DuckDB and PostgreSQL would stay on the 28th once they pass February. */
+  /**
+   * Counts the months that a monthly series spans. A start after the 28th is rejected, because in
+   * DuckDB and PostgreSQL such a series would stay on the 28th after February.
+   */
   private static long monthsBetween(long start, long last) {
     LocalDateTime first = Times.dateTime(start);
     if (first.getDayOfMonth() > 28) {
@@ -184,7 +195,7 @@ final class Series {
     return ChronoUnit.MONTHS.between(first, Times.dateTime(last));
   }
 
-  /** A table of the numbers from 0, which takes next to no memory. */
+  /** Builds a table of the integers from 0 to {@code count - 1}, using almost no memory. */
   private Plan numbers(BigInteger count) {
     if (count.compareTo(BigInteger.valueOf(rowsLeft)) > 0) {
       throw TableException.invalid("the series of a statement have at most %d rows", ROWS_MAX);

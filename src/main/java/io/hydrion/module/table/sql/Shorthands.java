@@ -27,8 +27,9 @@ import org.apache.calcite.sql.validate.SqlValidatorUtil;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Expands GROUP BY ALL, ORDER BY ALL and DISTINCT ON. The grammar has none of them, so {@link
- * Tokens} respells them as a column ALL and a call of a function DISTINCT ON, both without quotes.
+ * Expands GROUP BY ALL, ORDER BY ALL and DISTINCT ON. Calcite's grammar lacks them, so {@link
+ * Tokens} first disguises them as an unquoted column named ALL, and a call of an unquoted function
+ * named DISTINCT ON.
  */
 final class Shorthands {
   static final String DISTINCT_ON = "DISTINCT ON";
@@ -57,7 +58,8 @@ final class Shorthands {
   }
 
   /**
-   * Groups by the items that have columns and no aggregates, once functions have been looked up.
+   * Expands GROUP BY ALL to the select items that use columns but no aggregates. Must run after
+   * function names have been resolved.
    */
   static void groupByAll(SqlSelect select, SqlValidator validator) {
     if (!isAll(select.getGroup())) {
@@ -87,7 +89,7 @@ final class Shorthands {
     return wanted.test(node) || Names.parts(node).anyMatch(part -> has(part, wanted));
   }
 
-  /** Sorts by all columns, once stars have been expanded. */
+  /** Expands ORDER BY ALL to all selected columns. Must run after {@code *} has been expanded. */
   static void orderByAll(SqlSelect select) {
     SqlNodeList order = select.getOrderList();
     if (order != null && isAll(order)) {
@@ -105,7 +107,7 @@ final class Shorthands {
         : value;
   }
 
-  /** Makes the DISTINCT ON of a parsed query, if it has one, a QUALIFY. */
+  /** Rewrites a parsed query's DISTINCT ON, if any, as a QUALIFY clause. */
   static void distinctOn(SqlNode node) {
     SqlNode query = node instanceof SqlOrderBy sorted ? sorted.query : node;
     if (node instanceof SqlOrderBy && query instanceof SqlWith with) {
@@ -138,7 +140,10 @@ final class Shorthands {
     select.setQualify(SqlStdOperatorTable.EQUALS.createCall(NOWHERE, number, position(0)));
   }
 
-  /** Copies of sort keys in which positions and aliases are replaced by what they stand for. */
+  /**
+   * Copies sort keys, replacing column positions and aliases with the select expressions that they
+   * refer to.
+   */
   private static SqlNodeList expressions(List<SqlNode> keys, SqlSelect select) {
     SqlNodeList all = new SqlNodeList(NOWHERE);
     for (SqlNode key : keys) {
@@ -168,7 +173,10 @@ final class Shorthands {
     return key;
   }
 
-  /** Validation changes nodes in place, so no two clauses may share one. */
+  /**
+   * Deep-copies a syntax tree. Validation modifies nodes in place, so two clauses must not share a
+   * node.
+   */
   private static SqlNode copy(SqlNode node) {
     SqlShuttle copier =
         new SqlShuttle() {

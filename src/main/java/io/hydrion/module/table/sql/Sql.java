@@ -24,16 +24,28 @@ public final class Sql {
 
   private static final int STATEMENTS_MAX = 256;
 
-  /** A plan grows with its text, so a longer statement counts as several in the cache. */
+  /**
+   * The statement length per unit of weight in the plan cache. Longer statements weigh more,
+   * because their plans are larger.
+   */
   private static final int USUAL_LENGTH = 2048;
 
-  /** The plan of a statement depends on nothing else. */
+  /**
+   * The plan cache key. A statement's plan depends only on its text and on the schemas of its
+   * tables.
+   */
   private record Key(String text, Map<String, Schema> tables) {}
 
-  /** A statement that has been planned, for any rows, parameters and time. */
+  /**
+   * A prepared statement, which can be reused with any table contents, parameter values and current
+   * time.
+   */
   interface Statement {
     /**
-     * @param tables the tables by their names, with the schemas that the statement was planned for
+     * Binds this prepared statement to tables and parameter values.
+     *
+     * @param tables the tables by name, which must have the schemas that the statement was prepared
+     *     for
      */
     Plan plan(Map<String, Scan> tables, List<String> parameters, long now);
 
@@ -48,10 +60,12 @@ public final class Sql {
           .executor(Runnable::run)
           .build();
 
-  /** Planning this statement loads most of the classes that any other needs. */
+  /**
+   * A warm-up statement. Planning it loads most of the Calcite classes that other statements need.
+   */
   private static final String SAMPLE = "SELECT a, SUM(b) FROM t WHERE b > 0 GROUP BY a ORDER BY a";
 
-  /** Whether {@link #SAMPLE} has been planned in this process. */
+  /** Whether the warm-up statement {@link #SAMPLE} has been planned in this process. */
   static volatile boolean isLoaded;
 
   private Sql() {}
@@ -99,8 +113,8 @@ public final class Sql {
   }
 
   /**
-   * As {@link #plan}, but within microseconds. Null unless the query was planned for the same
-   * tables before, as a few operations on one of them.
+   * A variant of {@link #plan} that takes only microseconds. Returns null unless the plan cache has
+   * this query for the same tables, and the plan is a few operators on a single table.
    */
   public static @Nullable Plan planIfShort(
       String text, List<Scan> tables, List<String> parameters, long now) {
@@ -123,7 +137,10 @@ public final class Sql {
     return new Key(text, schemas);
   }
 
-  /** Null if the statement is refused: the error should be about the text that the client wrote. */
+  /**
+   * Plans an automatically parameterized statement. Returns null if it is invalid, so that the
+   * error can be reported against the client's original text.
+   */
   private static @Nullable Statement tryPlan(Key key, Map<String, Scan> tables, Runnable check) {
     try {
       return statement(key, tables, check);

@@ -14,13 +14,13 @@ import org.apache.calcite.sql.type.SqlTypeName;
 
 /**
  * Maps our column types to Calcite's and back. Each statement has its own instance. Every planning
- * step asks it for the columns of relations, so it also stops statements that grow without bound.
+ * step calls this type factory, so it also aborts planning that grows without bound.
  */
 final class SqlTypes extends SqlTypeFactoryImpl {
   /** The maximum number of relations that planning may examine; a TPC-H query needs up to 400. */
   private static final int RELATIONS_MAX = 10_000;
 
-  /** The maximum total number of columns in these relations. */
+  /** The maximum total number of columns in all relations examined while planning one statement. */
   private static final int COLUMNS_MAX = 1_000_000;
 
   private final Runnable check;
@@ -28,6 +28,8 @@ final class SqlTypes extends SqlTypeFactoryImpl {
   private int columns;
 
   /**
+   * Creates the type factory for one statement.
+   *
    * @param check called periodically during planning; may throw to abort
    */
   SqlTypes(Runnable check) {
@@ -42,7 +44,8 @@ final class SqlTypes extends SqlTypeFactoryImpl {
     @Override
     public int getMaxPrecision(SqlTypeName name) {
       return switch (name) {
-        // Enough to keep Calcite from rounding; the actual precision is known only on use.
+        // Allow a DECIMAL precision high enough that Calcite never rounds. The actual precision is
+        // known only when the plan is used.
         case DECIMAL -> 4 * Type.MAX_PRECISION;
         case TIMESTAMP -> MICROSECONDS;
         default -> super.getMaxPrecision(name);
@@ -151,7 +154,10 @@ final class SqlTypes extends SqlTypeFactoryImpl {
     };
   }
 
-  /** Calcite reads strings as decimals with more digits than we support; F64 preserves the most. */
+  /**
+   * Maps a Calcite DECIMAL to our type. Calcite coerces strings to decimals with a larger scale
+   * than we support; those become F64, which loses the least.
+   */
   private static Type decimal(RelDataType type) {
     if (type.getScale() > Type.MAX_PRECISION) {
       return Type.F64;

@@ -36,13 +36,17 @@ import org.apache.calcite.sql.type.SqlTypeUtil;
 import org.apache.calcite.util.ImmutableBitSet;
 import org.jspecify.annotations.Nullable;
 
-/** Keeps from Calcite the subqueries that it would rewrite wrongly. */
+/**
+ * Works around Calcite's bugs in subquery rewriting, by transforming or rejecting the affected
+ * subqueries.
+ */
 final class Subqueries {
   private Subqueries() {}
 
   /**
-   * Hides a comparison with a subquery behind one of our casts; null for one with a list. Calcite
-   * would simplify it as if it were NULL only when its left side is.
+   * Wraps a comparison with a subquery, such as IN or ANY, in a cast that Calcite cannot simplify.
+   * Calcite would wrongly assume that the result is NULL only if the left side is. Returns null for
+   * a comparison with a value list.
    */
   static @Nullable SqlNode hide(SqlCall test) {
     SqlParserPos position = test.getParserPosition();
@@ -53,7 +57,10 @@ final class Subqueries {
         : null;
   }
 
-  /** Undoes {@link #hide} in conditions, so that they can become plain joins. */
+  /**
+   * Removes the casts that {@link #hide} put around subqueries in filter and join conditions, so
+   * that they can become plain joins.
+   */
   private static RelNode reveal(RelNode node) {
     if (!(node instanceof Filter || node instanceof Join)) {
       return node;
@@ -121,7 +128,10 @@ final class Subqueries {
         });
   }
 
-  /** For {@code <> SOME}, Calcite looks up columns by names that others may have too. */
+  /**
+   * Rewrites {@code <> SOME} as {@code < SOME OR > SOME}, because Calcite's own expansion looks up
+   * columns by names that may be ambiguous.
+   */
   private static RexNode normalize(RexSubQuery subquery) {
     RelNode rows = normalize(subquery.rel);
     if (!subquery.getOperator().equals(SqlStdOperatorTable.SOME_NE)) {
@@ -135,7 +145,10 @@ final class Subqueries {
             RexSubQuery.some(rows, subquery.operands, SqlStdOperatorTable.SOME_GT));
   }
 
-  /** Whether a subquery, or its negation, is a condition of its own in WHERE or ON. */
+  /**
+   * Returns whether a subquery, or its negation, is a top-level AND term of a WHERE or ON
+   * condition.
+   */
   private static boolean isTerm(RexSubQuery subquery, RelNode node) {
     List<RexNode> terms = new ArrayList<>();
     RexNode condition =
@@ -147,8 +160,9 @@ final class Subqueries {
   }
 
   /**
-   * Below IS TRUE and the like, Calcite takes a short cut that confuses an unknown IN with a true
-   * one. It takes none inside a CASE; our casts keep it from simplifying this one away.
+   * Wraps a subquery test in a CASE to preserve three-valued logic. Under IS TRUE and similar
+   * operators, Calcite would treat an unknown IN result as true, but it does not inside a CASE. The
+   * casts keep Calcite from simplifying the CASE away.
    */
   private static RexNode threeValued(RexNode test, RexBuilder builder) {
     RelDataType number = ((SqlTypes) builder.getTypeFactory()).of(Type.I64, true);
@@ -178,7 +192,10 @@ final class Subqueries {
     return !RelOptUtil.getVariablesUsed(subquery.rel).isEmpty();
   }
 
-  /** Once Calcite has removed one subquery of an ON, it loses the outer row of the others. */
+  /**
+   * Rejects an ON condition with several subqueries if any is correlated. After rewriting the
+   * first, Calcite loses the outer references of the others.
+   */
   private static void checkJoin(Join join) {
     List<RexSubQuery> all = subqueriesOf(join.getCondition());
     if (all.size() > 1 && all.stream().anyMatch(Subqueries::isCorrelated)) {
@@ -188,7 +205,8 @@ final class Subqueries {
   }
 
   private static void check(RexSubQuery subquery, boolean isCondition) {
-    // Calcite moves the left side into the condition of a join, where it loses its outer row.
+    // Reject a correlated subquery on the left of IN. Calcite would move it into a join condition,
+    // where its outer references are lost.
     if (subquery.getKind() == SqlKind.IN
         && subquery.getOperands().stream()
             .flatMap(left -> subqueriesOf(left).stream())
@@ -220,7 +238,10 @@ final class Subqueries {
         && plan.getInputs().stream().allMatch(Subqueries::areSimple);
   }
 
-  /** Whether a subquery filters rows by the outer row, and then groups them at most once. */
+  /**
+   * Returns whether a correlated subquery only filters by the outer row, followed by at most one
+   * aggregation.
+   */
   private static boolean isSimple(Correlate join) {
     RelNode rows = join.getRight();
     while (rows instanceof Project project && isPlain(project)) {
@@ -242,8 +263,9 @@ final class Subqueries {
   }
 
   /**
-   * Calcite drops constant keys anywhere in the plan, which makes a row of an empty input. Nor do
-   * we trust it with the order or the constants of a call.
+   * Returns whether Calcite's decorrelator is safe for an aggregation. It drops constant group keys
+   * anywhere in the plan, which wrongly yields a row for empty input. We also avoid it for
+   * aggregates with an ORDER BY or constant arguments.
    */
   private static boolean hasPlainKeys(Aggregate groups) {
     return groups.getGroupSets().size() == 1
@@ -254,7 +276,7 @@ final class Subqueries {
             || groups.getGroupSet().intersects(variables(groups.getInput())));
   }
 
-  /** The columns that are not computed from constants alone. */
+  /** Returns the output columns of a plan node that are not computed from constants alone. */
   private static ImmutableBitSet variables(RelNode node) {
     if (node instanceof Project project) {
       ImmutableBitSet inputs = variables(project.getInput());

@@ -21,11 +21,15 @@ import org.apache.calcite.sql.SqlWith;
 import org.apache.calcite.sql.SqlWithItem;
 
 /**
- * The part of Calcite's grammar that we implement. Calcite expands or drops much of the rest before
- * we see a plan, so it is refused in the syntax tree (decision 152).
+ * Rejects SQL syntax that Calcite parses but Hydrion does not implement. The check runs on the
+ * syntax tree, because Calcite expands or drops many constructs before producing a plan (decision
+ * 152).
  */
 final class SupportedSyntax {
-  /** Most functions have no kind of their own yet; {@link Scalars} refuses the unknown ones. */
+  /**
+   * The supported kinds of syntax nodes. Most functions are still unresolved at this stage, so
+   * {@link Scalars} rejects unknown functions later.
+   */
   private static final Set<SqlKind> KINDS =
       Pattern.compile("\\s+")
           .splitAsStream(
@@ -49,9 +53,9 @@ final class SupportedSyntax {
   private SupportedSyntax() {}
 
   /**
-   * Checks a node, but not its parts, once it has been rewritten.
+   * Checks a rewritten syntax node, but not its children.
    *
-   * @throws TableException if it is, or has an option, that we do not implement
+   * @throws TableException if the node or one of its options is not supported
    */
   static void check(SqlNode node) {
     if (node instanceof SqlCall call) {
@@ -95,7 +99,10 @@ final class SupportedSyntax {
     }
   }
 
-  /** Calcite takes 1.5 for the first column, and -1 for a constant. */
+  /**
+   * Rejects an invalid column position in ORDER BY or GROUP BY. Calcite would treat 1.5 as the
+   * first column, and -1 as a constant.
+   */
   private static void checkPosition(SqlNode key) {
     if (Names.withoutDirection(key) instanceof SqlNumericLiteral position
         && !position.toValue().matches("\\d{1,9}")) {

@@ -11,9 +11,12 @@ import io.hydrion.module.table.expression.Rewriter;
 import io.hydrion.util.Bytes;
 import java.nio.charset.StandardCharsets;
 
-/** Builds SQL's functions of times from those of the engine. A unit is a name such as MONTH. */
+/**
+ * Builds SQL date and time functions from the engine's primitive functions. Units are given by
+ * name, such as MONTH.
+ */
 final class TimeFunctions {
-  /** A Monday, from which DuckDB and TimescaleDB count too. */
+  /** The origin of TIME_BUCKET: Monday, 2000-01-03, as in DuckDB and TimescaleDB. */
   private static final Literal FIRST_BUCKET = Expressions.literal(Type.TIMESTAMP, "2000-01-03");
 
   private TimeFunctions() {}
@@ -24,7 +27,7 @@ final class TimeFunctions {
             + " number use DATE_DIFF or EXTRACT(EPOCH FROM a - b)");
   }
 
-  /** The unit that a constant names. */
+  /** Returns the canonical time unit named by a string constant. */
   static String unit(Expression name) {
     if (name instanceof Literal constant && constant.value() instanceof byte[] text) {
       return unit(new String(text, StandardCharsets.UTF_8));
@@ -32,7 +35,7 @@ final class TimeFunctions {
     throw TableException.invalid("the unit must be a constant");
   }
 
-  /** The unit of a word, which may be short or a plural. */
+  /** Returns the canonical name of a time unit, which may be abbreviated or plural. */
   static String unit(String word) {
     String name = Bytes.upper(word);
     return switch (name) {
@@ -49,7 +52,7 @@ final class TimeFunctions {
     };
   }
 
-  /** How many months a unit has; 0 for one of a fixed length. */
+  /** Returns the number of months in a time unit, or 0 for a fixed-length unit such as DAY. */
   static int months(String unit) {
     return switch (unit) {
       case "YEAR" -> 12;
@@ -86,7 +89,10 @@ final class TimeFunctions {
     };
   }
 
-  /** The seconds between two times, or from 1970 to a date less some days. */
+  /**
+   * Builds {@code EXTRACT(EPOCH FROM left - right)}: the seconds between two times, or the epoch
+   * seconds of a date minus a number of days.
+   */
   static Expression epochOfMinus(Expression left, Expression right) {
     boolean isDays = left.type().equals(Type.DATE) && right.type().isInteger();
     if (right.type().isNumber() && !isDays) {
@@ -98,7 +104,7 @@ final class TimeFunctions {
         : with(Function.DIVIDE, difference("MICROSECOND", right, left), 1_000_000);
   }
 
-  /** The TIMESTAMP at which the unit of a time began. */
+  /** Builds an expression that truncates a time to the start of a unit, as a TIMESTAMP. */
   static Expression truncate(String unit, Expression time) {
     return Expressions.call(Function.DATE_TRUNC, Expressions.literal(unit), time);
   }
@@ -118,7 +124,7 @@ final class TimeFunctions {
         : Expressions.call(Function.ADD_MICROSECONDS, time, with(Function.MULTIPLY, count, length));
   }
 
-  /** How many whole units pass from one time to another. */
+  /** Builds an expression for the number of whole units between two times. */
   static Expression difference(String unit, Expression from, Expression to) {
     if (months(unit) > 0) {
       return with(
@@ -132,13 +138,16 @@ final class TimeFunctions {
     return with(Function.QUOTIENT, all, microseconds(unit));
   }
 
-  /** How many units begin from one time to another. As in DuckDB, weeks are seven such days. */
+  /**
+   * Builds an expression for the number of unit boundaries crossed between two times. As in DuckDB,
+   * a week counts as seven day boundaries.
+   */
   static Expression boundaries(String unit, Expression from, Expression to) {
     String start = unit.equals("WEEK") ? "DAY" : unit;
     return difference(unit, truncate(start, from), truncate(start, to));
   }
 
-  /** The milliseconds from 1970 to a time, or the time that lies so many after it. */
+  /** Converts a time to milliseconds since 1970, or a number of milliseconds to a time. */
   static Expression epochMillis(Expression value) {
     Literal epoch = new Literal(Type.TIMESTAMP, 0L);
     return value.type().isNumber()
@@ -146,7 +155,10 @@ final class TimeFunctions {
         : boundaries("MILLISECOND", epoch, value);
   }
 
-  /** The start of the period of so many microseconds in which a time lies. */
+  /**
+   * Builds TIME_BUCKET, which rounds a time down to the start of its bucket. The width is in
+   * microseconds.
+   */
   static Expression bucket(Expression width, Expression time) {
     if (!(Rewriter.fold(width) instanceof Literal constant)
         || !constant.type().isInteger()
@@ -155,7 +167,8 @@ final class TimeFunctions {
       throw TableException.invalid("the width of TIME_BUCKET is a positive constant");
     }
     Expression elapsed = difference("MICROSECOND", FIRST_BUCKET, Expressions.repeated(time));
-    // Before the first bucket, a remainder is negative.
+    // Use a floor modulo, because the plain remainder is negative for times before the bucket
+    // origin.
     Expression rest =
         with(
             Function.MODULO,

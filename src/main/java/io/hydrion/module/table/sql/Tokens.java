@@ -17,21 +17,27 @@ import org.apache.calcite.sql.parser.babel.SqlBabelParserImpl;
 import org.apache.calcite.sql.parser.babel.Token;
 
 /**
- * Respells what Calcite's grammar lacks, between its lexer and its parser. So the positions in its
- * errors remain those of the statement.
+ * Rewrites tokens between Calcite's lexer and parser, to support syntax that its grammar lacks.
+ * Working on tokens keeps error positions pointing into the original statement.
  */
 final class Tokens {
-  /** The grammar has other forms of these, and takes some arguments for units. */
+  /**
+   * Names to parse as ordinary functions. Calcite's grammar has special syntax for them, and would
+   * mistake some arguments for time units.
+   */
   private static final Pattern PLAIN_FUNCTION =
       Pattern.compile("(?i)DATE_?DIFF|DATE_PART|IF|TRANSLATE");
 
-  /** Likely names that the grammar reserves for literals, or for features that we lack. */
+  /**
+   * Keywords to accept as identifiers. They are common column names, but Calcite reserves them for
+   * literals or for features that we do not support.
+   */
   private static final Pattern NAME =
       Pattern.compile(
           "(?i)DATE|TIME|TIMESTAMP|DATETIME|UUID|CALL|CURSOR|FINAL|GRANT|MEASURE|NEW|ORDINAL"
               + "|PATTERN|RUNNING|SKIP|SNAPSHOT|STREAM|VARIANT|(MON|TUES|WEDNES|THURS|FRI|SATUR|SUN)DAY");
 
-  /** What may follow GROUP BY ALL or ORDER BY ALL. */
+  /** Matches the tokens that may follow GROUP BY ALL or ORDER BY ALL. */
   private static final Pattern AFTER_ALL =
       Pattern.compile(
           "(?i)HAVING|WINDOW|QUALIFY|ORDER|LIMIT|OFFSET|FETCH|UNION|EXCEPT|INTERSECT|ASC|DESC|NULLS|\\)|");
@@ -51,7 +57,10 @@ final class Tokens {
           SqlBabelParserImpl.INTERVAL,
           SqlBabelParserImpl.RPAREN);
 
-  /** The grammar wants these words behind the bracket. */
+  /**
+   * The tokens of IGNORE NULLS written inside a function's parentheses. Calcite's grammar expects
+   * it after the closing parenthesis.
+   */
   private static final List<Integer> IGNORE_NULLS_INSIDE =
       List.of(SqlBabelParserImpl.IGNORE, SqlBabelParserImpl.NULLS, SqlBabelParserImpl.RPAREN);
 
@@ -64,7 +73,7 @@ final class Tokens {
 
   private Tokens() {}
 
-  /** A parser that has its tokens already. */
+  /** Creates a Calcite parser that is preloaded with the statement's rewritten tokens. */
   static SqlAbstractParserImpl parser(Reader text) {
     SqlBabelParserImpl parser = (SqlBabelParserImpl) SqlBabelParserImpl.FACTORY.getParser(text);
     parser.switchTo(SqlAbstractParserImpl.LexicalState.DQID);
@@ -90,9 +99,12 @@ final class Tokens {
     return parser;
   }
 
-  /** The grammar confuses some names and keywords. The type of a cast stays as it is. */
+  /**
+   * Reclassifies the words that Calcite's grammar would confuse between identifiers and keywords.
+   * Type names in casts are left unchanged.
+   */
   private static void respellWords(List<Token> tokens) {
-    BitSet isCast = new BitSet(); // for each depth of brackets
+    BitSet isCast = new BitSet(); // per parenthesis depth: whether it belongs to a CAST
     int depth = tokens.getFirst().kind == SqlBabelParserImpl.LPAREN ? 1 : 0;
     for (int i = 1; i + 1 < tokens.size() && depth >= 0; i++) {
       Token before = tokens.get(i - 1);
@@ -106,7 +118,10 @@ final class Tokens {
     }
   }
 
-  /** Looks at the first of two or more tokens. */
+  /**
+   * Reclassifies or rejects the word at the start of a token list, which must have at least two
+   * tokens.
+   */
   private static void respellWord(Token before, List<Token> tokens) {
     Token word = tokens.get(0);
     Token next = tokens.get(1);
@@ -118,7 +133,7 @@ final class Tokens {
     }
     if (word.image.regionMatches(true, 0, "U&", 0, 2)
         && (word.image.contains("\\+") || next.kind == SqlBabelParserImpl.UESCAPE)) {
-      throw Scalars.unsupported(word.image); // Calcite reads four digits, also after a plus
+      throw Scalars.unsupported(word.image); // Calcite misreads six-digit Unicode escapes
     }
     if (word.image.startsWith("_")
         && Character.isDigit(before.image.charAt(before.image.length() - 1))
@@ -178,11 +193,12 @@ final class Tokens {
   }
 
   /**
-   * Refuses {@code a IS DISTINCT FROM b < c} and {@code a < b = ANY (...)}, which the grammar
-   * groups in its own way. Only the tokens tell whether there were brackets.
+   * Rejects chained comparisons such as {@code a IS DISTINCT FROM b < c} and {@code a < b = ANY
+   * (...)}, which Calcite groups unconventionally. This must use the tokens, because the syntax
+   * tree does not record parentheses.
    */
   private static void checkComparisons(List<Token> tokens) {
-    // For each depth of brackets and CASE.
+    // These bit sets are indexed by the nesting depth of parentheses and CASE.
     BitSet isCompared = new BitSet();
     BitSet awaitsAnd = new BitSet();
     int depth = 0;
@@ -211,7 +227,10 @@ final class Tokens {
     }
   }
 
-  /** For each opening bracket, the index of the one that closes it; for other tokens their own. */
+  /**
+   * Maps each opening parenthesis to the token index of its closing one. Every other token maps to
+   * its own index.
+   */
   static int[] closers(List<Token> tokens) {
     int[] closers = new int[tokens.size()];
     Deque<Integer> open = new ArrayDeque<>();
@@ -227,9 +246,9 @@ final class Tokens {
   }
 
   /**
-   * Makes DISTINCT ON and its keys the first item of the select list, for {@link Shorthands}. And
-   * puts a series into TABLE(), or else the grammar takes some arguments for definitions of
-   * columns.
+   * Turns DISTINCT ON and its keys into the first select item, for {@link Shorthands} to expand.
+   * Also wraps GENERATE_SERIES and RANGE in TABLE(), because Calcite would otherwise parse some
+   * arguments as column definitions.
    */
   private static void respellBrackets(List<Token> tokens) {
     int[] closers = closers(tokens);
@@ -260,7 +279,10 @@ final class Tokens {
     tokens.addAll(all);
   }
 
-  /** The grammar has no WHERE without FROM. Such a query gets a table of one row. */
+  /**
+   * Adds a one-row table to each SELECT that has WHERE but no FROM, which Calcite's grammar does
+   * not allow.
+   */
   private static void addMissingTables(List<Token> tokens) {
     // For each depth of brackets, whether a SELECT there has had no FROM so far.
     BitSet lacksTable = new BitSet();
@@ -295,7 +317,10 @@ final class Tokens {
     }
   }
 
-  /** Looks at the start of three or more tokens. */
+  /**
+   * Rewrites syntax that Calcite lacks at the start of a token list, which must have at least three
+   * tokens.
+   */
   private static void respell(List<Token> tokens) {
     if (isString(tokens.get(0))
         && tokens.get(1).image.equals("::")
@@ -322,7 +347,8 @@ final class Tokens {
     if (first.kind != SqlBabelParserImpl.INTERVAL) {
       return;
     }
-    // An interval whose text has its units gets the unit that Calcite insists on.
+    // Calcite requires a unit after an interval string, so add a dummy SECOND if the units are
+    // inside the string.
     if (SMALL_UNIT.matcher(third.image).matches()
         && (isString(second) || second.kind == SqlBabelParserImpl.UNSIGNED_INTEGER_LITERAL)) {
       second.kind = SqlBabelParserImpl.QUOTED_STRING;
@@ -345,13 +371,14 @@ final class Tokens {
   }
 
   /**
-   * The grammar applies {@code ::} to everything before it, as in {@code (a + b)::INT}. So it
-   * becomes a subscript, {@code b[CAST(NULL AS INT)]}, which {@link Rewrites} makes a cast.
+   * Fixes the precedence of {@code ::}, because Calcite would parse {@code a + b::INT} as {@code (a
+   * + b)::INT}. The cast becomes a subscript, {@code b[CAST(NULL AS INT)]}, which {@link Rewrites}
+   * later turns back into a cast.
    */
   private static void cast(List<Token> tokens) {
     int end = tokens.get(2).image.matches("(?i)PRECISION|VARYING") ? 3 : 2;
     if (tokens.get(end).kind == SqlBabelParserImpl.LPAREN) {
-      // A length, or a precision and a scale.
+      // Include the type's parenthesized length, or precision and scale.
       end +=
           end + 2 < tokens.size() && tokens.get(end + 2).kind == SqlBabelParserImpl.COMMA ? 5 : 3;
     }

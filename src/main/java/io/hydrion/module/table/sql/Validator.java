@@ -38,7 +38,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Checks names and types. A parameter in arithmetic gets the type of the other operand. */
 final class Validator extends SqlValidatorImpl {
-  /** The functions without brackets. Calcite has more, which would hide columns such as user. */
+  /**
+   * The only functions that may be called without parentheses. Calcite's others would shadow
+   * columns with names such as "user".
+   */
   private static final Pattern CLOCK =
       Pattern.compile("(?i)CURRENT_DATE|(CURRENT_|LOCAL)TIMESTAMP");
 
@@ -68,7 +71,9 @@ final class Validator extends SqlValidatorImpl {
     return super.deriveType(scope, node);
   }
 
-  /** The SUM of a condition is how often it is true. */
+  /**
+   * Casts a boolean argument of SUM to an integer, so that SUM counts the rows where it is true.
+   */
   private void countTruths(SqlValidatorScope scope, SqlBasicCall sum) {
     if (sum.operandCount() == 1 && SqlTypeUtil.isBoolean(deriveType(scope, sum.operand(0)))) {
       SqlParserPos position = sum.getParserPosition();
@@ -78,11 +83,14 @@ final class Validator extends SqlValidatorImpl {
     }
   }
 
-  /** A parameter whose context gives it no type is a text, as in {@code '%' || ?}. */
+  /**
+   * Infers parameter types, defaulting to text if the context gives no type, as in {@code '%' ||
+   * ?}.
+   */
   @Override
   protected void inferUnknownTypes(RelDataType type, SqlValidatorScope scope, SqlNode node) {
     if (node instanceof SqlCall call && Operators.isArithmetic(call)) {
-      inferParameters(scope, call); // before Calcite takes the days beside a date for a date
+      inferParameters(scope, call); // first, or Calcite types the ? in "date + ?" as a date
     }
     if (!(node instanceof SqlDynamicParam)) {
       super.inferUnknownTypes(type, scope, node);
@@ -136,7 +144,10 @@ final class Validator extends SqlValidatorImpl {
     return CLOCK.matcher(name.names.getLast()).matches() ? super.makeNullaryCall(name) : null;
   }
 
-  /** Calcite fails to replace the inner query of {@code (... ORDER BY a) LIMIT 1} in place. */
+  /**
+   * Rewrites the inner query of {@code (... ORDER BY a) LIMIT 1} separately, because Calcite fails
+   * to replace it in place.
+   */
   @Override
   protected SqlNode performUnconditionalRewrites(@Nullable SqlNode node, boolean underFrom) {
     if (node instanceof SqlOrderBy outer && outer.query instanceof SqlOrderBy inner) {
@@ -145,7 +156,8 @@ final class Validator extends SqlValidatorImpl {
           && outer.offset != null
           && outer.fetch == null
           && outer.orderList.isEmpty()) {
-        // DuckDB and PostgreSQL skip these rows first, in spite of the brackets.
+        // Reject an OFFSET outside a parenthesized LIMIT, because DuckDB and PostgreSQL apply the
+        // OFFSET first despite the parentheses.
         throw Scalars.unsupported("(... LIMIT n) OFFSET m");
       }
       SqlNode query = performUnconditionalRewrites(inner, false);
@@ -170,14 +182,20 @@ final class Validator extends SqlValidatorImpl {
     select.getOperandList().forEach(names(select)::checkAggregates);
   }
 
-  /** The first clause after FROM; Calcite calls this also for a query without WHERE. */
+  /**
+   * Resolves the columns of USING and NATURAL joins before validating WHERE. Calcite calls this
+   * right after FROM, even for a query without WHERE.
+   */
   @Override
   protected void validateWhereClause(SqlSelect select) {
     names(select).qualifyCommonColumns();
     super.validateWhereClause(select);
   }
 
-  /** Spells a reference to a WITH query like its name: here alone, Calcite minds the case. */
+  /**
+   * Changes a reference to a WITH query to the letter case of its definition, because this is the
+   * one lookup in which Calcite is case-sensitive.
+   */
   @Override
   protected void registerNamespace(
       @Nullable SqlValidatorScope scope,
@@ -200,7 +218,7 @@ final class Validator extends SqlValidatorImpl {
     super.registerNamespace(scope, alias, namespace, forceNullable);
   }
 
-  /** The name of a table in FROM, which Calcite may have made up. */
+  /** Returns the alias of a table in FROM, which Calcite may have generated. */
   String alias(SqlValidatorNamespace table) {
     return Objects.requireNonNull(aliases.get(table));
   }
@@ -249,7 +267,10 @@ final class Validator extends SqlValidatorImpl {
     return Objects.requireNonNullElse(usingNames(join), List.of());
   }
 
-  /** Calcite takes a column that three tables share from the first, which may have no row. */
+  /**
+   * Rejects a USING or NATURAL column that a RIGHT or FULL join shares with another join. Calcite
+   * would take its value from the first table, which may have no matching row.
+   */
   private void checkCommonColumn(String column, SqlNode side, boolean padsLeft) {
     check.run();
     if (side instanceof SqlJoin join) {
@@ -264,7 +285,10 @@ final class Validator extends SqlValidatorImpl {
     }
   }
 
-  /** Calcite follows only one reference to another window, and forgets the frame then. */
+  /**
+   * Resolves a chain of named window references. Calcite itself follows only one reference, and
+   * loses the frame when it does.
+   */
   @Override
   public SqlWindow resolveWindow(SqlNode node, SqlValidatorScope scope) {
     SqlWindow own =

@@ -10,15 +10,16 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import org.jspecify.annotations.Nullable;
 
-/** A file that reports how far each pass over it has come. */
+/** A file source that prints the progress of each pass over the file. */
 final class ProgressFile implements ByteSource {
-  /** A smaller file is done before anyone wonders. */
+  /** The minimum file size for printing progress. Smaller files load too quickly to need it. */
   private static final long REPORTED_MIN = 1 << 20;
 
   private final FileChannel channel;
   private final long length;
   private final PrintStream out;
-  private final boolean isTerminal = Boolean.getBoolean("hydrion.terminal"); // by the launcher
+  // Set by the launcher script.
+  private final boolean isTerminal = Boolean.getBoolean("hydrion.terminal");
   private @Nullable String pass;
   private long percent;
 

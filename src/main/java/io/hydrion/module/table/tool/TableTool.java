@@ -43,7 +43,8 @@ public final class TableTool extends Tool {
   }
 
   @Parameters(index = "0", paramLabel = "load", description = "the action")
-  @SuppressWarnings({"UnusedVariable", "FieldCanBeLocal"}) // there is no other
+  // "load" is the only action, so it is never read.
+  @SuppressWarnings({"UnusedVariable", "FieldCanBeLocal"})
   private Action action = Action.LOAD;
 
   @Parameters(index = "1", paramLabel = "FILE", description = "- for standard input")

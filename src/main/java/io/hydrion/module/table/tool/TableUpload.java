@@ -41,19 +41,23 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads a file as TABLE.LOAD would, and sends its rows in pieces of Arrow (decision 145). A new or
- * replaced table is built under another key, which expires if the upload stops.
+ * Parses a file on the client as TABLE.LOAD would, and uploads its rows in Arrow batches (decision
+ * 145). A new or replacement table is built under a staging key, which expires if the upload is
+ * interrupted.
  */
 public final class TableUpload {
   private static final int PIECE_BYTES = 4 << 20;
   private static final Duration STAGING = Duration.ofMinutes(10);
 
-  /** For the policy that evicts first what expires soonest. */
+  /**
+   * The staging key's TTL under the volatile-ttl policy. It is long because that policy first
+   * evicts the keys that expire soonest.
+   */
   private static final Duration STAGING_VOLATILE_TTL = Duration.ofDays(30);
 
-  /** What happens to a table that exists. */
+  /** How an upload treats an existing table. */
   public enum Mode {
-    /** It is an error. */
+    /** Creates a new table, and fails if the table already exists. */
     CREATE,
     APPEND,
     REPLACE
@@ -65,7 +69,7 @@ public final class TableUpload {
   private long rows;
   private @Nullable String note;
 
-  /** The server's INFO about its memory; empty if the user may not ask. */
+  /** The server's reply to INFO memory, or empty if the user may not run INFO. */
   private String memory = "";
 
   public TableUpload(ShellSession session, String key, FileChannel file, PrintStream progress)
@@ -75,12 +79,12 @@ public final class TableUpload {
     source = new ProgressFile(file, progress);
   }
 
-  /** The rows that the server has acknowledged. */
+  /** Returns the number of rows that the server has acknowledged. */
   public long rows() {
     return rows;
   }
 
-  /** What the user should know about the rows that have been loaded; null if nothing. */
+  /** Returns a notice for the user about the loaded rows, or null if there is none. */
   public @Nullable String note() {
     return note;
   }
@@ -122,7 +126,10 @@ public final class TableUpload {
     return line.find() ? line.group(1) : "";
   }
 
-  /** A cache would evict its keys piece by piece, before it refused the last one. */
+  /**
+   * Checks up front that the table fits into maxmemory. Otherwise, a cache would evict its keys for
+   * batch after batch, only to reject the upload in the end.
+   */
   private void checkSize(TableFile file, Schema schema) throws IOException {
     source.begin("measuring");
     AtomicLong bytes = new AtomicLong();
@@ -157,7 +164,7 @@ public final class TableUpload {
             send(batch, staging);
             keepAlive(staging);
           });
-      // A failover may lose the last writes.
+      // Verify the row count, because a failover may have lost the latest writes.
       if (!Long.valueOf(rows).equals(info(staging).get("rows"))) {
         throw failure("the server has lost rows of the unfinished table");
       }
@@ -170,7 +177,7 @@ public final class TableUpload {
     } catch (UncheckedIOException | TableException | NoMemoryException e) {
       try {
         call("UNLINK", staging);
-      } catch (UncheckedIOException unreachable) { // the key expires
+      } catch (UncheckedIOException unreachable) { // the staging key will expire by itself
         e.addSuppressed(unreachable);
       }
       throw e;
@@ -190,7 +197,10 @@ public final class TableUpload {
     call("RENAME", staging, key);
   }
 
-  /** A key with the table's prefix, for ACL patterns, and in its slot, for RENAME. */
+  /**
+   * Generates a staging key name. It starts with the table's key so that ACL patterns match, and
+   * hashes to the same slot so that RENAME works.
+   */
   private String stagingKey() {
     int slot = slot(key);
     return new Random()

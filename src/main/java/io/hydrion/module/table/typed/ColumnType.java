@@ -36,7 +36,7 @@ public final class ColumnType<V> {
   final Function<V, byte[]> encoder;
   final Function<byte[], V> decoder;
 
-  /** Makes values for testing migrations. */
+  /** Generates sample values of this type, for testing schema migrations. */
   final IntFunction<V> samples;
 
   private ColumnType(
@@ -64,18 +64,18 @@ public final class ColumnType<V> {
         type, value -> Bytes.utf8(value.toString()), bytes -> parser.apply(text(bytes)), samples);
   }
 
-  /** A float that SQL has cast to text, as Java reads it. */
+  /** Converts SQL's spellings of infinity and NaN to those that Java parses. */
   private static String inJava(String number) {
     return number.replace("inf", "Infinity").replace("nan", "NaN");
   }
 
-  /** A value as a constant of an expression. */
+  /** Formats a value as a literal for use in a query expression. */
   String literal(V value) {
     byte[] bytes = encoder.apply(value);
     if (!Utf8.isValid(bytes, 0, bytes.length)) {
       throw new IllegalArgumentException("bytes in an expression must be UTF-8");
     }
-    // A cast would round a decimal to the scale of the column.
+    // Write decimals without a CAST, which would round them to the column's scale.
     return stored.kind() == Type.Kind.DECIMAL
         ? text(bytes)
         : "CAST('" + text(bytes).replace("'", "''") + "' AS " + stored + ")";

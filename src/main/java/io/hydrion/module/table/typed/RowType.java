@@ -7,7 +7,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One version of a table's rows.
+ * Maps one version of a table's schema to a Java row type.
  *
  * @param constructor makes a row from a value for each column
  */
@@ -27,7 +27,7 @@ public record RowType<R>(
     return constructor.apply(values);
   }
 
-  /** Rows for tests. The first has NULLs wherever they are allowed. */
+  /** Generates sample rows for tests. The first row has NULL in every nullable column. */
   public List<R> samples() {
     List<R> rows = new ArrayList<>();
     for (int row = 0; row < SAMPLES; row++) {

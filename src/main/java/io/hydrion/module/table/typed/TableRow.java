@@ -12,10 +12,10 @@ import java.lang.annotation.Target;
 @Target(ElementType.TYPE)
 @Retention(RetentionPolicy.CLASS)
 public @interface TableRow {
-  /** The record of the previous version, if there is one. */
+  /** The record class of the previous schema version, if there is one. */
   Class<?> previous() default void.class;
 
-  /** The digits of a {@code BigDecimal} component. */
+  /** Declares the precision and scale of a {@code BigDecimal} record component. */
   @Target(ElementType.RECORD_COMPONENT)
   @Retention(RetentionPolicy.CLASS)
   @interface Decimal {

@@ -218,7 +218,8 @@ public final class TableRowProcessor extends AbstractProcessor {
     try {
       return processingEnv.getElementUtils().getTypeElement(annotation.previous().getName());
     } catch (MirroredTypeException e) {
-      // This is how a compiler hands over a class that it has not loaded.
+      // During annotation processing, reading a Class attribute throws this exception, which
+      // carries the type.
       return (TypeElement) processingEnv.getTypeUtils().asElement(e.getTypeMirror());
     }
   }

@@ -59,7 +59,10 @@ public sealed class TypedColumn<R, V> {
     return '"' + name + '"';
   }
 
-  /** Converts the stored value to this type, then to a string, which is the same in all clients. */
+  /**
+   * Returns the expression that selects this column. It casts to the declared type and then to
+   * text, which all client libraries return in the same form.
+   */
   String projection() {
     String value = "CAST(" + quoted() + " AS " + type.stored + ")";
     return type.stored.storage() == Type.Storage.BYTES ? value : "CAST(" + value + " AS TEXT)";

@@ -114,7 +114,7 @@ public final class TypedTable<R> {
   public final class Selection {
     private final Condition<R> condition;
 
-    /** Pairs of a column and a direction. */
+    /** The sort keys, as alternating column names and directions. */
     private final List<String> order;
 
     private final long limit;
@@ -150,8 +150,8 @@ public final class TypedTable<R> {
     }
 
     /**
-     * Converts the rows as of now and inserts them into another table, in batches. After a failure,
-     * the target keeps the earlier batches.
+     * Converts a snapshot of the selected rows and inserts them into another table, in batches.
+     * After a failure, the target keeps the earlier batches.
      */
     public <T> void copyTo(TypedTable<T> target, Function<R, T> conversion) {
       List<String> command = command();

@@ -21,11 +21,13 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the series of a server by their labels, and notices rules between slots. It follows the
- * stream of key changes once there is a series. Thread-safe.
+ * Indexes a server's time series by label, and tracks compaction rules that span hash slots. It
+ * starts listening to key changes when the first series appears. Thread-safe.
  */
 public final class LabelIndex implements KeyListener {
-  /** Events of a series that leave its labels and links as they are. */
+  /**
+   * The keyspace events that change only a series' samples, and not its labels or compaction rules.
+   */
   private static final Set<String> OF_SAMPLES =
       Set.of("ts.add", "ts.add:dest", "ts.incrby", "ts.decrby", "ts.del", "ts.del:dest");
 
@@ -42,7 +44,10 @@ public final class LabelIndex implements KeyListener {
           "move_to",
           "copy_to");
 
-  /** The series of one partition that have labels, or links to other slots. */
+  /**
+   * The index of one partition's time series that have labels, or compaction links to other hash
+   * slots.
+   */
   private static final class Indexed {
     final LabelPostings postings = new LabelPostings();
     final Set<ByteKey> linked = new HashSet<>();
@@ -55,7 +60,10 @@ public final class LabelIndex implements KeyListener {
 
   final ModuleContext context;
 
-  /** Postings belong to a partition, under its lock, and so follow it through SWAPDB. */
+  /**
+   * The label index of each partition, guarded by that partition's lock. Keying by partition keeps
+   * the indexes valid across SWAPDB.
+   */
   private final Map<Partition, Indexed> byPartition = new ConcurrentHashMap<>();
 
   /** The partitions that are being replaced. */
@@ -68,7 +76,10 @@ public final class LabelIndex implements KeyListener {
     context.server().keyspace().onFirstObject(TimeSeries.TYPE, this::listen);
   }
 
-  /** The index of a server that is being built. */
+  /**
+   * Returns the label index that a server's modules share, creating it on first use. Called during
+   * server startup.
+   */
   public static LabelIndex of(ModuleContext context) {
     return context.shared(LabelIndex.class, LabelIndex::new);
   }
@@ -84,7 +95,10 @@ public final class LabelIndex implements KeyListener {
     return byPartition.containsKey(partition);
   }
 
-  /** See {@link LabelPostings#candidates}; the partition's lock is held. */
+  /**
+   * Returns a partition's keys that may match a label filter; see {@link LabelPostings#candidates}.
+   * The caller holds the partition's lock.
+   */
   List<ByteKey> candidates(Partition partition, List<long[]> terms) {
     Indexed indexed = byPartition.get(partition);
     return indexed == null ? List.of() : indexed.postings.candidates(terms);
@@ -156,7 +170,8 @@ public final class LabelIndex implements KeyListener {
     if (before != null && has(before)) {
       leaving.add(before);
     }
-    // A file may be loaded into a partition that has keys.
+    // Always rebuild the label index after a load, because a file may be loaded into a partition
+    // that is already indexed.
     if (after != null
         && after.mayHave(TimeSeries.TYPE)
         && (!has(after) || origin instanceof ChangeOrigin.Loader)) {

@@ -16,7 +16,7 @@ import java.util.List;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** The arguments of the commands that read samples. As in Redis, unknown words are ignored. */
+/** The arguments of the commands that read samples. As in Redis, unknown arguments are ignored. */
 final class RangeArguments {
   static final String RANGE =
       "from to [LATEST] [<FILTER_BY_TS timestamp [timestamp ...]>]"
@@ -29,10 +29,13 @@ final class RangeArguments {
   private static final int TIMES_MAX = 128;
   private static final int SELECTED_MAX = 50;
 
-  /** About what a condition takes for each of its bytes, if it lists the shortest values. */
+  /**
+   * The estimated worst-case heap bytes per byte of a label condition, reached when it lists many
+   * very short values.
+   */
   private static final int CONDITION_GROWTH = 48;
 
-  /** The words that end the list of SELECTED_LABELS. */
+  /** The keywords that end the list of SELECTED_LABELS. */
   private static final List<String> KEYWORDS =
       List.of(
           "latest",
@@ -58,7 +61,7 @@ final class RangeArguments {
   private int alignment = -1;
   private int aggregation = -1;
 
-  /** GROUPBY and REDUCE. */
+  /** The GROUPBY label and REDUCE function of a multi-series range query. */
   record Grouping(String label, Aggregator reducer) {}
 
   private RangeArguments(Request request, int first, int argc, RangeQuery query) {
@@ -91,7 +94,7 @@ final class RangeArguments {
     return arguments;
   }
 
-  /** Parses options from the first argument on. */
+  /** Parses the options of a command without a time range, such as TS.MGET. */
   static RangeArguments withoutRange(Request request, int argc) {
     return new RangeArguments(request, 1, argc, new RangeQuery(0, Long.MAX_VALUE, true));
   }
@@ -178,7 +181,9 @@ final class RangeArguments {
     at = argc;
   }
 
-  /** Parses conditions from one argument to before another. */
+  /**
+   * Parses the label conditions in arguments {@code from} (inclusive) to {@code to} (exclusive).
+   */
   static LabelConditions filter(Request request, int from, int to) {
     LabelConditions filter = new LabelConditions();
     for (int i = from; i < to; i++) {

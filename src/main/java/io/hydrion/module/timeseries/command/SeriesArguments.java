@@ -18,7 +18,9 @@ import io.hydrion.util.text.DoubleText;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Parses the arguments of the commands that write, with Redis's errors. */
+/**
+ * Parses the arguments of the time series write commands, with the same error messages as Redis.
+ */
 final class SeriesArguments {
   static final String OPTIONS =
       " [RETENTION milliseconds] [ENCODING <COMPRESSED | UNCOMPRESSED>] [CHUNK_SIZE size:integer]"
@@ -26,7 +28,7 @@ final class SeriesArguments {
 
   static final String LABELS = " [<LABELS label value [label value ...]>]";
 
-  /** Longer words are no keywords, and no numbers. */
+  /** The maximum length in bytes of an argument that is parsed as a keyword or number. */
   static final int WORD_MAX = 1024;
 
   private static final int AGGREGATORS_MAX = 16;
@@ -53,7 +55,9 @@ final class SeriesArguments {
     }
   }
 
-  /** The position of a word among the arguments from one on; -1: none. */
+  /**
+   * Returns the index of the first argument at or after {@code from} that equals a keyword, or -1.
+   */
   static int find(Arguments call, int from, String word) {
     for (int i = from; i < call.argc(); i++) {
       if (call.is(i, word)) {
@@ -63,13 +67,19 @@ final class SeriesArguments {
     return -1;
   }
 
-  /** An argument that may be missing. */
+  /**
+   * Parses argument {@code i} as an integer. Fails with the given error if it is missing or
+   * invalid.
+   */
   static long integer(Request request, int i, String error) {
     require(i < request.argc() && request.isLong(i), error);
     return request.longAt(i);
   }
 
-  /** As {@link #integer}; it may be infinite. */
+  /**
+   * Parses argument {@code i} as a double, which may be infinite. Fails with the given error if it
+   * is missing or invalid.
+   */
   static double real(Request request, int i, String error) {
     require(i < request.argc() && request.length(i) <= WORD_MAX, error);
     double value = DoubleText.parse(request.bytes(i), request.offset(i), request.length(i));
@@ -77,27 +87,30 @@ final class SeriesArguments {
     return value;
   }
 
-  /** As {@link #integer}. */
+  /** Returns argument {@code i} as a string. Fails with the given error if it is missing. */
   static String word(Request request, int i, String error) {
     require(i < request.argc(), error);
     return request.text(i, WORD_MAX);
   }
 
-  /** The value of a sample: a {@link #number}, or NaN. */
+  /** Parses a sample's value, which is a {@link #number} or NaN. */
   static double value(Request request, int i) {
     return request.is(i, "nan") || request.is(i, "-nan") || request.is(i, "+nan")
         ? Double.NaN
         : number(request, i, "invalid value");
   }
 
-  /** A number as JSON has them. */
+  /** Parses argument {@code i} as a number in strict JSON syntax. */
   static double number(Request request, int i, String error) {
     double value = real(request, i, error);
     require(isJson(request.bytes(i), request.offset(i), request.length(i)), error);
     return value;
   }
 
-  /** Whether a valid number is also one in JSON, unlike "inf", "+1", "01", "0x1", ".5" and "1.". */
+  /**
+   * Returns whether an already parsed number also follows JSON syntax, which excludes "inf", "+1",
+   * "01", "0x1", ".5" and "1.".
+   */
   private static boolean isJson(byte[] a, int off, int len) {
     int end = off + len;
     int first = a[off] == '-' ? off + 1 : off;
@@ -107,7 +120,7 @@ final class SeriesArguments {
         && (point < 0 || (point + 1 < end && Character.isDigit(a[point + 1])));
   }
 
-  /** The time of a sample, or {@code *}. */
+  /** Parses a sample's timestamp, where {@code *} means the current time. */
   static long time(Request request, int i) {
     if (request.is(i, "*")) {
       return now(request);
@@ -117,12 +130,18 @@ final class SeriesArguments {
     return time;
   }
 
-  /** Another thread may have added a sample since {@link Request#now} was read. */
+  /**
+   * Reads the clock again instead of using {@link Request#now}, because another thread may have
+   * added a newer sample since that time was taken.
+   */
   static long now(Request request) {
     return request.clock().millis();
   }
 
-  /** The start of a range, or {@code -}; or its end, or {@code +}. */
+  /**
+   * Parses the start or end of a time range. {@code -} means the earliest start, and {@code +} the
+   * latest end.
+   */
   static long bound(Request request, int i, boolean isEnd) {
     if (request.is(i, isEnd ? "+" : "-")) {
       return isEnd ? Long.MAX_VALUE : 0;
@@ -142,7 +161,8 @@ final class SeriesArguments {
   }
 
   /**
-   * The comma-separated aggregators at an argument, which the duration of their buckets follows.
+   * Parses the comma-separated aggregators in argument {@code i}, and validates the bucket duration
+   * that follows.
    */
   static List<Aggregator> aggregators(Request request, int i) {
     long duration = integer(request, i + 1, "Couldn't parse AGGREGATION");
@@ -162,11 +182,14 @@ final class SeriesArguments {
   // ---- the options of a series
 
   /*
-   * As in Redis, an option is found wherever it stands, and unknown words are ignored. Clients rely
-   * on that: some send options after LABELS, which takes all remaining arguments.
+   * As in Redis, an option is recognized at any position, and unknown arguments are ignored.
+   * Clients rely on this: some send options after LABELS, which consumes all remaining arguments.
    */
 
-  /** A series with the options and labels from an argument on, or else those of the server. */
+  /**
+   * Creates a series from the options and labels that start at argument {@code from}. Omitted
+   * options use the server's defaults.
+   */
   static TimeSeries newSeries(Request request, int from) {
     Settings settings = request.settings();
     int encoding = find(request, from, "encoding");
@@ -195,7 +218,7 @@ final class SeriesArguments {
     return new TimeSeries(options(request, from, defaults), labels);
   }
 
-  /** Some options, with the changes that the arguments make. */
+  /** Returns the {@code old} series options, overridden by any options in the arguments. */
   static SeriesOptions options(Request request, int from, SeriesOptions old) {
     int at = find(request, from, "retention");
     long retention =
@@ -244,10 +267,10 @@ final class SeriesArguments {
   }
 
   /**
-   * Logs a command that has created a series with all its options, since another server may have
-   * other defaults.
+   * Propagates a command that created a series with all options made explicit, because the server
+   * that replays it may have different defaults.
    *
-   * @param leading its words between the key and the options
+   * @param leading the arguments between the key and the options
    */
   static void logCreation(Request request, TimeSeries series, String... leading) {
     if (!request.isLogged()) {

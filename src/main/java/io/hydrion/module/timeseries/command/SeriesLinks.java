@@ -20,10 +20,14 @@ import java.util.LongSummaryStatistics;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The series that rules link to one key of a running command. They are locked when they are met.
+ * Gives a running command access to the series that compaction rules link to one of its keys. Each
+ * linked series is locked on first access.
  */
 final class SeriesLinks implements TimeSeries.Destinations {
-  /** For one change, the rules may read this many samples, and the largest bucket a few times. */
+  /**
+   * The base number of samples that compaction rules may reread for one change. The limit also
+   * allows a few full reads of the largest bucket.
+   */
   private static final long READS_FREE = 2_000_000;
 
   private static final long FULL_READS_MAX = 4;
@@ -32,10 +36,13 @@ final class SeriesLinks implements TimeSeries.Destinations {
   private final Request request;
   private final int argument;
 
-  /** The destinations that may have changed; null while none has been looked up. */
+  /**
+   * The keys of the compaction destinations that may have been modified, or null if none has been
+   * looked up.
+   */
   private @Nullable List<ByteKey> opened;
 
-  /** How many samples the rules have read again. */
+  /** The number of samples that compaction rules have reread to recompute buckets. */
   long samplesRead;
 
   SeriesLinks(ModuleContext context, Request request, int argument) {
@@ -53,12 +60,15 @@ final class SeriesLinks implements TimeSeries.Destinations {
     throw SeriesArguments.error("the key does not exist");
   }
 
-  /** Whether a record that exists is a series. Its value may be on disk. */
+  /**
+   * Returns whether an existing key holds a time series. This works even if its value is in the
+   * disk tier.
+   */
   static boolean isSeries(Entry entry) {
     return entry.type() == ValueType.OBJECT && entry.typeName().equals(TimeSeries.TYPE.name());
   }
 
-  /** The series at a key that has been looked up; null if it has none, or another value. */
+  /** Returns the time series at a key, or null if the key is missing or holds another type. */
   static @Nullable TimeSeries at(Request request, Entry entry) {
     return entry.exists()
             && entry.isObject()
@@ -83,32 +93,40 @@ final class SeriesLinks implements TimeSeries.Destinations {
     return at(request, entry);
   }
 
-  /** The destination of one of its rules; null if that is gone. */
+  /**
+   * Returns a compaction rule's destination series, or null if it no longer exists or no longer
+   * links back.
+   */
   @Nullable TimeSeries destination(CompactionRule rule) {
     ByteKey key = key();
     TimeSeries series = !rule.destination().equals(key) ? lookUp(rule.destination()) : null;
     return series != null && key.equals(series.source()) ? series : null;
   }
 
-  /** Its rules whose destinations are there. */
+  /** Returns the series' compaction rules whose destinations still exist. */
   List<CompactionRule> rules(TimeSeries series) {
     return series.rules().stream().filter(rule -> destination(rule) != null).toList();
   }
 
-  /** The series that has a rule for it; null if there is none. */
+  /** Returns the series that is compacted into the given one, or null if there is none. */
   @Nullable TimeSeries source(TimeSeries series) {
     ByteKey name = series.source();
     TimeSeries source = name != null ? lookUp(name) : null;
     return source != null && source.rule(key()) != null ? source : null;
   }
 
-  /** The value of its source's open bucket, if it is a compaction. */
+  /**
+   * For a compaction destination, returns the aggregate of its source's unfinished bucket.
+   * Otherwise returns null.
+   */
   @Nullable Sample latest(TimeSeries series) {
     TimeSeries source = source(series);
     return source != null ? requireNonNull(source.rule(key())).latest(source) : null;
   }
 
-  /** The links of a series that lead nowhere any more. */
+  /**
+   * Returns the keys of a series' dangling compaction links, to either destinations or its source.
+   */
   List<ByteKey> broken(TimeSeries series) {
     List<ByteKey> broken = new ArrayList<>();
     for (CompactionRule rule : series.rules()) {
@@ -135,7 +153,10 @@ final class SeriesLinks implements TimeSeries.Destinations {
     return destination;
   }
 
-  /** Only checks: each rule needs the memory for a moment. */
+  /**
+   * Checks that the memory is available without keeping it reserved, because each compaction rule
+   * needs it only briefly.
+   */
   @Override
   public void reserve(long bytes) {
     request.budget().reserve(bytes);
@@ -152,23 +173,28 @@ final class SeriesLinks implements TimeSeries.Destinations {
     samplesRead += samples.getSum();
   }
 
-  /** Signals the change of the opened destinations, and then that of the key. */
+  /**
+   * Sends key change notifications for the compaction destinations that were written, and then for
+   * the source key.
+   */
   void signal(Entry entry, String destinationEvent) {
     Database db = request.db();
     if (opened != null) {
       for (ByteKey name : opened) {
         changed(request, request.linkedKey(name), destinationEvent);
       }
-      db.peek(entry); // other lookups may have moved its record
+      db.peek(entry); // look up again: other lookups may have moved the key's record
     }
     db.changedObject(entry);
   }
 
-  /** Looks up a series that has changed in place, and signals that. */
+  /**
+   * Updates the memory accounting and sends the key change notification for a series that was
+   * modified in place.
+   */
   static void changed(Request request, Entry entry, String event) {
     Database db = request.db();
-    boolean found =
-        db.write(entry); // a destination counts as used, so that it is not evicted first
+    boolean found = db.write(entry); // marks the series as recently used, for eviction
     assert found;
     db.partition(entry).recountObject(entry);
     db.changed(entry, KeyspaceEvents.MODULE, event);

@@ -25,7 +25,10 @@ import java.util.List;
 
 /** The commands that read one time series. */
 final class SeriesReadCommands {
-  /** A range of more samples is read on another thread. These take up to about a millisecond. */
+  /**
+   * The maximum number of samples that a range query reads on the event loop, which takes up to
+   * about a millisecond. Larger ranges are read on a background thread.
+   */
   private static final int AT_ONCE_MAX = 8192;
 
   private final ModuleContext context;
@@ -57,7 +60,10 @@ final class SeriesReadCommands {
             .run((request, out) -> range(request, out, true)));
   }
 
-  /** A command that reads the source of a compaction if it has LATEST. */
+  /**
+   * Starts the definition of a command whose LATEST option also reads the source series of a
+   * compaction.
+   */
   private static CommandDefinition.Builder withLatest(
       String name, int arity, int flags, String syntax) {
     return row(name, arity, flags | FOLLOWS_LINKS, syntax)
@@ -130,7 +136,9 @@ final class SeriesReadCommands {
     }
   }
 
-  /** Redis has a chunk even for an empty series. */
+  /**
+   * Writes the chunk list of TS.INFO DEBUG. As in Redis, an empty series reports one empty chunk.
+   */
   private static void chunks(List<SampleChunk> chunks, RespWriter out) {
     out.array(Math.max(1, chunks.size()));
     if (chunks.isEmpty()) {

@@ -6,17 +6,20 @@ import java.math.BigDecimal;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Samples and labels in replies. */
+/** Writes time series samples and labels as RESP replies. */
 final class SeriesReplies {
-  /** About what a sample takes in a reply. */
+  /** The estimated size of one sample in a reply, in bytes. */
   static final int SAMPLE_BYTES = 40;
 
-  /** From here on, a number has an exponent. */
+  /** The magnitude at or above which sample values are formatted with an exponent. */
   private static final double PLAIN_MAX = 1e16;
 
   private SeriesReplies() {}
 
-  /** Writes each time with its values, which are {@code width} consecutive samples. */
+  /**
+   * Writes each timestamp with its values. The list stores those values as {@code width}
+   * consecutive samples.
+   */
   static void samples(SampleList samples, int width, RespWriter out) {
     out.array(samples.size() / width);
     for (int i = 0; i < samples.size(); i += width) {
@@ -44,7 +47,10 @@ final class SeriesReplies {
     }
   }
 
-  /** The shortest digits, as RedisTimeSeries lays them out: 0.5 is 5E-1. */
+  /**
+   * Formats a value with the fewest digits, in the notation of RedisTimeSeries. For example, 0.5
+   * becomes 5E-1.
+   */
   static String text(double value) {
     double magnitude = Math.abs(value);
     if (magnitude >= 1 && magnitude < PLAIN_MAX && value == Math.rint(value)) {
@@ -66,9 +72,9 @@ final class SeriesReplies {
   }
 
   /**
-   * A map; in RESP2 an array of pairs.
+   * Writes labels as a RESP3 map, or as an array of pairs in RESP2.
    *
-   * @param words names and values by turns; a value may be null
+   * @param words alternating label names and values; a value may be null
    */
   static void labels(List<? extends @Nullable String> words, RespWriter out) {
     mapOrList(words.size() / 2, out);
@@ -85,7 +91,10 @@ final class SeriesReplies {
     }
   }
 
-  /** Begins a map of so many {@linkplain #entry entries}; in RESP2 an array of them. */
+  /**
+   * Writes the header for the given number of {@linkplain #entry entries}: a map in RESP3, or an
+   * array in RESP2.
+   */
   static void mapOrList(int entries, RespWriter out) {
     if (out.isResp3()) {
       out.map(entries);
@@ -94,7 +103,10 @@ final class SeriesReplies {
     }
   }
 
-  /** Begins an entry with its name. So many elements follow; in RESP2 the name is one more. */
+  /**
+   * Starts a named entry with the given number of elements. The name is the map key in RESP3, and
+   * an extra first array element in RESP2.
+   */
   static void entry(String name, int elements, RespWriter out) {
     if (out.isResp3()) {
       out.bulk(name);

@@ -42,8 +42,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the series that match a filter, on this server or on all shards of its cluster. It is
- * prepared in a handler, and runs on one thread that holds no lock, or all.
+ * Reads the time series that match a label filter, on this server or on all cluster shards. It is
+ * created by a command handler, and runs on a single thread that holds either no shard locks or all
+ * of them.
  */
 public final class SeriesSearch {
   private static final String DENIED =
@@ -53,18 +54,22 @@ public final class SeriesSearch {
   /** How many series are read under a lock at a time. */
   private static final int STEP = 128;
 
-  /** About what a match takes, here and in a reply, besides its key, labels and samples. */
+  /**
+   * The estimated memory overhead in bytes per matching series, including its reply, but excluding
+   * its key, labels and samples.
+   */
   private static final int MATCH_BYTES = 256;
 
-  /** A series that has been found, with one character for each byte of its key. */
+  /** A time series that matches the filter. Its key is a string with one char per byte. */
   public record Match(String key, Labels labels, SampleList samples) {}
 
-  /** What is wanted of each series. */
+  /** Specifies what to read from each matching series. */
   interface Reading {
     /**
-     * Keeps what it needs of a series, under its lock, and returns what is done without.
+     * Captures the required data while the series is locked, and returns a function that computes
+     * the result without the lock.
      *
-     * @param latest the open bucket of its source, if that is wanted
+     * @param latest the unfinished bucket of the series' compaction source, if LATEST was requested
      */
     Function<Budget, SampleList> capture(TimeSeries series, @Nullable Sample latest);
 
@@ -92,8 +97,10 @@ public final class SeriesSearch {
   private final List<byte[]> command;
 
   /**
-   * @param part what a coordinator has asked for; null: everything
-   * @param command the words that make another node do its part
+   * Prepares a search by labels.
+   *
+   * @param part the slots that a coordinating node has requested, or null to search everything
+   * @param command supplies the arguments of the command to send to other nodes
    */
   SeriesSearch(
       LabelIndex index,
@@ -124,7 +131,8 @@ public final class SeriesSearch {
   }
 
   /**
-   * Prepares to read all samples, as TS.MRANGE would, whose permissions the client needs.
+   * Prepares to read all samples of the matching series. The user needs the ACL permissions for
+   * TS.MRANGE.
    *
    * @param from the position of the first condition
    * @param to the position after the last one
@@ -155,14 +163,15 @@ public final class SeriesSearch {
   /**
    * Returns the matches in the order of their keys.
    *
-   * @throws CommandError when the user may not read one, or a shard cannot answer
+   * @throws CommandError when the user may not read a matching key, or a cluster shard cannot
+   *     answer
    */
   public Collection<Match> run(Budget budget) {
     SortedMap<String, Match> matches = new TreeMap<>();
     Consumer<Match> to =
         match -> {
           budget.reserve(MATCH_BYTES + 2L * (match.key.length() + match.labels.packed().length));
-          matches.put(match.key, match); // of a key that is moving, the later is the newer
+          matches.put(match.key, match); // for a migrating key, the later reply is newer
         };
     if (fanOut != null) {
       fanOut.run(command, budget).forEach(each -> read(each, budget, to));
@@ -178,9 +187,9 @@ public final class SeriesSearch {
     return matches.values();
   }
 
-  // ---- between nodes
+  // ---- exchanging results between cluster nodes
 
-  /** Writes a node's part for its coordinator. */
+  /** Serializes this node's matching series for the coordinating node. */
   static void write(Collection<Match> matches, RespWriter out) {
     out.array(3L * matches.size());
     for (Match match : matches) {
@@ -206,7 +215,7 @@ public final class SeriesSearch {
     return Copies.of(word, word.position(), word.remaining());
   }
 
-  // ---- on this server
+  // ---- searching the local keys
 
   private void search(Shard shard, List<long[]> terms, Budget budget, Consumer<Match> to) {
     List<ByteKey> keys = new ArrayList<>();
@@ -227,7 +236,8 @@ public final class SeriesSearch {
   }
 
   /**
-   * Reads some keys of a shard. If it lacks the lock of a source, it takes that too, and repeats.
+   * Reads a batch of series under their shard's lock. If a compaction source is in a shard that is
+   * not locked, retries with that lock too.
    */
   private List<Captured> capture(Shard shard, List<ByteKey> keys) {
     for (long shards = 1L << shard.index(); ; ) {
@@ -241,7 +251,10 @@ public final class SeriesSearch {
     }
   }
 
-  /** Lends the series of a key, if it has one that this search is to see. Its lock is held. */
+  /**
+   * Passes a key's time series to the consumer, if it exists, has not expired and is in a slot that
+   * this search covers. The caller holds the key's shard lock.
+   */
   private void lend(ByteKey key, Consumer<TimeSeries> to) {
     Entry entry = new Entry().key(key.bytes(), 0, key.bytes().length, keyspace.seed());
     Partition partition =
@@ -258,7 +271,7 @@ public final class SeriesSearch {
     }
   }
 
-  /** What is read while some shards are locked. */
+  /** One attempt to read a batch of series while holding a given set of shard locks. */
   private final class Step {
     final List<Captured> captured = new ArrayList<>();
     long missing;

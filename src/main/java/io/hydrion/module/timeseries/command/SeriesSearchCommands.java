@@ -31,7 +31,7 @@ import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** The commands that find time series by their labels, on all shards of a cluster. */
+/** The commands that find time series by their labels, on all cluster shards. */
 final class SeriesSearchCommands {
   private static final String RANGES =
       RangeArguments.RANGE + RangeArguments.SELECTION + " [<GROUPBY label REDUCE reducer>]";
@@ -66,12 +66,15 @@ final class SeriesSearchCommands {
             .run(this::queryIndex));
   }
 
-  /** Writes the reply for the matches of all shards. */
+  /** Writes the reply for the matching series from all cluster shards. */
   private interface Answer {
     void write(Collection<Match> matches, Budget budget, RespWriter out);
   }
 
-  /** One command: a client's own, or a part of it that a coordinator asks for. */
+  /**
+   * One execution of a label search command, sent either by a client or by a coordinating cluster
+   * node.
+   */
   private final class Call {
     final int argc;
     private final Request request;
@@ -195,7 +198,9 @@ final class SeriesSearchCommands {
     }
   }
 
-  /** The series that GROUPBY makes of those with one value of its label. */
+  /**
+   * One GROUPBY result: the reduced series for one label value, and the keys of its source series.
+   */
   private record Group(Match reduced, List<String> sources) {}
 
   private static List<Group> group(

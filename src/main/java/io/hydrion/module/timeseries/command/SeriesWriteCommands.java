@@ -40,7 +40,10 @@ final class SeriesWriteCommands {
   private static final String NAN_CONFLICT =
       ", or either current or new value is NaN and DUPLICATE_POLICY is MAX/MIN/SUM";
 
-  /** How many samples the late ones of a TS.MADD may make rules read: about a second's worth. */
+  /**
+   * The base number of samples that compaction rules may re-read because of out-of-order samples in
+   * one TS.MADD: about a second of work.
+   */
   private static final long READS_FREE = 1 << 24;
 
   private static final long READS_PER_SAMPLE = 8192;
@@ -146,7 +149,7 @@ final class SeriesWriteCommands {
     throw error(NOT_A_SERIES);
   }
 
-  /** Adds a sample to the series at a key; false if it is ignored. */
+  /** Adds a sample to the series at a key. Returns false if the series ignores the sample. */
   private static boolean add(
       SeriesLinks links,
       Entry entry,
@@ -169,13 +172,17 @@ final class SeriesWriteCommands {
     };
   }
 
-  /** Creates a series with its first sample, and with the options from an argument on. */
+  /**
+   * Creates a series with its first sample, parsing the options that start at argument index {@code
+   * options}.
+   */
   private TimeSeries createWith(
       Request request, Entry entry, int options, long time, double value) {
     TimeSeries series = SeriesArguments.newSeries(request, options);
     series.add(time, value, DuplicatePolicy.LAST, new SeriesLinks(context, request, 1));
     request.db().setObject(entry, series, Partition.NEVER);
-    request.db().invalidate(entry); // the LabelIndex skips the events of samples
+    // Notify the LabelIndex of the new series, because it ignores sample events.
+    request.db().invalidate(entry);
     return series;
   }
 
@@ -295,7 +302,10 @@ final class SeriesWriteCommands {
     out.integer(series.lastTime());
   }
 
-  /** Only the samples that it has added are logged, each with its time. */
+  /**
+   * Runs TS.MADD. Only the samples that were actually added are propagated, each with an explicit
+   * timestamp.
+   */
   private void addMany(Request request, RespWriter out) {
     requireArity(request, request.argc() % 3 == 1);
     int count = request.argc() / 3;
@@ -320,7 +330,10 @@ final class SeriesWriteCommands {
     }
   }
 
-  /** Replies an element of TS.MADD, and returns the time of the added sample; -1: none. */
+  /**
+   * Adds one sample of TS.MADD and writes its reply element. Returns the sample's timestamp, or -1
+   * if it was not added.
+   */
   private long addOne(
       Request request, int key, SeriesLinks links, boolean mayWork, RespWriter out) {
     try {

@@ -61,7 +61,7 @@ public final class TimeSeriesModule implements ServerModule {
     context.addCommands(new SeriesSearchCommands(LabelIndex.of(context)).table());
   }
 
-  /** Begins the row of a command. */
+  /** Starts building the definition of a time series command. */
   static CommandDefinition.Builder row(String name, int arity, int flags, String syntax) {
     return CommandDefinition.row(
         name, arity, "timeseries", "8.0.0", flags | CommandFlags.MODULE, syntax);

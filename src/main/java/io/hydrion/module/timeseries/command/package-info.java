@@ -1,8 +1,8 @@
 /**
- * The commands of time series, from {@link TimeSeriesModule} on. Handlers run under the locks of
- * their keys, and {@link SeriesLinks} takes those of the keys that rules lead to. Long queries run
- * without locks. {@link SeriesSearch} finds series on all nodes, through each one's {@link
- * LabelIndex}, whose parts are guarded by the locks of the shards.
+ * The time series commands; the entry point is {@link TimeSeriesModule}. Handlers run under the
+ * locks of their keys, and {@link SeriesLinks} also locks the keys that compaction rules refer to.
+ * Long queries run without locks. {@link SeriesSearch} finds series on all nodes through each
+ * node's {@link LabelIndex}, whose parts are guarded by the shard locks.
  */
 @NullMarked
 package io.hydrion.module.timeseries.command;

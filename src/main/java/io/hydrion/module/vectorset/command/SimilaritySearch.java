@@ -22,14 +22,20 @@ import io.hydrion.util.Bytes;
 import java.util.List;
 
 /**
- * One call of VSIM. It begins under the lock of its key, since most searches take less time than a
- * change of threads. One that turns out to be long begins again in the background, without a lock.
+ * One call of VSIM. The search starts under the key's lock, because most searches take less time
+ * than a handoff to another thread. A search that turns out to be long restarts in the background,
+ * without the lock.
  */
 final class SimilaritySearch {
-  /** The steps of a {@link Budget} between two checks of a search. */
+  /**
+   * The number of work steps charged to the {@link Budget} at each periodic check of a vector
+   * search.
+   */
   private static final int CHECK_STEPS = 2000;
 
-  /** One or two milliseconds of work. */
+  /**
+   * The work that a search may do before it moves to a background thread: one or two milliseconds.
+   */
   private static final int INLINE_STEPS = 80 * CHECK_STEPS;
 
   private static final int FILTER_BYTES_MAX = 1 << 20;
@@ -75,7 +81,7 @@ final class SimilaritySearch {
         filter = filter(request, arguments.next());
       } else if (arguments.option("filter-ef")) {
         stepsMax = arguments.integer(1, Long.MAX_VALUE, "ERR invalid FILTER-EF");
-      } else { // NOTHREAD only chooses a thread in Redis
+      } else { // NOTHREAD is ignored: in Redis it only selects the executing thread
         require(arguments.flag("nothread"), "ERR syntax error in VSIM command");
       }
     }
@@ -84,7 +90,10 @@ final class SimilaritySearch {
     question = new Question(vector, (int) Math.min(count, most), width, filter, stepsMax);
   }
 
-  /** It is normalized again, which makes up for a part of the quantization's error. */
+  /**
+   * Returns an element's vector for use as a query. The vector is normalized again, which
+   * compensates for part of the quantization error.
+   */
   private byte[] vectorOf(byte[] name) {
     VectorElement element = set.get(name);
     if (element != null) {
@@ -96,7 +105,10 @@ final class SimilaritySearch {
     throw new CommandError("ERR element not found in set");
   }
 
-  /** A set with a projection also takes a vector that is projected already. */
+  /**
+   * Encodes a query vector. A set created with REDUCE also accepts a vector that is already
+   * projected.
+   */
   private byte[] encode(float[] given) {
     VectorSetShape shape = set.shape();
     float[] vector = given;
@@ -136,7 +148,10 @@ final class SimilaritySearch {
     queries.reply(request, out, queries.newBudget(), INLINE_STEPS, task, view::close);
   }
 
-  /** Names alone; or a map from them to what else is wanted, which is flat in RESP2. */
+  /**
+   * Replies with the element names, or with a map from names to scores and attributes if those were
+   * requested. RESP2 gets the map as a flat array.
+   */
   static void reply(List<Scored> all, boolean withScores, boolean withAttributes, RespWriter out) {
     int extras = (withScores ? 1 : 0) + (withAttributes ? 1 : 0);
     if (extras > 0 && out.isResp3()) {

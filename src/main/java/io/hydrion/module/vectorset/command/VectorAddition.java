@@ -20,10 +20,10 @@ final class VectorAddition {
   private final Request request;
   private final float[] vector;
 
-  /** The dimensions to project to; 0: none. */
+  /** The number of dimensions requested with REDUCE, or 0 for no projection. */
   private final int reduced;
 
-  /** The positions of the name, and of the attribute or 0. */
+  /** The argument indexes of the element's name and of its attribute (0 if absent). */
   private final int name;
 
   private int attribute;
@@ -54,7 +54,7 @@ final class VectorAddition {
         quantization = Quantization.BIN;
       } else if (arguments.flag("q8")) {
         quantization = Quantization.Q8;
-      } else { // CAS only chooses a thread in Redis
+      } else { // CAS is ignored: in Redis it only selects the executing thread
         require(arguments.flag("cas"), "ERR invalid option after element");
       }
     }

@@ -11,7 +11,7 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.text.DoubleText;
 import java.nio.ByteBuffer;
 
-/** Reads the arguments of a command of vector sets, from after its key on. */
+/** Parses the arguments that follow the key of a vector set command. */
 final class VectorArguments {
   static final String INVALID_VECTOR = "ERR invalid vector specification";
 
@@ -28,7 +28,10 @@ final class VectorArguments {
     }
   }
 
-  /** As in Redis, the rows accept any count of arguments, and this error has capitals. */
+  /**
+   * Throws the arity error unless {@code holds}. As in Redis, vector set commands declare no fixed
+   * arity, and the error has the command name in upper case.
+   */
   static void requireArity(Request request, boolean holds) {
     if (!holds) {
       throw new CommandError(Errors.wrongArity(Bytes.upper(request.command().name())));
@@ -57,24 +60,27 @@ final class VectorArguments {
     return at < request.argc();
   }
 
-  /** Skips a lower-case word, if it comes next. */
+  /**
+   * Consumes the next argument if it matches the given lower-case keyword, and returns whether it
+   * did.
+   */
   boolean flag(String word) {
     boolean comes = hasNext() && request.is(at, word);
     at += comes ? 1 : 0;
     return comes;
   }
 
-  /** As {@link #flag}, if a value follows it. */
+  /** Consumes a keyword like {@link #flag}, but only if another argument follows as its value. */
   boolean option(String word) {
     return at + 1 < request.argc() && flag(word);
   }
 
-  /** The position of the next argument, which it skips. */
+  /** Consumes the next argument and returns its index. */
   int next() {
     return at++;
   }
 
-  /** An integer within inclusive bounds. */
+  /** Parses the next argument as an integer within inclusive bounds. */
   long integer(long min, long max, String error) {
     long value = request.integer(next(), error);
     require(value >= min && value <= max, error);
@@ -88,7 +94,7 @@ final class VectorArguments {
     return value;
   }
 
-  /** {@code FP32 blob}, or {@code VALUES count component…}. */
+  /** Parses a vector given as {@code FP32 blob} or as {@code VALUES count component…}. */
   float[] vector() {
     float[] vector;
     if (option("fp32")) {
@@ -106,7 +112,8 @@ final class VectorArguments {
         vector[j] = (float) real(INVALID_VECTOR);
       }
     }
-    for (float component : vector) { // a Redis primary lets these pass
+    // Redis accepts non-finite components, so they are allowed in replayed commands.
+    for (float component : vector) {
       require(Float.isFinite(component) || request.isCopying(), INVALID_VECTOR);
     }
     return vector;

@@ -129,12 +129,18 @@ final class VectorSetCommands {
     return request.db().object(request.readKey(1), VectorSetValue.class);
   }
 
-  /** The element that the second argument names. */
+  /**
+   * Returns the element named by the command's second argument, or null if the set or the element
+   * does not exist.
+   */
   private static @Nullable VectorElement element(Request request, @Nullable VectorSetValue set) {
     return set == null ? null : set.get(request.copy(2));
   }
 
-  /** Checks that a set may grow by the command's arguments, and some more bytes. */
+  /**
+   * Checks that memory limits allow a vector set to grow by the size of the command's arguments
+   * plus {@code moreBytes}.
+   */
   static void requireMemory(Request request, VectorSetValue set, long moreBytes) {
     long added = request.byteCount();
     MemoryCheck.forGrowth(request, set.bytes() + added, added + moreBytes);
@@ -175,7 +181,8 @@ final class VectorSetCommands {
     VectorElement element = element(request, set);
     if (set != null && element != null) {
       if (request.length(3) > (element.attribute() == null ? 0 : element.attribute().length)) {
-        request.memory().checkDataLimit(); // the row does not deny it beyond maxmemory
+        // This command has no DENYOOM flag, so maxmemory is checked here.
+        request.memory().checkDataLimit();
         requireMemory(request, set, 0);
       }
       set.replace(element.withAttribute(request.copy(3)));
@@ -316,7 +323,10 @@ final class VectorSetCommands {
     }
   }
 
-  /** The first steps of a Fisher-Yates shuffle, which keep only the places that they change. */
+  /**
+   * Replies with distinct random elements, using a partial Fisher-Yates shuffle that stores only
+   * the swapped positions.
+   */
   private static void drawDistinct(Request request, VectorSetValue set, int count, RespWriter out) {
     request.budget().reserve(32L * count);
     Int2IntOpenHashMap moved = new Int2IntOpenHashMap(count);
@@ -345,7 +355,7 @@ final class VectorSetCommands {
     names.forEach(out::bulk);
   }
 
-  /** Parses a name after a bracket or a parenthesis; returns null for a minus or a plus. */
+  /** Parses a range bound, "[name" or "(name". Returns null for the open bounds "-" and "+". */
   private static SortedNames.@Nullable Limit limit(Request request, int i, String error) {
     if (request.is(i, "-") || request.is(i, "+")) {
       return null;

@@ -26,7 +26,7 @@ public final class Crc64 {
 
   private Crc64() {}
 
-  /** Continues the checksum of earlier bytes; that of nothing is 0. */
+  /** Updates a running checksum with more bytes. The initial checksum is 0. */
   public static long update(long crc, byte[] a, int off, int len) {
     long sum = crc;
     int i = off;

@@ -136,7 +136,7 @@ public final class Listpack implements PackedInput {
 
   /** Each element is followed by its length, to be read backwards, seven bits per byte. */
   private void skipLength(int length) {
-    // A leading zero is the padding of older servers.
+    // Older servers may pad a listpack element's trailing length with a leading zero byte.
     int bytes = lengthBytes(length, a[at] == 0);
     int from = at;
     take(bytes);

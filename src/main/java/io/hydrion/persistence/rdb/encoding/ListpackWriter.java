@@ -9,7 +9,7 @@ import java.util.function.Consumer;
 public final class ListpackWriter {
   private static final int MANY = 0xffff;
 
-  /** The header and the end marker. */
+  /** The combined size of a listpack's header and end marker. */
   private static final int FRAME = 7;
 
   private final RdbOutput out;
@@ -17,7 +17,8 @@ public final class ListpackWriter {
   private int elements;
 
   /**
-   * @param isPadded see {@link Listpack#lengthBytes}; other servers only read their own form
+   * @param isPadded whether to pad trailing element lengths as older servers do (see {@link
+   *     Listpack#lengthBytes}); Redis and Valkey read only their own variant
    */
   public ListpackWriter(boolean isPadded) {
     this(new RdbOutput(false), isPadded);
@@ -82,7 +83,10 @@ public final class ListpackWriter {
     }
   }
 
-  /** As {@link #text}, but a number stays a string, which a reader can use in place. */
+  /**
+   * Writes a string element. Unlike {@link #text}, this never encodes it as an integer, so a reader
+   * can use the bytes in place.
+   */
   public void string(ByteBuffer a, int off, int len) {
     long from = out.position();
     if (len < 1 << 6) {
@@ -117,12 +121,14 @@ public final class ListpackWriter {
     to.string(out.array(), 0, out.size());
   }
 
-  /** Replaces a number of less than 2 to the 15 that was written in three bytes. */
+  /** Overwrites a placeholder from {@link #patchable} with a number below 2^15. */
   public void patch(int at, int n) {
     Bytes.putShort(out.array(), at + 1, n);
   }
 
-  /** Writes a number so that it can be replaced later, and returns its position. */
+  /**
+   * Writes a placeholder integer that {@link #patch} can overwrite later, and returns its position.
+   */
   public int patchable() {
     int from = out.size();
     out.u8(0xf1);

@@ -11,7 +11,7 @@ final class Lzf {
   /** The maximum compression ratio: output bytes per input byte. */
   static final int RATIO_MAX = 264 / 3 + 1;
 
-  /** How far back a reference can point. */
+  /** The maximum distance of an LZF back-reference. */
   static final int DISTANCE_MAX = 8192;
 
   private static final int LITERALS_MAX = 32;
@@ -31,7 +31,7 @@ final class Lzf {
    * Expands a piece of the input into a buffer, whose position is the length of the output so far.
    *
    * @param isLast whether the input ends here, and so must fill the buffer
-   * @return how many bytes at the piece's end have to begin the next piece
+   * @return the number of unconsumed input bytes, which must be passed again with the next piece
    * @throws RdbFormatException when the input is invalid
    */
   static int expand(byte[] in, int off, int len, ByteBuffer to, boolean isLast) {
@@ -58,7 +58,8 @@ final class Lzf {
       check(i < end);
       int from = o - ((control & 0x1f) << 8 | in[i++] & 0xff) - 1;
       check(from >= 0 && n <= outEnd - o);
-      for (int last = o + n, piece; o < last; o += piece) { // a pattern may repeat itself
+      // Copy in steps, because a back-reference may overlap its own output.
+      for (int last = o + n, piece; o < last; o += piece) {
         piece = Math.min(last - o, o - from);
         Buffers.copy(to, from, to, o, piece);
       }

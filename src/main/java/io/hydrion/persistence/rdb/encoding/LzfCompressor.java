@@ -9,9 +9,9 @@ import java.util.Arrays;
 /** Compresses strings into the {@link Lzf} format, reusing one table. For one thread. */
 final class LzfCompressor {
   /*
-   * The table contains the last position of each three bytes. Positions continue from string to
-   * string: one that is not above the base belongs to an earlier string, so the table need not be
-   * cleared.
+   * The hash table holds the last position of each three-byte sequence. Positions keep increasing
+   * across strings, and those at or below `base` belong to earlier strings, so the table never
+   * needs clearing.
    */
   private static final int LITERALS_MAX = 32;
   private static final int REFERENCE_MAX = 264;
@@ -28,7 +28,7 @@ final class LzfCompressor {
     return out;
   }
 
-  /** Gives up the output of a long string. */
+  /** Releases the output buffer if a long string has made it large. */
   void release() {
     if (out.length > 2 * KEPT_MAX) {
       out = BufferPool.release(out);

@@ -23,7 +23,7 @@ public final class RdbFormatException extends RuntimeException {
     this.offset = offset;
   }
 
-  /** The message without the position. */
+  /** Returns the error message without the file offset. */
   public String reason() {
     return reason;
   }

@@ -30,7 +30,7 @@ public final class RdbInput {
    */
   public static final int WINDOW = 256 * 1024;
 
-  /** A long string goes to its place in pieces of this length. */
+  /** The chunk size in which a long string is copied to its destination. */
   private static final int PIECE = 64 * 1024;
 
   private static final int RESERVED_PER_BYTE = 128;
@@ -55,7 +55,7 @@ public final class RdbInput {
   /** How many bytes of the file have not been fetched. */
   private long unfetched;
 
-  /** How many bytes preceded those in the window. */
+  /** The file offset at which the read buffer starts. */
   private long dropped;
 
   /** The checksum of everything up to {@code summed}. */
@@ -65,7 +65,10 @@ public final class RdbInput {
   private final RdbString[] held = new RdbString[HELD_MAX];
   private int holds;
 
-  /** Strings that refer to long arrays, which they must not keep alive when the next is read. */
+  /**
+   * The strings that refer to oversized buffers. They are cleared before the next string is read,
+   * so that those buffers can be garbage collected.
+   */
   private final List<RdbString> lent = new ArrayList<>();
 
   /** Receives the number of fetched bytes. */
@@ -142,7 +145,7 @@ public final class RdbInput {
     return new RdbFormatException("the data ends too early");
   }
 
-  /** Makes sure that this many bytes are in the window. */
+  /** Ensures that the read buffer holds at least {@code n} unread bytes. */
   private void fetch(long n) {
     if (n < 0 || n - (end - at) > unfetched) {
       throw tooShort();
@@ -160,7 +163,10 @@ public final class RdbInput {
     }
   }
 
-  /** Where the bytes begin that are still needed: those of held strings, and the unread ones. */
+  /**
+   * Returns the index of the first buffered byte that is still needed, because it is unread or
+   * belongs to a string pinned by {@link #hold}.
+   */
   private int keptFrom() {
     int from = at;
     for (int i = 0; i < holds; i++) {
@@ -171,7 +177,7 @@ public final class RdbInput {
     return from;
   }
 
-  /** Drops bytes that have been read, except for held strings. */
+  /** Discards consumed bytes from the buffer, except for strings pinned by {@link #hold}. */
   private void drop() {
     int from = keptFrom();
     int kept = end - from;
@@ -186,7 +192,10 @@ public final class RdbInput {
     moved(source, from);
   }
 
-  /** Grows the window for a read of this many bytes, so that the last step is from a quarter. */
+  /**
+   * Grows the buffer by one step towards a read of {@code n} bytes. The steps are chosen so that
+   * the last one starts from a quarter of the final size.
+   */
   private void grow(int n) {
     int from = keptFrom();
     long wanted = (long) at - from + n;
@@ -250,7 +259,8 @@ public final class RdbInput {
   }
 
   public int u8() {
-    int from = skip(1); // before the array is accessed, which may be replaced
+    // Call skip before reading the array field, because skip may replace the array.
+    int from = skip(1);
     return a[from] & 0xff;
   }
 
@@ -273,7 +283,7 @@ public final class RdbInput {
     return Double.longBitsToDouble(int64());
   }
 
-  /** An unsigned length. */
+  /** Reads an unsigned number in RDB length encoding. */
   public long length() {
     long n = lengthOrEncoding();
     if (isEncoded) {
@@ -282,7 +292,10 @@ public final class RdbInput {
     return n;
   }
 
-  /** The number of elements that follow, each of at least the given length. */
+  /**
+   * Reads an element count, and checks that the remaining input can hold that many elements of at
+   * least {@code bytesEach} bytes.
+   */
   public long count(int bytesEach) {
     long n = length();
     if (n < 0 || n > (end - at + unfetched) / bytesEach) {
@@ -311,10 +324,11 @@ public final class RdbInput {
   }
 
   /**
-   * Reads a string. A long one of a file goes straight to its place, so that it is in memory once.
+   * Reads a string. A long string from a file is read directly into its destination, to avoid a
+   * second copy in memory.
    *
-   * @param place returns a buffer of the given length for that; null if it has none
-   * @return false when the string has gone there, and not into {@code s}
+   * @param place returns a destination buffer of the given length, or null to decline
+   * @return false if the string went into that buffer instead of {@code s}
    */
   public boolean string(RdbString s, IntFunction<@Nullable ByteBuffer> place) {
     if (!lent.isEmpty()) {
@@ -327,19 +341,22 @@ public final class RdbInput {
     return isRead;
   }
 
-  /** Refuses longer strings from now on, with a {@link NoMemoryException}. */
+  /** Sets the maximum string length. Reading a longer string throws {@link NoMemoryException}. */
   public void limitStrings(long bytes) {
     stringMax = bytes;
   }
 
-  /** Fails if so many bytes exceed the limit of {@link #limitStrings}. */
+  /** Throws if a length exceeds the limit set by {@link #limitStrings}. */
   public void checkLength(long length) {
     if (length > stringMax) {
       throw NoMemoryException.forWork(length);
     }
   }
 
-  /** Empties a string, unless it is held. */
+  /**
+   * Clears a string's reference to its buffer, unless {@link #hold} has pinned it. Returns whether
+   * it was cleared.
+   */
   private boolean takeBack(RdbString s) {
     for (int i = 0; i < holds; i++) {
       if (held[i] == s) {
@@ -412,7 +429,8 @@ public final class RdbInput {
       throw new RdbFormatException("invalid LZF compressed string");
     }
     OutputStream to = destination.open(missing);
-    // One byte more than a piece can yield, so that a string that ends too early never fills it.
+    // The buffer has one byte more than an input chunk can expand to, so a truncated string never
+    // fills it and is detected.
     byte[] out = new byte[(int) Math.min(missing, Lzf.DISTANCE_MAX + PIECE + 1)];
     for (int kept = 0; left > 0; ) {
       int piece = (int) Math.min(left, PIECE / Lzf.RATIO_MAX);
@@ -440,7 +458,8 @@ public final class RdbInput {
     if (file == null || length <= WINDOW || length > Integer.MAX_VALUE - WINDOW) {
       return null;
     }
-    // A stream has no size that could expose a false length, so a part has to arrive first.
+    // Network input has no total size to validate the declared length against, so wait for part of
+    // the string before allocating memory for all of it.
     long part = Math.min(stored, length / RESERVED_PER_BYTE);
     if (part > end - at) {
       fetch(part);
@@ -468,7 +487,9 @@ public final class RdbInput {
     if (out == null) {
       throw NoMemoryException.forWork(expanded);
     }
-    if (n > PIECE && holds == 0) { // a held string would keep all pieces in the window
+    // Only if no string is pinned, because that would keep all compressed chunks in the read
+    // buffer.
+    if (n > PIECE && holds == 0) {
       expandInPieces(n, ByteBuffer.wrap(out, 0, (int) expanded).slice());
     } else {
       int from = skip(n);

@@ -21,7 +21,7 @@ public final class RdbOutput {
   private static final int INTEGER_TEXT_MAX = 11;
   private static final int FIRST = 256;
 
-  /** {@link #clear} releases a larger array. */
+  /** The largest buffer that {@link #clear} keeps for reuse. */
   private static final int KEPT_MAX = 1 << 20;
 
   /** Takes the output as soon as the array is full. */
@@ -77,7 +77,7 @@ public final class RdbOutput {
     return drain != null;
   }
 
-  /** Grows at once for this many bytes that come in pieces. */
+  /** Grows the buffer once for {@code bytes} bytes that will be written in several pieces. */
   public void expect(long bytes) {
     if (drain == null && bytes > a.length - length) {
       grow((int) Math.min(bytes, Integer.MAX_VALUE));
@@ -101,7 +101,8 @@ public final class RdbOutput {
 
   private void grow(int n) {
     int from = length;
-    long needed = (long) from + n + FIRST; // what follows a long string must not double the array
+    // Leave slack, so that a few bytes after a long string do not double the array.
+    long needed = (long) from + n + FIRST;
     long wanted = Math.max(needed, Math.min(2L * a.length, (long) a.length + (64 << 20)));
     byte[] larger = wanted > Integer.MAX_VALUE - 64 ? null : tryTake((int) wanted);
     if (larger == null) {
@@ -116,11 +117,11 @@ public final class RdbOutput {
     if (idle != null) {
       return idle;
     }
-    // A snapshot cannot do without a short one.
+    // Small buffers skip the free-heap check, because a snapshot cannot proceed without them.
     return length <= KEPT_MAX ? new byte[length] : Heap.tryBytes(length);
   }
 
-  /** Ends the use, so that a large array can be reused. */
+  /** Returns the buffer to the pool. This output must not be used afterwards. */
   public void release() {
     a = BufferPool.release(a);
     length = 0;
@@ -167,7 +168,7 @@ public final class RdbOutput {
     from.get(off + done, a, at, len - done);
   }
 
-  /** An unsigned length. */
+  /** Writes an unsigned number in RDB length encoding. */
   public void length(long n) {
     if (n >= 0 && n < 1 << 6) {
       u8((int) n);
@@ -183,12 +184,17 @@ public final class RdbOutput {
     }
   }
 
-  /** A string: as a number if it is one, otherwise compressed if that helps. */
+  /**
+   * Writes an RDB string: integer-encoded if possible, otherwise compressed if that saves space.
+   */
   public void string(byte[] from, int off, int len) {
     string(ByteBuffer.wrap(from), off, len);
   }
 
-  /** As above. */
+  /**
+   * Writes a buffer range as an RDB string: integer-encoded if possible, otherwise compressed if
+   * that saves space.
+   */
   public void string(ByteBuffer from, int off, int len) {
     if (len <= INTEGER_TEXT_MAX && Buffers.isLong(from, off, len)) {
       long n = Buffers.parseLong(from, off, len);
@@ -229,7 +235,7 @@ public final class RdbOutput {
     return n > 0;
   }
 
-  /** Drains the output as if the array were full; only with a drain. */
+  /** Flushes the buffered bytes to the {@link Drain}, which must not be null. */
   public void drain() {
     assert drain != null;
     drain.take(a, length);

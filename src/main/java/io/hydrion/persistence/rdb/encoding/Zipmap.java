@@ -3,8 +3,8 @@ package io.hydrion.persistence.rdb.encoding;
 import io.hydrion.util.Bytes;
 
 /**
- * A zipmap, the packed encoding of hashes before Redis 2.6: fields and values in turn, with free
- * space after values.
+ * A zipmap, the packed encoding of hashes before Redis 2.6: alternating fields and values, with
+ * free space after values.
  */
 public final class Zipmap implements PackedInput {
   private static final int END = 0xff;

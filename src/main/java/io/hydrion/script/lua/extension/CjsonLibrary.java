@@ -19,7 +19,7 @@ public final class CjsonLibrary {
     state.globals().put(LuaString.of("cjson"), create(state));
   }
 
-  /** A table of functions that share new settings. */
+  /** Creates a {@code cjson} library table with its own settings. */
   private static LuaTable create(LuaState state) {
     JsonSettings settings = new JsonSettings();
     LuaTable library = state.newTable(0, 16);
@@ -86,7 +86,10 @@ public final class CjsonLibrary {
     return (double) settings.precision;
   }
 
-  /** Kept for programs that set it: each encoder has its own buffer. */
+  /**
+   * Implements {@code cjson.encode_keep_buffer} for compatibility. It has no effect, because each
+   * encoder has its own buffer.
+   */
   private static Object keepBuffer(JsonSettings settings, @Nullable Object[] args) {
     atMost(args, 1);
     settings.keepsBuffer = flag(args, settings.keepsBuffer);
@@ -121,7 +124,10 @@ public final class CjsonLibrary {
     }
   }
 
-  /** The first argument as a switch, {@code "on"} and {@code "off"} too; nil changes nothing. */
+  /**
+   * Parses the first argument as a boolean, also accepting {@code "on"} and {@code "off"}. Returns
+   * {@code current} for nil.
+   */
   private static boolean flag(@Nullable Object[] args, boolean current) {
     if (LuaArguments.isNone(args, 0)) {
       return current;

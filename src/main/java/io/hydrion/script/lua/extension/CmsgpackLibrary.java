@@ -50,7 +50,7 @@ public final class CmsgpackLibrary {
   }
 
   /**
-   * Unpacks some values.
+   * Decodes MessagePack values.
    *
    * @param limit the number of values; if both it and the offset are 0, all values are returned
    *     without a leading offset

@@ -35,7 +35,10 @@ final class JsonDecoder {
   private static final int DIGITS_EXACT = 15;
   private static final int STACK_MIN = 16;
 
-  /** Strings up to this length are looked up among recent ones, since most are field names. */
+  /**
+   * Strings up to this length are looked up in a cache of recent strings, because most are JSON
+   * field names.
+   */
   private static final int SHORT = 32;
 
   private final LuaState state;
@@ -46,13 +49,16 @@ final class JsonDecoder {
   private int at;
   private int depth;
 
-  /** The number of native stack slots in use; the input takes the first. */
+  /**
+   * The number of stack slots that C Lua would be using, tracked to reproduce its limit. The input
+   * takes the first slot.
+   */
   private int nativeHeight = 1;
 
   /** Where the last token begins, or where it was found to be wrong. */
   private int start;
 
-  /** The value of the last token if it has one, or what is wrong with it. */
+  /** The value of the last token, or the error text if the token is invalid. */
   private @Nullable Object value;
 
   /** The elements of the open arrays, and the names and values of the open objects. */
@@ -96,7 +102,10 @@ final class JsonDecoder {
         "Expected " + expected + " but found " + found + " at character " + (start + 1));
   }
 
-  /** Begins a table that takes the given number of native stack slots. */
+  /**
+   * Enters a nested JSON array or object, which would take {@code places} stack slots in C Lua, and
+   * checks the nesting limits.
+   */
   private void descend(int places) {
     if (++depth > depthMax || !NativeStack.holds(nativeHeight + places)) {
       throw new LuaError(

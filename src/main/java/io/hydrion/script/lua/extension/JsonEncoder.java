@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Writes one value as JSON, as lua-cjson 2.1.0 does. */
 final class JsonEncoder {
-  /** The Java stack used per nested table, in frames as the state counts them. */
+  /** The JVM frames charged to the Lua state's depth limit for each nested table. */
   static final int FRAMES = 4;
 
   private static final byte[] NULL = Bytes.of("null");
@@ -43,7 +43,10 @@ final class JsonEncoder {
   private final ByteBuilder out;
   private int depth;
 
-  /** The number of native stack slots in use; the argument takes the first. */
+  /**
+   * The number of stack slots that C Lua would be using, tracked to reproduce its limit. The
+   * argument takes the first slot.
+   */
   private int height = 1;
 
   JsonEncoder(LuaState state, JsonSettings settings) {
@@ -133,7 +136,10 @@ final class JsonEncoder {
     state.leave(FRAMES);
   }
 
-  /** The largest index of a table that has nothing but indexes; else a negative number. */
+  /**
+   * Returns the largest key of a table whose keys are all positive integers; otherwise a negative
+   * number.
+   */
   private int arrayLength(LuaTable table) {
     int arraySize = table.arraySize();
     int largest = 0;

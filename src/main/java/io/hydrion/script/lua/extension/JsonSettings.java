@@ -35,6 +35,9 @@ final class JsonSettings {
   /** Recently read short strings, indexed by part of their hash. */
   final @Nullable LuaString[] latest = new LuaString[256];
 
-  /** Recently read object shapes, indexed by part of their hash. */
+  /**
+   * A cache of the field name lists of recently decoded JSON objects, indexed by part of their
+   * hash.
+   */
   final @Nullable ObjectShape[] shapes = new ObjectShape[64];
 }

@@ -54,7 +54,10 @@ final class MessagePacker {
     out.add(s);
   }
 
-  /** Adds the tag and a 16-bit length, or the next tag and a 32-bit length. */
+  /**
+   * Writes a MessagePack tag with a 16-bit length, or {@code tag + 1} with a 32-bit length if
+   * needed.
+   */
   private void addLength(int tag, int length) {
     if (length < 1 << 16) {
       addTagged(tag, length, 2);

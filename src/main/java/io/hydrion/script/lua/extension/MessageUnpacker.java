@@ -14,14 +14,17 @@ import org.jspecify.annotations.Nullable;
  * allocated for a declared length unless the input contains the bytes.
  */
 final class MessageUnpacker {
-  /** The Java stack used per nested table, in frames as the state counts them. */
+  /** The JVM frames charged to the Lua state's depth limit for each nested table. */
   private static final int FRAMES = 3;
 
   private final LuaState state;
   private final byte[] input;
   private int at;
 
-  /** The number of native stack slots in use; the input takes the first. */
+  /**
+   * The number of stack slots that C Lua would be using, tracked to reproduce its limit. The input
+   * takes the first slot.
+   */
   private int height = 1;
 
   MessageUnpacker(LuaState state, byte[] input, int offset) {
@@ -129,7 +132,7 @@ final class MessageUnpacker {
     LuaTable table = state.newTable();
     height++;
     for (long i = 0; i < size; i++) {
-      state.checkInterrupt(); // hash collisions make this slow
+      state.checkInterrupt(); // stay interruptible, because hash collisions can make this loop slow
       Object key = read();
       height++;
       table.put(key, read());

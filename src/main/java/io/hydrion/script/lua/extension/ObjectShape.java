@@ -11,14 +11,17 @@ import org.jspecify.annotations.Nullable;
  * makes objects with the same shape much faster to build. Immutable.
  */
 record ObjectShape(LuaString[] names, int[] order) {
-  /** Larger objects grow field by field. */
+  /**
+   * The maximum field count of JSON objects whose layout is cached. Larger objects are built field
+   * by field.
+   */
   private static final int FIELDS_MAX = 64;
 
-  /** Shapes whose names exceed this total length are not cached. */
+  /** The maximum total length of the field names of a JSON object whose layout is cached. */
   private static final int BYTES_MAX = 1_000;
 
   /**
-   * Makes the table of an object.
+   * Builds the Lua table for a decoded JSON object.
    *
    * @param known shapes seen before, indexed by part of their hash; new ones are put there
    * @param fields holds alternating names and values, in the range given
@@ -41,13 +44,13 @@ record ObjectShape(LuaString[] names, int[] order) {
   private static LuaTable grow(LuaState state, @Nullable Object[] fields, int from, int to) {
     LuaTable table = state.newTable();
     for (int i = from; i < to; i += 2) {
-      state.checkInterrupt(); // hash collisions make this slow
+      state.checkInterrupt(); // stay interruptible, because hash collisions can make this loop slow
       table.put((LuaString) fields[i], fields[i + 1]);
     }
     return table;
   }
 
-  /** Grows a table field by field and remembers its shape, unless a name occurs twice. */
+  /** Builds a Lua table field by field, and caches its field layout unless a name occurs twice. */
   private static LuaTable learn(
       LuaState state,
       @Nullable ObjectShape[] known,
@@ -64,7 +67,7 @@ record ObjectShape(LuaString[] names, int[] order) {
       names[i] = (LuaString) fields[from + 2 * i];
       order[i] = i;
       if (i == half) {
-        // It then reinserts its fields from the last to the first.
+        // When a Lua table doubles, it reinserts its fields from last to first.
         int place = half;
         for (int at = table.next(0); at != 0; at = table.next(at)) {
           order[--place] = indexOf(names, table.keyAt(at));

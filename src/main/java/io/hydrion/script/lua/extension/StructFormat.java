@@ -71,7 +71,7 @@ final class StructFormat {
     return option;
   }
 
-  /** The bytes that the option takes; 0 if it has no size of its own. */
+  /** Returns the size in bytes of the current format option, or 0 if it has no fixed size. */
   int size() {
     return size;
   }

@@ -31,7 +31,8 @@ public final class StructLibrary {
 
   private static Object pack(LuaState state, @Nullable Object[] given) {
     StructFormat format = new StructFormat(LuaArguments.string(given, 0).bytes());
-    @Nullable Object[] args = Arrays.copyOf(given, given.length + 1); // a missing one counts as nil
+    // A missing argument counts as nil.
+    @Nullable Object[] args = Arrays.copyOf(given, given.length + 1);
     ByteBuilder out = new ByteBuilder(state, 32);
     int argument = 1;
     while (format.next()) {
@@ -137,7 +138,7 @@ public final class StructLibrary {
     }
   }
 
-  /** Removes the last result, which is the length of a string. */
+  /** Pops the last unpacked value, which the {@code c0} format uses as the length of a string. */
   private static int takeLength(List<@Nullable Object> results) {
     Double length = results.isEmpty() ? null : Values.toNumber(results.getLast());
     if (length == null) {

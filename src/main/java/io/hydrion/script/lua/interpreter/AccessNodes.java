@@ -72,7 +72,7 @@ final class AccessNodes {
     };
   }
 
-  /** {@code object.name}. */
+  /** Creates the node for the field access {@code object.name}. */
   static ExpressionNode field(ExpressionNode object, LuaString name, Site site) {
     return new ExpressionNode() {
       @Override
@@ -82,7 +82,7 @@ final class AccessNodes {
     };
   }
 
-  /** {@code object[key]}. */
+  /** Creates the node for the index expression {@code object[key]}. */
   static ExpressionNode index(ExpressionNode object, ExpressionNode key, Site site) {
     return new ExpressionNode() {
       @Override
@@ -93,7 +93,7 @@ final class AccessNodes {
     };
   }
 
-  /** {@code ...}. */
+  /** The node for Lua's vararg expression {@code ...}. */
   static final class Varargs extends ExpressionNode {
     @Override
     @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
@@ -108,7 +108,9 @@ final class AccessNodes {
     }
   }
 
-  /** An expression that has one value only because it is in parentheses. */
+  /**
+   * Creates the node for a parenthesized expression, which truncates multiple results to one value.
+   */
   static ExpressionNode single(ExpressionNode expression) {
     return new ExpressionNode() {
       @Override
@@ -119,8 +121,9 @@ final class AccessNodes {
   }
 
   /**
-   * A long chain such as {@code a.b.c} or {@code a + b + c}, computed link by link: each finds the
-   * value of the one before it in a slot, so that the stack does not grow with the chain.
+   * Creates a node that evaluates a long chain, such as {@code a.b.c} or {@code a + b + c},
+   * iteratively. Each step reads the previous result from a temporary slot, so the stack does not
+   * grow with the chain.
    */
   static ExpressionNode chain(ExpressionNode[] links, int slot) {
     return new ExpressionNode() {
@@ -140,7 +143,10 @@ final class AccessNodes {
     };
   }
 
-  /** Keeps a value in a slot of its own until an operation needs it. */
+  /**
+   * Creates a node that evaluates an expression and saves the value in a temporary slot for a later
+   * operation.
+   */
   static ExpressionNode store(ExpressionNode value, int slot) {
     return new ExpressionNode() {
       @Override
@@ -152,7 +158,10 @@ final class AccessNodes {
     };
   }
 
-  /** An operation of which some operands must be evaluated first, each into its slot. */
+  /**
+   * Creates a node that first evaluates some operands into temporary slots, and then runs the
+   * operation.
+   */
   static ExpressionNode delayed(ExpressionNode[] first, ExpressionNode operation) {
     return new ExpressionNode() {
       @Override
@@ -173,7 +182,7 @@ final class AccessNodes {
     }
   }
 
-  /** {@code function … end}. */
+  /** Creates the node for a {@code function … end} expression, which makes a closure. */
   static ExpressionNode closure(Prototype prototype) {
     return new ExpressionNode() {
       @Override
@@ -190,7 +199,7 @@ final class AccessNodes {
     };
   }
 
-  /** {@code {…}}. */
+  /** The node for a Lua table constructor, {@code {…}}. */
   static final class Constructor extends ExpressionNode {
     private final @Nullable ExpressionNode[] keys;
     private final ExpressionNode[] values;
@@ -198,7 +207,10 @@ final class AccessNodes {
     private final int fields;
     private final Site site;
 
-    /** A null key marks a positional element; {@code elements} is the number of those. */
+    /**
+     * Creates a table constructor node. A null key marks a positional element, and {@code elements}
+     * is the number of those.
+     */
     Constructor(
         @Nullable ExpressionNode[] keys,
         ExpressionNode[] values,

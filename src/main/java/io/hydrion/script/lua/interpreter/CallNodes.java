@@ -8,7 +8,7 @@ import io.hydrion.script.lua.Site;
 import io.hydrion.script.lua.Values;
 import org.jspecify.annotations.Nullable;
 
-/** Calls, with a class for each of the usual numbers of arguments. */
+/** The interpreter nodes for function calls, specialized for common argument counts. */
 final class CallNodes {
   private CallNodes() {}
 

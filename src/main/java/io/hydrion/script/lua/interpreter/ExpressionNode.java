@@ -12,15 +12,15 @@ import org.jspecify.annotations.Nullable;
  * ...}.
  */
 public abstract class ExpressionNode {
-  /** Its value, or the first of its values. */
+  /** Evaluates the expression, and returns its first value. */
   abstract @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure);
 
-  /** All its values as an outcome, see {@link LuaFunction}. */
+  /** Evaluates the expression, and returns all its values, encoded as in {@link LuaFunction}. */
   @Nullable Object evalAll(@Nullable Object[] slots, LuaClosure closure) {
     return eval(slots, closure);
   }
 
-  /** Whether its value counts as true. */
+  /** Evaluates the expression, and returns whether its value is truthy. */
   boolean test(@Nullable Object[] slots, LuaClosure closure) {
     return Values.isTrue(eval(slots, closure));
   }

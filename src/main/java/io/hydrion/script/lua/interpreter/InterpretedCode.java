@@ -14,21 +14,24 @@ import org.jspecify.annotations.Nullable;
 
 /** Runs a function on its tree of nodes, which is built at the first call. */
 public final class InterpretedCode extends Code {
-  /** Fixed-arity calls store their arguments unconditionally; locals are set when declared. */
+  /**
+   * The minimum frame size, so that calls with up to three arguments can store them
+   * unconditionally. Surplus arguments are harmless, because locals are initialized when declared.
+   */
   static final int SLOTS_MIN = 3;
 
   private final Syntax.Function function;
   private final int parameters;
   private @Nullable Body body;
 
-  /** What is built at the first call. */
+  /** A function's interpreter nodes and frame layout, built at its first call. */
   static final class Body {
     final StatementNode[] actions;
 
     /** The parameters that inner functions use. */
     final int[] captured;
 
-    /** The size of a frame. */
+    /** The number of variable slots in the function's frame. */
     final int slots;
 
     /** The nesting depth of the nodes, in JVM frames. */
@@ -42,7 +45,7 @@ public final class InterpretedCode extends Code {
     }
   }
 
-  /** A function that starts in the interpreter. */
+  /** Creates the prototype of a Lua function that initially runs in the interpreter. */
   public static Prototype prototype(Syntax.Function function) {
     return new Prototype(function, new InterpretedCode(function));
   }

@@ -261,7 +261,10 @@ final class InterpreterBuilder {
     };
   }
 
-  /** Long chains are computed link by link. */
+  /**
+   * Builds a long left-nested expression, such as {@code a + b + c}, so that it is evaluated
+   * iteratively.
+   */
   private ExpressionNode chain(Expression e) {
     int slot = slots++;
     List<Expression> spine = new ArrayList<>();

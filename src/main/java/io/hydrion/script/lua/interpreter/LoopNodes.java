@@ -32,7 +32,10 @@ final class LoopNodes {
     };
   }
 
-  /** The outcome that an exited loop passes to its enclosing block. */
+  /**
+   * Converts the result of a loop body for the enclosing block: a {@code break} becomes normal
+   * completion, and anything else propagates.
+   */
   private static @Nullable Object leave(@Nullable Object outcome) {
     return outcome == Signal.BREAK ? Signal.DONE : outcome;
   }

@@ -6,7 +6,10 @@ import io.hydrion.script.lua.Site;
 import io.hydrion.script.lua.Values;
 import org.jspecify.annotations.Nullable;
 
-/** Expressions with an operator. String coercion, metamethods and errors are left to the site. */
+/**
+ * The interpreter nodes for Lua's operators. String coercion, metamethods and errors are delegated
+ * to {@link Site}.
+ */
 final class OperatorNodes {
   private OperatorNodes() {}
 

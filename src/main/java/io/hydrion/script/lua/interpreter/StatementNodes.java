@@ -35,7 +35,10 @@ final class StatementNodes {
     };
   }
 
-  /** {@code local function}: the function sees its own variable. */
+  /**
+   * Creates the node for {@code local function}, which declares the variable first so that the
+   * function can call itself.
+   */
   static StatementNode declareFunction(int slot, ExpressionNode function) {
     return new StatementNode() {
       @Override
@@ -97,7 +100,7 @@ final class StatementNodes {
     };
   }
 
-  /** {@code object[key] = value}. */
+  /** Creates the node for the assignment {@code object[key] = value}. */
   static StatementNode setIndex(
       ExpressionNode object, ExpressionNode key, ExpressionNode value, Site site) {
     return new StatementNode() {
@@ -111,7 +114,10 @@ final class StatementNodes {
     };
   }
 
-  /** An assignment of which some parts must be evaluated first, each into its slot. */
+  /**
+   * Creates a node that first evaluates some parts of an assignment into temporary slots, and then
+   * runs the assignment.
+   */
   static StatementNode delayed(ExpressionNode[] first, StatementNode assignment) {
     return new StatementNode() {
       @Override
@@ -126,7 +132,10 @@ final class StatementNodes {
 
   /** An assignment target: a local variable, an upvalue, or a field of an object. */
   record Target(int slot, boolean isCaptured, int upvalue, @Nullable Field field) {
-    /** The flags mark local variables that are read again after the values. */
+    /**
+     * A table field as an assignment target. The "late" flags mark a table or key in a local
+     * variable that must be read again after the right-hand side is evaluated.
+     */
     record Field(
         ExpressionNode object,
         boolean isObjectLate,
@@ -189,7 +198,7 @@ final class StatementNodes {
     };
   }
 
-  // ---- control
+  // ---- control flow
 
   static StatementNode block(StatementNode[] body) {
     return new StatementNode() {
@@ -222,7 +231,10 @@ final class StatementNodes {
     }
   }
 
-  /** Returns one value, or all those of a call or of {@code ...}. */
+  /**
+   * Creates the node for a {@code return} with one expression. A call or {@code ...} returns all
+   * its values.
+   */
   static StatementNode returnOne(ExpressionNode value) {
     return new StatementNode() {
       @Override
@@ -232,7 +244,7 @@ final class StatementNodes {
     };
   }
 
-  /** Returns nothing or several values. */
+  /** Creates the node for a {@code return} with zero or several expressions. */
   static StatementNode returnAll(ExpressionNode[] values) {
     return new StatementNode() {
       @Override

@@ -13,10 +13,13 @@ public final class Chunk {
   /** The memory overhead of a program, excluding its code, in bytes. */
   private static final int FIXED_BYTES = 300;
 
-  /** The size of a token in the syntax tree and the code, besides its text. */
+  /**
+   * The estimated heap bytes per source token for the syntax tree and the code, excluding the
+   * token's text.
+   */
   private static final int TOKEN_BYTES = 40;
 
-  /** How many bytes of memory a byte of source takes in the densest programs. */
+  /** The worst-case number of heap bytes that parsing needs per byte of Lua source. */
   private static final int WORST_RATIO = 100;
 
   public final Prototype prototype;
@@ -53,7 +56,7 @@ public final class Chunk {
     return bytes;
   }
 
-  /** The main function, with the globals of a state. */
+  /** Returns the program's main function, bound to the globals of the given Lua state. */
   public LuaFunction load(LuaState state) {
     return state.load(prototype);
   }

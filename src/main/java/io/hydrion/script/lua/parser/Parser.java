@@ -155,7 +155,9 @@ final class Parser {
     return new Syntax.If(conditions, blocks, otherwise);
   }
 
-  /** The condition sees the local variables of the body. */
+  /**
+   * Parses {@code repeat ... until}. The body's local variables remain in scope in the condition.
+   */
   private Statement repeatStatement(int line) {
     lexer.next();
     scope.loops++;

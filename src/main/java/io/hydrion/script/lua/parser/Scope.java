@@ -19,7 +19,7 @@ final class Scope {
   boolean isVararg;
   boolean usesDots;
 
-  /** How many loops of this function are open. */
+  /** The current loop nesting depth within this function. */
   int loops;
 
   private final Lexer lexer;

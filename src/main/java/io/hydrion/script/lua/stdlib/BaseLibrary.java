@@ -222,7 +222,7 @@ public final class BaseLibrary {
     return Numbers.parseInteger(text.bytes(), 0, text.length(), (int) base);
   }
 
-  // ---- programs
+  // ---- loading code
 
   private static @Nullable Object loadString(LuaState state, @Nullable Object[] args) {
     LuaString source = LuaArguments.string(args, 0);
@@ -237,7 +237,10 @@ public final class BaseLibrary {
     return load(state, () -> read(state, reader), name.toString());
   }
 
-  /** The pieces of a program that a function returns one by one. */
+  /**
+   * Calls the reader function of {@code load} repeatedly, and concatenates the pieces of source
+   * that it returns.
+   */
   private static byte[] read(LuaState state, LuaFunction reader) {
     ByteArrayOutputStream source = new ByteArrayOutputStream();
     while (true) {
@@ -265,7 +268,10 @@ public final class BaseLibrary {
     return state.charged(chunk.load(state), chunk.bytes() + name.length());
   }
 
-  /** Only levels 0 (all programs) and 1 (the caller) are supported. */
+  /**
+   * Implements {@code getfenv}. Only the stack levels 0 (the globals) and 1 (the caller) are
+   * supported.
+   */
   private static Object getEnvironment(LuaState state, @Nullable Object[] args) {
     if (LuaArguments.get(args, 0) instanceof LuaFunction function) {
       return function instanceof LuaClosure closure ? closure.environment : state.globals();
@@ -299,13 +305,17 @@ public final class BaseLibrary {
 
   // ---- memory
 
-  /** The JVM collects garbage by itself, so only {@code count} is meaningful. */
+  /**
+   * Implements {@code collectgarbage}. The JVM collects garbage by itself, so only the {@code
+   * count} option is meaningful.
+   */
   private static Object collectGarbage(LuaState state, @Nullable Object[] args) {
     String option =
         LuaArguments.isNone(args, 0) ? "collect" : LuaArguments.string(args, 0).toString();
     return switch (option) {
       case "count" -> state.heldBytes() / 1024.0;
-      case "step" -> LuaArguments.integer(args, 1, 0) * 1024 >= state.heldBytes(); // a full cycle?
+      // True if a step of this size would have finished a garbage collection cycle.
+      case "step" -> LuaArguments.integer(args, 1, 0) * 1024 >= state.heldBytes();
       case "collect", "stop", "restart" -> 0.0;
       case "setpause", "setstepmul" -> 200.0;
       default -> throw LuaError.argument(1, "invalid option '" + option + "'");

@@ -80,7 +80,7 @@ public final class ByteBuilder {
     length = Numbers.put(bytes, length, number, precision);
   }
 
-  /** The text; the builder must not be used any more. */
+  /** Returns the built string. The builder must not be used afterwards. */
   public LuaString build() {
     return state.newString(length == bytes.length ? bytes : Arrays.copyOf(bytes, length));
   }

@@ -12,7 +12,7 @@ import io.hydrion.script.lua.Values;
 import io.hydrion.util.Bytes;
 import org.jspecify.annotations.Nullable;
 
-/** The table {@code coroutine}. */
+/** Lua's {@code coroutine} library. */
 public final class CoroutineLibrary {
   private static final int COROUTINE_BYTES = 64;
 

@@ -22,10 +22,10 @@ public final class FormatConversion {
   private boolean zeros;
   private int width;
 
-  /** Negative if none is given. */
+  /** The precision of the format specifier; negative if none is given. */
   private int precision;
 
-  /** The letter at its end, or 0 where the format ends too early. */
+  /** The conversion letter of the format specifier, or 0 if the format string ends before it. */
   private char type;
 
   /**
@@ -102,7 +102,7 @@ public final class FormatConversion {
     return precision >= 0;
   }
 
-  /** How many bytes a number may take. */
+  /** Returns an upper bound on the formatted length of a number, in bytes. */
   public int lengthMax(double value) {
     return width + Math.max(precision, 0) + (Math.abs(value) < 0x1p64 ? 40 : 340);
   }

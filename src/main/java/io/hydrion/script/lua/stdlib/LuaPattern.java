@@ -16,24 +16,30 @@ import org.jspecify.annotations.Nullable;
  * @param captures how many captures there can be at most
  */
 record LuaPattern(boolean anchored, Item[] items, @Nullable Item first, int captures) {
-  /** What an item does. */
+  /** The kinds of items in a Lua pattern. */
   enum Kind {
-    /** One byte of the item's set. */
+    /** Matches exactly one byte of a character class. */
     ONE,
-    /** One byte of the set, or none. */
+    /** Matches zero or one byte of a character class ({@code ?}). */
     OPTIONAL,
-    /** Zero or more bytes of the set, as many as possible. */
+    /** Matches zero or more bytes of a character class, greedily ({@code *}). */
     MANY,
-    /** Zero or more bytes of the set, as few as possible. */
+    /** Matches zero or more bytes of a character class, lazily ({@code -}). */
     FEW,
     OPEN_CAPTURE,
     POSITION_CAPTURE,
     CLOSE_CAPTURE,
     /** A back-reference; the argument is the index of the capture. */
     SAME_AS_CAPTURE,
-    /** {@code %b}: the argument holds the opening byte, and the closing one in the higher bits. */
+    /**
+     * Lua's balanced match {@code %b}. The item's argument holds the opening byte in its low bits
+     * and the closing byte above them.
+     */
     BALANCED,
-    /** {@code %f}: after a byte that is not in the set, before one that is. */
+    /**
+     * Lua's frontier pattern {@code %f}: matches between a byte outside the character class and a
+     * byte inside it.
+     */
     FRONTIER,
     END_OF_TEXT,
     /** The end of the pattern: the match succeeds. */

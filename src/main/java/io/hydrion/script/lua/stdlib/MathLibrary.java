@@ -93,7 +93,10 @@ public final class MathLibrary {
     return Math.scalb(LuaArguments.number(args, 0), (int) LuaArguments.integer(args, 1));
   }
 
-  /** A number as a fraction from 0.5 to 1 and a power of two. */
+  /**
+   * Implements {@code math.frexp}: splits a number into a fraction between 0.5 and 1 and a binary
+   * exponent.
+   */
   private static Object split(double x) {
     if (x == 0 || !Double.isFinite(x)) {
       return new Object[] {x, 0.0};

@@ -17,7 +17,7 @@ public final class NativeStack {
   }
 
   /**
-   * Checks that this many values fit.
+   * Checks that this many values would fit on C Lua's stack.
    *
    * @throws LuaError "stack overflow" with a reason
    */

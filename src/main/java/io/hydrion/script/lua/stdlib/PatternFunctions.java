@@ -157,7 +157,10 @@ final class PatternFunctions {
     out.add(text);
   }
 
-  /** Adds a replacement with the captures that it names; a percent sign at its end adds a zero. */
+  /**
+   * Appends a gsub replacement string, expanding its capture references. A trailing percent sign
+   * yields a zero byte.
+   */
   private static void addExpanded(ByteBuilder out, PatternMatcher matcher, byte[] text) {
     int at = 0;
     while (at < text.length) {

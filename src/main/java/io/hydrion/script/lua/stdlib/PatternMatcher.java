@@ -112,7 +112,7 @@ final class PatternMatcher {
     return results;
   }
 
-  /** What a capture holds; the first is the whole match if the pattern has none. */
+  /** Returns the value of a capture. Index 0 is the whole match if the pattern has no captures. */
   Object capture(int index) {
     check(index);
     if (captures == 0) {
@@ -124,7 +124,7 @@ final class PatternMatcher {
     return state.newString(text, from, from + lengths[index]);
   }
 
-  /** Appends what {@link #capture} returns. */
+  /** Appends the value of a pattern capture to the output. */
   void addCapture(ByteBuilder out, int index) {
     check(index);
     if (captures == 0) {

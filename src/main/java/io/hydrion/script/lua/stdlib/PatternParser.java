@@ -35,7 +35,10 @@ final class PatternParser {
   private final List<Item> items = new ArrayList<>();
   private final boolean anchored;
 
-  /** See {@link LuaPattern#parse}. */
+  /**
+   * Creates a parser for a Lua pattern. {@code anchors} tells whether a leading {@code ^} is an
+   * anchor.
+   */
   PatternParser(byte[] text, boolean anchors) {
     this.text = text;
     int zero = 0;

@@ -7,7 +7,7 @@ import io.hydrion.script.lua.LuaString;
 import io.hydrion.util.Bytes;
 import org.jspecify.annotations.Nullable;
 
-/** {@code string.format}. */
+/** Implements Lua's {@code string.format}. */
 final class StringFormat {
   /** Strings of at least this length are copied whole, ignoring the width. */
   private static final int LONG_TEXT = 100;
@@ -77,7 +77,7 @@ final class StringFormat {
     out.setLength(conversion.put(out.bytes(), out.length(), text.bytes()));
   }
 
-  /** Adds a string so that Lua's parser reads it back. */
+  /** Appends a string as a quoted Lua literal, for {@code %q}. */
   private static void addQuoted(ByteBuilder out, LuaString text) {
     out.add('"');
     for (byte b : text.bytes()) {

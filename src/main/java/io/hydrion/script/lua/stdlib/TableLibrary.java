@@ -9,7 +9,7 @@ import io.hydrion.script.lua.LuaTable;
 import io.hydrion.script.lua.Values;
 import org.jspecify.annotations.Nullable;
 
-/** Lua's {@code table}. */
+/** Lua's {@code table} library. */
 public final class TableLibrary {
   /** The number of elements moved between interrupt checks. */
   private static final int STEPS = 1 << 16;

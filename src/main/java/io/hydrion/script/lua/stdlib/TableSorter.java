@@ -10,7 +10,7 @@ import io.hydrion.script.lua.Values;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
-/** {@code table.sort}. */
+/** Implements Lua's {@code table.sort}. */
 final class TableSorter {
   /*
    * Lua 5.1's quicksort step by step, since a program can observe the steps: through the calls of

@@ -25,12 +25,15 @@ public final class CacheRoutes implements Routes {
   private static final String PREFIX = "/cache/";
   private static final String BINARY = "application/octet-stream";
 
-  /** What curl sends unless told otherwise. */
+  /** The content type that curl sends by default. */
   private static final String FORM = "application/x-www-form-urlencoded";
 
   private static final Pattern TTL = Pattern.compile("(\\d{1,12})(ms|s|m|h|d|)");
 
-  /** What a header can carry; any client may have set the type. */
+  /**
+   * Matches content types that are safe to send in an HTTP header. Any client may have set the
+   * stored type.
+   */
   private static final Pattern TYPE = Pattern.compile("[!-~][\t -~]{0,1023}");
 
   private final HttpGateway gateway;
@@ -73,7 +76,8 @@ public final class CacheRoutes implements Routes {
       response.putHeader("x-ttl", Long.toString((millis + 999) / 1000));
     }
     response.putHeader("x-content-type-options", "nosniff");
-    // A page in this server's origin could run any command.
+    // Sandbox stored documents, because a page served from this server's origin could run any
+    // command.
     response.putHeader("content-security-policy", "sandbox");
     String type =
         replies.get(1) instanceof ByteBuffer known ? ISO_8859_1.decode(known).toString() : BINARY;
@@ -125,13 +129,13 @@ public final class CacheRoutes implements Routes {
         });
   }
 
-  /** Begins a command with its key. */
+  /** Starts a RESP command by writing its name and key. */
   private static OutputBuffer command(String name, int argc, byte[] key) {
     OutputBuffer command = new OutputBuffer(key.length + 128).add("*" + argc + "\r\n");
     return command.bulk(Bytes.of(name)).bulk(key);
   }
 
-  /** Parses a duration such as 90, 90s or 2m; 0: none. */
+  /** Parses a duration such as 90, 90s or 2m into milliseconds. Returns 0 for null. */
   private static long millis(@Nullable String ttl) {
     if (ttl == null) {
       return 0;

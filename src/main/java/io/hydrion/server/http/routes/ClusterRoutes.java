@@ -41,7 +41,8 @@ public final class ClusterRoutes implements Routes {
 
   private void members(RoutingContext context) {
     if (!gateway.backend().settings().get(Directives.CLUSTER_ENABLED)) {
-      // HELLO tells every user as much. The commands would count as errors of the server.
+      // HELLO already tells every user that cluster mode is off, so this reveals nothing. Running
+      // the CLUSTER commands would add to the server's error statistics.
       throw new HttpException(400, Errors.CLUSTER_DISABLED);
     }
     Exchange exchange = Exchange.begin(context, gateway);
@@ -49,7 +50,8 @@ public final class ClusterRoutes implements Routes {
         new OutputBuffer(64)
             .command("CLUSTER", "INFO")
             .command("CLUSTER", gateway.backend().settings().isSharded() ? "NODES" : "MEMBERS"),
-        replies -> { // they only tell whether the client may see all this
+        // The replies are used only to check that the client may see the cluster's state.
+        replies -> {
           RespReader reader = replies.reader();
           while (reader.hasNext()) {
             if (reader.next() instanceof RespReader.ReplyError error) {

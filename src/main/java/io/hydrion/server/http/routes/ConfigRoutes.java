@@ -22,8 +22,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * {@code /config}: changes the configuration while the server runs. A body is the file that
- * describes all nodes, or else directives, as in a configuration file in JSON.
+ * {@code /config}: changes the configuration at runtime. The request body is either the file that
+ * describes all cluster nodes, or directives in the format of a JSON configuration file.
  */
 public final class ConfigRoutes implements Routes {
   private static final String JSON = "application/json";
@@ -83,7 +83,7 @@ public final class ConfigRoutes implements Routes {
       }
       return false;
     } catch (IOException e) {
-      return false; // the parser of directives tells why
+      return false; // the directive parser will report the syntax error
     }
   }
 
@@ -96,7 +96,7 @@ public final class ConfigRoutes implements Routes {
         });
   }
 
-  /** Sets all or none, and then writes the server's file. */
+  /** Sets the directives atomically, and then rewrites the server's configuration file. */
   private static void setDirectives(Exchange exchange, byte[] body) {
     List<String> words = new ArrayList<>(List.of("CONFIG", "SET"));
     try {

@@ -21,9 +21,15 @@ import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
-/** The files of the console. They hold no data: the page gets that by commands, as its user. */
+/**
+ * Serves the web console's static files. They contain no data: the page fetches data by running
+ * commands as the logged-in user.
+ */
 public final class ConsoleRoutes implements Routes {
-  /** Not {@code 'self'} for scripts and styles: clients can store such files under /cache. */
+  /**
+   * The console's Content-Security-Policy. It does not allow {@code 'self'} for scripts and styles,
+   * because clients can store such files under /cache.
+   */
   private static final String POLICY =
       "default-src 'none'; script-src 'nonce-{nonce}'; style-src 'nonce-{nonce}'; img-src 'self';"
           + " connect-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'none';"
@@ -34,8 +40,8 @@ public final class ConsoleRoutes implements Routes {
   private static final String CODEMIRROR = "META-INF/resources/webjars/codemirror/5.65.16/";
 
   /**
-   * Where they are in their WebJars, whose versions are in pom.xml. The library has only the files
-   * that release/library/pom.xml names.
+   * The paths of third-party files within their WebJars, whose versions are in pom.xml. Hydrion's
+   * library artifact includes only the files listed in release/library/pom.xml.
    */
   private static final Map<String, String> LIBRARIES =
       Map.ofEntries(
@@ -55,7 +61,7 @@ public final class ConsoleRoutes implements Routes {
   private static final Map<String, String> TYPES =
       Map.of("js", "text/javascript", "css", "text/css", "svg", "image/svg+xml");
 
-  /** By name, once they have been asked for; all responses share them. */
+  /** The console's files by name, loaded on first request and shared by all responses. */
   private static final Map<String, Content> FILES = new ConcurrentHashMap<>();
 
   private static final class Content {
@@ -103,7 +109,8 @@ public final class ConsoleRoutes implements Routes {
   }
 
   private static HttpServerResponse respond(RoutingContext context, String type) {
-    // The page sends this name in a header, which it cannot do when the browser loads its files.
+    // The console normally sends its client name in a header, but cannot do so when the browser
+    // loads its static files.
     HttpClientConnection.of(context.request()).setName("hydrion-console");
     return context
         .response()

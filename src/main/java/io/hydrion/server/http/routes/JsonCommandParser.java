@@ -22,7 +22,7 @@ final class JsonCommandParser {
   private int arguments;
   private boolean hasLoneSurrogate;
 
-  /** Parses one command, an array. */
+  /** Converts one command from a JSON array to RESP. */
   static OutputBuffer command(OutputBuffer json) {
     JsonCommandParser parser = new JsonCommandParser(json, new OutputBuffer(json.length() + 64));
     parser.command();
@@ -31,10 +31,10 @@ final class JsonCommandParser {
   }
 
   /**
-   * Parses an array of commands.
+   * Parses a JSON array of commands.
    *
-   * @param commands what precedes them
-   * @return how many there are
+   * @param commands the buffer to append them to
+   * @return the number of commands parsed
    */
   static int commands(OutputBuffer json, OutputBuffer commands, boolean isTransaction) {
     JsonCommandParser parser = new JsonCommandParser(json, commands);
@@ -99,7 +99,9 @@ final class JsonCommandParser {
 
   // ---- strings
 
-  /** The rest of a string; copied at once unless it has escapes. */
+  /**
+   * Parses a JSON string after its opening quote. A string without escapes is copied in one step.
+   */
   private void string() {
     int start = at;
     skipPlain();
@@ -126,7 +128,7 @@ final class JsonCommandParser {
     commands.endBulk(text);
   }
 
-  /** Skips characters that stand for themselves. */
+  /** Skips the string characters that need no unescaping. */
   private void skipPlain() {
     while (at < length && isPlain(json[at])) {
       at++;
@@ -151,7 +153,7 @@ final class JsonCommandParser {
     }
   }
 
-  /** Half a surrogate pair becomes U+FFFD. */
+  /** Decodes a Unicode escape. An unpaired surrogate becomes U+FFFD. */
   private void unicode() {
     char first = hex();
     if (!Character.isSurrogate(first)) {
@@ -190,9 +192,9 @@ final class JsonCommandParser {
     return (char) value;
   }
 
-  // ---- numbers and words
+  // ---- numbers and literals
 
-  /** A number, whose text becomes the argument. */
+  /** Parses a JSON number and appends its text as a command argument. */
   private void number() {
     int start = at;
     at += json[at] == '-' ? 1 : 0;

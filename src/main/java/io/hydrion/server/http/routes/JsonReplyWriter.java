@@ -21,8 +21,8 @@ final class JsonReplyWriter {
   private int depth;
 
   /**
-   * @param replies whole replies
-   * @param isBase64 whether strings are encoded in Base64; a status OK never is
+   * @param replies a buffer of complete RESP replies
+   * @param isBase64 whether to encode strings in Base64; an OK status reply is never encoded
    */
   JsonReplyWriter(OutputBuffer replies, OutputBuffer out, boolean isBase64) {
     this.replies = replies.array();
@@ -40,7 +40,7 @@ final class JsonReplyWriter {
     return replies[at] == '-' || replies[at] == '!';
   }
 
-  /** Whether the next reply is this status. */
+  /** Whether the next reply is a RESP simple string with the given text. */
   boolean isStatus(String text) {
     int end = at + 1 + text.length();
     return replies[at] == '+'
@@ -49,12 +49,12 @@ final class JsonReplyWriter {
         && Bytes.equal(replies, at + 1, Bytes.of(text), 0, text.length());
   }
 
-  /** Skips a status. */
+  /** Skips a one-line RESP reply, such as a status. */
   void skipLine() {
     line();
   }
 
-  /** Enters an array, whose elements are then the next replies. */
+  /** Skips a RESP array's header, so that its elements are read as the next replies. */
   void enterArray() {
     skipLine();
   }
@@ -77,7 +77,7 @@ final class JsonReplyWriter {
     return Bytes.string(replies, start, line() - start);
   }
 
-  /** Writes the next reply without an object around it; nested arrays take no stack. */
+  /** Writes the next reply as a bare JSON value. Nested arrays are handled without recursion. */
   void writeValue() {
     do {
       if (!beginsArray()) {
@@ -87,7 +87,7 @@ final class JsonReplyWriter {
     } while (depth > 0);
   }
 
-  /** Begins an array that has elements. */
+  /** Opens a JSON array if the next reply is a non-empty aggregate, and returns whether it did. */
   private boolean beginsArray() {
     int each =
         switch (replies[at]) {
@@ -112,7 +112,10 @@ final class JsonReplyWriter {
     return true;
   }
 
-  /** After an element: a comma, or the ends of the arrays that are complete. */
+  /**
+   * Finishes an element: closes the JSON arrays that are now complete, and writes a comma if more
+   * elements follow.
+   */
   private void endArrays() {
     while (depth > 0 && --open[depth - 1] == 0) {
       depth--;
@@ -140,7 +143,7 @@ final class JsonReplyWriter {
         skipLine();
       }
       case '*', '~', '>', '%' -> out.add(count() < 0 ? "null" : "[]");
-      default -> { // a status, a real or a big number
+      default -> { // a RESP simple string, double or big number
         boolean isOk = depth == 0 && isStatus("OK");
         int start = at + 1;
         string(start, line() - start, isBase64 && !isOk);
@@ -149,7 +152,8 @@ final class JsonReplyWriter {
   }
 
   private void bulk() {
-    int skipped = replies[at] == '=' ? 4 : 0; // the format of a verbatim string
+    // Skip a verbatim string's format prefix, such as "txt:".
+    int skipped = replies[at] == '=' ? 4 : 0;
     int n = count();
     if (n < 0) {
       out.add("null");
@@ -178,7 +182,7 @@ final class JsonReplyWriter {
     }
   }
 
-  /** The number in the line of a header. */
+  /** Reads the length or element count from a RESP header line. */
   private int count() {
     int start = at + 1;
     return (int) Bytes.parseLong(replies, start, line() - start);

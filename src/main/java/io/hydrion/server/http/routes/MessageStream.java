@@ -23,14 +23,17 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A streaming response that carries what a subscriber or a monitoring client receives, as
- * server-sent events. An event's data is the message, its parts separated by commas; or on request
- * whole messages in RESP, as Base64, which keeps their bytes and the bounds of their parts.
+ * server-sent events. An event's data is the message, its parts separated by commas; on request it
+ * is Base64-encoded RESP instead, which preserves the exact bytes and the boundaries between parts.
  */
 final class MessageStream implements LocalConnection.User {
-  /** Every line terminator that browsers accept; a message could otherwise forge events. */
+  /**
+   * Matches every line terminator that browsers accept. All must be handled, or a message could
+   * forge server-sent events.
+   */
   private static final Pattern LINE_END = Pattern.compile("\r\n|\r|\n");
 
-  /** What the objects of an unsent message take. */
+  /** The estimated object overhead of an unsent message, in bytes. */
   private static final int MESSAGE_BYTES = 320;
 
   private static final String DATA = "data: ";
@@ -44,7 +47,7 @@ final class MessageStream implements LocalConnection.User {
   private final OutputBufferLimiter outputGuard;
   private final AtomicLong unsentBytes = new AtomicLong();
 
-  /** What the unsent messages take besides their own bytes. */
+  /** The memory that unsent messages use in addition to their payload, in bytes. */
   private final AtomicLong overheadBytes = new AtomicLong();
 
   MessageStream(RoutingContext context, HttpGateway gateway) {
@@ -66,7 +69,7 @@ final class MessageStream implements LocalConnection.User {
     context.addEndHandler(any -> session.close());
   }
 
-  /** Runs the command that starts the messages; an error is the response. */
+  /** Runs the subscribe or MONITOR command. If it fails, its error becomes the HTTP response. */
   void open(OutputBuffer command) {
     session
         .call(command.toBytes())
@@ -95,7 +98,7 @@ final class MessageStream implements LocalConnection.User {
     }
   }
 
-  /** Drops the pending output of a client that is being disconnected. */
+  /** Returns the size of the unsent output, or 0 if the client is being disconnected. */
   @Override
   public long pendingBytes() {
     return session.session().isCutOff() ? 0 : unsentBytes.get() + overheadBytes.get();
@@ -106,7 +109,9 @@ final class MessageStream implements LocalConnection.User {
     connection.closed();
   }
 
-  /** Whether the client still gets messages; closes it when it does not read them. */
+  /**
+   * Whether messages can still be sent. Closes a client that has exceeded its output buffer limit.
+   */
   private boolean canWrite() {
     if (outputGuard.cutsOff(unsentBytes.get())) {
       connection.closed();
@@ -122,7 +127,8 @@ final class MessageStream implements LocalConnection.User {
     for (byte b : messages) {
       lines += b == '\r' || b == '\n' ? 1 : 0;
     }
-    // It is parsed, escaped, and written to a buffer that grows.
+    // A message needs several times its size: it is parsed, escaped and written to a growing
+    // buffer.
     if (!Heap.fits(8 * (messages.length + DATA.length() * lines))) {
       session.session().cutOff();
       connection.closed();
@@ -135,7 +141,7 @@ final class MessageStream implements LocalConnection.User {
       addAsText(messages, events);
     }
     long overhead = MESSAGE_BYTES + (long) events.array().length - messages.length;
-    int length = messages.length; // the array itself is not kept
+    int length = messages.length; // so that the callback does not retain the message array
     overheadBytes.addAndGet(overhead);
     response
         .write(events.toBuffer())

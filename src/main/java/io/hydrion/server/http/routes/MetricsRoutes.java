@@ -45,7 +45,7 @@ public final class MetricsRoutes implements Routes {
     Exchange exchange = Exchange.begin(context, gateway);
     exchange.run(
         new OutputBuffer(256)
-            .command("INFO", "modules") // short: only asks whether the client may see INFO
+            .command("INFO", "modules") // a short section, only to check the INFO permission
             .command("SLOWLOG", "LEN")
             .command("SLOWLOG", "GET", "1")
             .command("LATENCY", "LATEST"),
@@ -79,14 +79,20 @@ public final class MetricsRoutes implements Routes {
     return out.toString();
   }
 
-  /** The newest entry of the slow log: id, time, microseconds. */
+  /**
+   * Adds the metrics for the newest SLOWLOG entry, which starts with its id, time and duration in
+   * microseconds.
+   */
   private static void addSlowCommand(List<? extends @Nullable Object> entry, PrometheusText out) {
     double seconds = (Long) entry.get(2) / 1e6;
     out.sample(Metric.SLOWLOG_LAST_ID, String.valueOf(entry.get(0)));
     out.sample(Metric.LAST_SLOW_EXECUTION_DURATION_SECONDS, Double.toString(seconds));
   }
 
-  /** An event of the latency monitor: name, time, milliseconds. */
+  /**
+   * Adds the metrics for a LATENCY LATEST entry, which starts with the event's name, time and
+   * duration in milliseconds.
+   */
   private static void addSpike(List<? extends @Nullable Object> event, PrometheusText out) {
     String name = Bytes.string((byte[]) event.get(0));
     double seconds = (Long) event.get(2) / 1e3;

@@ -13,7 +13,10 @@ import java.util.Set;
 final class PrometheusText implements MetricSink {
   private final Map<String, StringBuilder> metrics = new LinkedHashMap<>();
 
-  /** Peers choose some labels, and a series that occurs twice makes the whole text invalid. */
+  /**
+   * The series written so far, used to skip duplicates. Peers control some label values, and a
+   * duplicate series would invalidate the whole Prometheus response.
+   */
   private final Set<String> series = new HashSet<>();
 
   @Override

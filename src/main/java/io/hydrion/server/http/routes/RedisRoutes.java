@@ -42,7 +42,10 @@ public final class RedisRoutes implements Routes {
     router.post("/multi-exec").handler(this::transaction);
   }
 
-  /** Commands as paths; comes last, since it takes any path. */
+  /**
+   * Mounts the route that interprets a URL path as a command. It must be mounted last, because it
+   * matches every path.
+   */
   public void mountPaths(Router router) {
     router.route("/*").handler(this::path);
   }
@@ -99,7 +102,7 @@ public final class RedisRoutes implements Routes {
         });
   }
 
-  /** Responds with a bulk string as it is. */
+  /** Sends a bulk string reply unchanged as a CSV response. */
   private static void respondCsv(Exchange exchange, OutputBuffer reply, ByteBuffer text) {
     exchange.request().response().putHeader("x-content-type-options", "nosniff");
     exchange.respond(200, CSV + "; charset=utf-8", reply, text.position(), text.remaining());
@@ -118,7 +121,10 @@ public final class RedisRoutes implements Routes {
         });
   }
 
-  /** About how long replies are as JSON. A large buffer that has to grow displaces keys twice. */
+  /**
+   * Estimates the JSON size of the replies, to presize the buffer. Growing a large buffer would
+   * evict keys a second time.
+   */
   private static long jsonBytes(OutputBuffer replies, boolean isBase64) {
     return replies.length() + (isBase64 ? replies.length() / 3 : 0) + 64L;
   }
@@ -158,7 +164,8 @@ public final class RedisRoutes implements Routes {
         body -> {
           OutputBuffer commands = new OutputBuffer(body.length() + 64);
           int count = JsonCommandParser.commands(body, commands, true);
-          // MULTI may be renamed or forbidden, and then the commands would run one by one.
+          // Run MULTI on its own first. If it is renamed or forbidden, the commands must not run
+          // outside a transaction.
           exchange.run(
               new OutputBuffer(32).command("MULTI"),
               begun -> {
@@ -178,7 +185,10 @@ public final class RedisRoutes implements Routes {
         outcome -> respondToTransaction(exchange, isBase64, refusal, outcome));
   }
 
-  /** Why a transaction cannot run, although all its commands have been sent; null: it can. */
+  /**
+   * Checks that all commands of a transaction were queued. Returns the error that prevents EXEC, or
+   * null if there is none.
+   */
   private static @Nullable String refusal(OutputBuffer replies, int count) {
     JsonReplyWriter reader = new JsonReplyWriter(replies, new OutputBuffer(0), false);
     for (int i = 0; i < count; i++) {

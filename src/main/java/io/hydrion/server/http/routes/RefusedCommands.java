@@ -5,7 +5,10 @@ import io.vertx.ext.web.handler.HttpException;
 import java.util.Arrays;
 import java.util.stream.Collectors;
 
-/** Commands for which a request is refused before any part of it has run. */
+/**
+ * Detects commands that an HTTP request cannot run, so that the request is rejected before any of
+ * its commands execute.
+ */
 final class RefusedCommands {
   static final String NOT_ONE_REPLY_EACH =
       "ERR subscriptions need /subscribe, /psubscribe or /monitor; other commands without exactly"
@@ -39,7 +42,10 @@ final class RefusedCommands {
         .collect(Collectors.joining());
   }
 
-  /** Checks the command that begins at an offset. */
+  /**
+   * Rejects the HTTP request if the command at the given offset needs a RESP connection, or is not
+   * allowed in a transaction.
+   */
   static void check(OutputBuffer commands, int at, boolean isInTransaction) {
     if (commands.beginsWithAny(at, NEED_CONNECTION)) {
       throw new HttpException(400, NOT_ONE_REPLY_EACH);

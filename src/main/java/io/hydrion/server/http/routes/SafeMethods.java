@@ -17,7 +17,10 @@ import java.util.Set;
  * previews and crawlers send them without anybody's consent.
  */
 final class SafeMethods {
-  /** Commands that are not flagged as read-only, because they read no keys. */
+  /**
+   * Commands that are safe for HTTP GET although they lack the read-only flag, which only commands
+   * that read keys have.
+   */
   private static final Set<String> HARMLESS =
       Set.of(
           "ping",
@@ -36,7 +39,9 @@ final class SafeMethods {
 
   private SafeMethods() {}
 
-  /** Refuses a request whose path is a command that its method must not run. */
+  /**
+   * Rejects a GET or HEAD request without a password if its path is a command with side effects.
+   */
   static void check(RoutingContext context, CommandTable commands) {
     HttpMethod method = context.request().method();
     if ((method.equals(HttpMethod.GET) || method.equals(HttpMethod.HEAD))
@@ -62,6 +67,7 @@ final class SafeMethods {
     return command != null
         && command.has(CommandFlags.READONLY)
         && !command.has(CommandFlags.MAY_REPLICATE)
-        && !command.group().equals("scripting"); // a script can log, and keep the server busy
+        // Even a read-only script can log and keep the server busy.
+        && !command.group().equals("scripting");
   }
 }

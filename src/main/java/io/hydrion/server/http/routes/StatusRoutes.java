@@ -18,7 +18,7 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /** Endpoints for probes and tools: liveness, readiness and the OpenAPI page. */
 public final class StatusRoutes implements Routes {
-  /** By name; all responses share them. */
+  /** The static pages by name, shared by all responses. */
   private static final Map<String, byte[]> PAGES = new ConcurrentHashMap<>();
 
   private final Backend backend;

@@ -22,12 +22,15 @@ import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** {@code /stores}: the STORE commands as resources. */
+/** {@code /stores}: exposes the STORE commands as REST resources. */
 public final class StoreRoutes implements Routes {
   private static final String FILTER = "filter_";
   private static final String NO_STORE = "ERR no such store";
 
-  /** More than a store has. */
+  /**
+   * The maximum number of options in a request body. It exceeds the number of options that a store
+   * supports.
+   */
   private static final int OPTIONS_MAX = 16;
 
   private final HttpGateway gateway;
@@ -122,9 +125,10 @@ public final class StoreRoutes implements Routes {
   }
 
   private void probe(RoutingContext context) {
-    // The router's parameters are decoded as UTF-8, which a key need not be.
+    // Use the raw path: the router decodes parameters as UTF-8, but a key may be binary.
     String[] path = context.request().path().split("/", 5);
-    if (path.length < 5 || !path[3].equals("filter")) { // it has matched only when normalized
+    // The route matched only the normalized path, not the raw one.
+    if (path.length < 5 || !path[3].equals("filter")) {
       throw new HttpException(404);
     }
     OutputBuffer command = new OutputBuffer(256).add("*3\r\n").bulk(Bytes.of("STORE.FILTER"));
@@ -141,7 +145,7 @@ public final class StoreRoutes implements Routes {
     return new OutputBuffer(128).command(words);
   }
 
-  /** A command with the fields of a body as its options. */
+  /** Builds a STORE command whose options are the fields of a JSON request body. */
   private static OutputBuffer change(String command, String name, JsonNode body) {
     List<String> words = new ArrayList<>(List.of(command, name));
     for (Map.Entry<String, JsonNode> option : body.properties()) {
@@ -156,7 +160,7 @@ public final class StoreRoutes implements Routes {
     return command(words.toArray(String[]::new));
   }
 
-  /** A reply of names, each with a number or a string. */
+  /** Converts a reply of alternating names and values (numbers or strings) to a JSON object. */
   private static JsonObject fields(@Nullable Object reply) {
     JsonObject fields = new JsonObject();
     List<?> words = reply instanceof List<?> list ? list : List.of();
@@ -178,7 +182,7 @@ public final class StoreRoutes implements Routes {
     exchange.run(command, replies -> then.accept(checked(replies.reader())));
   }
 
-  /** The next reply; an error is thrown. */
+  /** Returns the next reply, or throws an HTTP exception if it is an error reply. */
   static @Nullable Object checked(RespReader replies) {
     Object reply = replies.next();
     if (reply instanceof RespReader.ReplyError error) {
@@ -187,7 +191,10 @@ public final class StoreRoutes implements Routes {
     return reply;
   }
 
-  /** Selects the store that a request names. If that fails, nothing runs in database 0 instead. */
+  /**
+   * Selects the store named in the request, then runs the task. If the selection fails, the task is
+   * skipped rather than run in database 0.
+   */
   static void inStore(Exchange exchange, Runnable then) {
     String store = exchange.request().getParam("store");
     if (store == null) {
@@ -199,7 +206,8 @@ public final class StoreRoutes implements Routes {
 
   private static HttpException refusal(String error) {
     return switch (error) {
-      // Of the commands that come here, only SELECT reads a number.
+      // Of the commands that these routes run, only SELECT parses an integer, so that error means
+      // an unknown store.
       case NO_STORE, Errors.DB_INDEX, Errors.NOT_INTEGER -> new HttpException(404, NO_STORE);
       default ->
           new HttpException(

@@ -29,8 +29,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TransactionRoutes implements Routes {
   /**
-   * Reads before it writes, so that nothing is changed when a read fails. It returns only the old
-   * values that are asked for: copies of the new ones would take more memory than storing them.
+   * The Lua script that runs the transaction. It reads before it writes, so a failed read changes
+   * nothing. It returns only the requested old values, because copying the new ones would take more
+   * memory than storing them.
    */
   private static final String SCRIPT =
       """
@@ -46,7 +47,10 @@ public final class TransactionRoutes implements Routes {
       return old
       """;
 
-  /** A command. The values of all SETs lie in one buffer, as bulk strings. */
+  /**
+   * One GET or SET of the transaction. The values of all SETs are kept separately in one buffer, as
+   * bulk strings.
+   */
   private record Operation(byte[] key, boolean isSet) {}
 
   private final HttpGateway gateway;
@@ -108,7 +112,7 @@ public final class TransactionRoutes implements Routes {
     if (command.get("value") instanceof POJONode node
         && node.getPojo() instanceof JsonBody.RawString raw) {
       if (values.array().length < raw.body().length()) {
-        values.resize(raw.body().length()); // enough for all of them
+        values.resize(raw.body().length()); // large enough for all values in the request
       }
       JsonCommandParser.bulk(raw, values);
     } else {

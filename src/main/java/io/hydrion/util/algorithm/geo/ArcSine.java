@@ -6,10 +6,10 @@ package io.hydrion.util.algorithm.geo;
  */
 final class ArcSine {
   /*
-   * Java's own result t is off by less than two units of its last place, and Newton's method mends
-   * that: t + (y - sin t) / cos t. The difference is tiny, so sin t has to be known to more than
-   * twice a double's digits where they count. With s and c, the sine and cosine of the multiple of
-   * 1/256 that is nearest to t, and d the rest, it is
+   * Java's own result t is off by less than two units of its last place, and Newton's method
+   * corrects that: t + (y - sin t) / cos t. The difference is tiny, so sin t has to be known to
+   * more than twice a double's digits where they count. With s and c, the sine and cosine of the
+   * multiple of 1/256 that is nearest to t, and d the rest, it is
    *
    *   y - sin t = (y - s) - c sin d + s (1 - cos d)
    *
@@ -23,13 +23,19 @@ final class ArcSine {
   private static final double PART = 1.0 / PARTS;
   private static final int COUNT = (int) (Math.PI / 2 * PARTS) + 2;
 
-  /** Multiplying by it and subtracting splits a double into two parts of 26 bits. */
+  /** The constant for Veltkamp splitting, which divides a double into two 26-bit parts. */
   private static final double SPLITTER = 0x1p27 + 1;
 
-  /** Below this the cube of the number is negligible, and Java's result is right. */
+  /**
+   * Below this input, the cubic term of the arc sine is negligible and Java's result needs no
+   * correction.
+   */
   private static final double SMALL = 0x1p-20;
 
-  /** Above this the cosine is too small to divide by. */
+  /**
+   * Above this input, the Newton correction is skipped, because it would divide by a cosine close
+   * to zero.
+   */
   private static final double NEAR_ONE = 1 - 0x1p-20;
 
   private static final double PART_SINE = 0x1.ffffaaaaaeeefp-9;
@@ -79,13 +85,13 @@ final class ArcSine {
     return t + (difference + rest) / (cosine - sine * d - cosine * cosineRest);
   }
 
-  /** The upper 26 bits. */
+  /** Rounds a double to its upper 26 significant bits. */
   private static double upper(double x) {
     double scaled = SPLITTER * x;
     return scaled - (scaled - x);
   }
 
-  /** Computes the sine and cosine of a multiple of the part from those of the previous one. */
+  /** Computes the table's sine and cosine of i/256 from those of (i-1)/256. */
   private static void addPart(int i) {
     double s = SINES[i - 1];
     double sRest = SINE_RESTS[i - 1];
@@ -96,7 +102,7 @@ final class ArcSine {
         COSINES, COSINE_RESTS, i, c, cRest, PART_COSINE, PART_COSINE_REST, -s, -sRest, PART_SINE);
   }
 
-  /** Writes a·b + c·d, where d is the sine of the part, all of them pairs. */
+  /** Stores a·b + c·d in double-double precision, where d is sin(1/256). */
   private static void putSum(
       double[] to,
       double[] rests,

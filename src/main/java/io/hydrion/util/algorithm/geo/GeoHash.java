@@ -1,9 +1,9 @@
 package io.hydrion.util.algorithm.geo;
 
 /**
- * Geohashes as numbers, computed like Redis: longitude and latitude are bisected in turn, and each
- * bisection yields a bit. Nearby positions mostly share their first bits, so the positions in a
- * cell form a range of numbers.
+ * Geohashes as numbers, computed like Redis: longitude and latitude are bisected alternately, and
+ * each bisection yields a bit. Nearby positions mostly share their first bits, so the positions in
+ * a cell form a range of numbers.
  */
 public final class GeoHash {
   /*
@@ -69,7 +69,9 @@ public final class GeoHash {
     return (x | x >>> 16) & 0xffffffffL;
   }
 
-  /** The geohash in a score; for invalid scores, the result of C's conversion. */
+  /**
+   * Converts a sorted set score to a geohash. Out-of-range scores give the same result as C's cast.
+   */
   public static long ofScore(double score) {
     if (score < 0x1p63) {
       return (long) score;
@@ -108,12 +110,15 @@ public final class GeoHash {
     return Double.longBitsToDouble((long) (Double.MAX_EXPONENT - steps) << 52);
   }
 
-  /** The bits of the last row that starts south of a latitude, for comparison with geohashes. */
+  /**
+   * Returns the interleaved latitude bits of the grid row that contains a latitude, for comparison
+   * with geohashes.
+   */
   static long rowBits(double latitude) {
     return spread(cell((latitude + LATITUDE_MAX) / LATITUDES));
   }
 
-  /** The bits of the last column that starts west of a longitude. */
+  /** Returns the interleaved longitude bits of the grid column that contains a longitude. */
   static long columnBits(double longitude) {
     return spread(cell((longitude + LONGITUDE_MAX) / LONGITUDES)) << 1;
   }

@@ -7,7 +7,7 @@ package io.hydrion.util.algorithm.geo;
 public final class GeoPolygon {
   private static final double RADIANS = Math.PI / 180.0;
 
-  /** Longitude and latitude of each vertex in turn. */
+  /** The vertices, as alternating longitudes and latitudes. */
   private final double[] vertices;
 
   private final double west;
@@ -18,7 +18,7 @@ public final class GeoPolygon {
   private final double latitude;
 
   /**
-   * @param vertices longitude and latitude in turn, of at least three vertices
+   * @param vertices alternating longitudes and latitudes of at least three vertices
    */
   public GeoPolygon(double[] vertices) {
     this.vertices = vertices;

@@ -23,7 +23,7 @@ public final class GeoShape {
   private static final double RADIANS = Math.PI / 180.0;
   private static final double MERCATOR_MAX = 20037726.37;
 
-  /** How much wider than the shape the ranges are. */
+  /** The factor by which the shape's bounding ranges are widened to absorb rounding errors. */
   private static final double WIDER = 1 + 1e-9;
 
   private static final double WIDER_DEGREES = 1e-9;
@@ -77,7 +77,7 @@ public final class GeoShape {
     boxHeight = ofHeight * unit / 2;
   }
 
-  /** Makes the shape a polygon, which brings its own center. */
+  /** Makes the shape a polygon, and adopts the polygon's center. */
   public void polygon(GeoPolygon of) {
     polygon = of;
     center(of.longitude(), of.latitude());
@@ -125,7 +125,7 @@ public final class GeoShape {
     choose(middle, west, south, east, north);
   }
 
-  /** The number of bisections for cells so small that nine of them just cover a circle. */
+  /** The geohash precision, in bisections, at which a 3×3 grid of cells just covers a circle. */
   private static int stepsFor(double radius, double latitude) {
     if (radius == 0) {
       return GeoHash.STEPS;
@@ -151,7 +151,10 @@ public final class GeoShape {
         || west(moveColumn(middle, -1), 0) > west);
   }
 
-  /** The southern edge of a cell's row, or of one that many rows further. */
+  /**
+   * The latitude of the southern edge of the row that is {@code further} rows north of a geohash
+   * cell.
+   */
   private double south(long cell, int further) {
     return GeoHash.south(GeoHash.gather(cell) + further & 0xffffffffL, steps);
   }
@@ -168,7 +171,7 @@ public final class GeoShape {
     return move(cell, by, GeoHash.LONGITUDE_BITS, GeoHash.LATITUDE_BITS);
   }
 
-  /** The neighbor in one direction, wrapping around at the edge. */
+  /** Returns the adjacent geohash cell in one direction, wrapping around at the edge of the map. */
   private long move(long cell, int by, long own, long others) {
     int unused = Long.SIZE - 2 * steps;
     long gaps = others >>> unused;
@@ -195,7 +198,10 @@ public final class GeoShape {
     add(middle, -1, -1, toSouth && toWest);
   }
 
-  /** Adds a neighbor, unless it equals the previous one, which happens when there are few cells. */
+  /**
+   * Adds a neighboring geohash cell to the search, unless it repeats the previous one, which
+   * happens when cells are very large.
+   */
   private void add(long middle, int columns, int rows, boolean reached) {
     if (reached) {
       long cell = columns == 0 ? middle : moveColumn(middle, columns);
@@ -206,17 +212,17 @@ public final class GeoShape {
     }
   }
 
-  /** The number of cells. */
+  /** The number of geohash cells that cover the shape. */
   public int cells() {
     return cellCount;
   }
 
-  /** The first number of a cell. */
+  /** The lowest geohash in one of the covering cells. */
   public long first(int cell) {
     return cells[cell] << 2 * (GeoHash.STEPS - steps);
   }
 
-  /** The number after a cell's last one. */
+  /** The exclusive upper bound of the geohashes in one of the covering cells. */
   public long end(int cell) {
     return cells[cell] + 1 << 2 * (GeoHash.STEPS - steps);
   }
@@ -276,8 +282,8 @@ public final class GeoShape {
   }
 
   /**
-   * Whether the shape can contain any position in a range of numbers, which are all those with a
-   * common prefix of bits.
+   * Whether the shape may contain any position in a geohash range. The range must consist of all
+   * geohashes with a common bit prefix.
    */
   public boolean mayContain(long low, long high) {
     if ((high & GeoHash.LATITUDE_BITS) < southBits || (low & GeoHash.LATITUDE_BITS) > northBits) {

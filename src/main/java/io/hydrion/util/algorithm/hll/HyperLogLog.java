@@ -38,7 +38,7 @@ public final class HyperLogLog {
   /** The highest register value that a hash can yield. */
   static final int RANK_MAX = 51;
 
-  /** The estimate for corrupt registers. */
+  /** The value returned instead of an estimate when the registers are corrupt. */
   public static final long INVALID = -1;
 
   private static final int INDEX_BITS = 14;
@@ -177,9 +177,9 @@ public final class HyperLogLog {
   // ---- unions
 
   /**
-   * Raises registers, stored as one byte each, to those of a HyperLogLog.
+   * Merges a HyperLogLog into an array of one-byte registers, keeping the maximum of each.
    *
-   * @return false when its registers are corrupt
+   * @return false if the HyperLogLog is corrupt
    */
   public static boolean merge(byte[] registers, ByteBuffer a, int off, int len) {
     if (!isDense(a, off)) {
@@ -211,7 +211,7 @@ public final class HyperLogLog {
     return estimate(sum(counts));
   }
 
-  /** As above, for registers stored as one byte each. */
+  /** Estimates the number of distinct elements from registers stored as one byte each. */
   public static long estimate(byte[] registers) {
     int[] counts = new int[TABLES];
     for (int i = 0; i < REGISTERS; i += 8) {
@@ -220,7 +220,10 @@ public final class HyperLogLog {
     return estimate(sum(counts));
   }
 
-  /** Four tables of counts, so that equal neighbors do not depend on each other's increments. */
+  /**
+   * The total size of four separate histograms, which let the CPU count adjacent registers with
+   * equal values in parallel.
+   */
   private static final int TABLES = 4 * (REGISTER_MAX + 1);
 
   private static void countLanes(int[] counts, long lanes) {

@@ -19,17 +19,18 @@ public final class SparseRegisters {
    * Which run has a register is found by adding up the lengths of all runs before it. That is done
    * for eight bytes at a time where none of them begins a long run.
    *
-   * A place is where a run stands: its offset from the first run (upper half), its first register
-   * (24 bits), and how many bytes before it the run before it begins (8 bits; 0: it is the first).
+   * A place is a long that locates a run: its offset from the first run (upper half), its first
+   * register (24 bits), and the distance in bytes back to the previous run (8 bits; 0: it is the
+   * first).
    */
 
-  /** The place of the first run. */
+  /** The encoded position of the first run in a sparse HyperLogLog. */
   public static final long START = 0;
 
-  /** No place: the runs end before the register. */
+  /** The position returned when the runs end before the requested register. */
   public static final long NONE = -1;
 
-  /** The highest value that a run can have. */
+  /** The highest register value that the sparse encoding can represent. */
   public static final int VALUE_MAX = 32;
 
   /** The length of the runs when all registers are 0, in bytes. */
@@ -71,7 +72,7 @@ public final class SparseRegisters {
     return isLong(run) ? 2 : 1;
   }
 
-  /** How many registers the run at a place of an array has. */
+  /** The number of registers covered by the run at a buffer offset. */
   private static int span(ByteBuffer a, int at, int end) {
     int run = Buffers.get(a, at);
     if (isValue(run)) {
@@ -101,9 +102,9 @@ public final class SparseRegisters {
   // ---- one register
 
   /**
-   * The place of the run that has a register, or {@link #NONE}.
+   * Returns the encoded position of the run that contains a register, or {@link #NONE}.
    *
-   * @param start the place of that run or an earlier one
+   * @param start the position to search from, at or before that run
    */
   public static long find(ByteBuffer a, int from, int end, int index, long start) {
     int at = from + (int) (start >>> 32);
@@ -113,7 +114,7 @@ public final class SparseRegisters {
       while (at + 8 <= end) {
         long runs = Buffers.getLong(a, at);
         if ((runs & ~(runs >>> 1) & 0x40 * BYTES) != 0) {
-          break; // one of them is long
+          break; // these eight bytes include a two-byte run
         }
         long values = runs >>> 7 & BYTES;
         long lengths = runs & (0x3f * BYTES ^ values * 0x3c);
@@ -141,17 +142,17 @@ public final class SparseRegisters {
   }
 
   /**
-   * The place of the run before the one at a place, which stays valid when a register of that run
-   * is set; {@link #START} for the first run.
+   * Returns the position of the run before the one at {@code place}, or {@link #START} for the
+   * first run. The result stays valid when a register in the run at {@code place} is set.
    *
-   * @param start the place of that run or an earlier one
+   * @param start the position to search from, at or before that run
    */
   public static long before(ByteBuffer a, int from, int end, long place, long start) {
     int first = firstOf(place);
     return first == 0 || place == start ? start : find(a, from, end, first - 1, start);
   }
 
-  /** The value of the registers of the run at a place. */
+  /** The register value of the run at an encoded position. */
   public static int valueAt(ByteBuffer a, int from, long place) {
     return value(Buffers.get(a, at(from, place)));
   }
@@ -164,7 +165,10 @@ public final class SparseRegisters {
     return (int) place >>> 8;
   }
 
-  /** By how many bytes the runs grow when a register of the run at a place changes. */
+  /**
+   * The number of bytes by which the sparse encoding grows when one register of the given run
+   * changes.
+   */
   public static int growth(ByteBuffer a, int from, int end, long place, int index) {
     int at = at(from, place);
     int run = Buffers.get(a, at);
@@ -181,7 +185,7 @@ public final class SparseRegisters {
   }
 
   /**
-   * Changes a register of the run at a place to a value of at most 32.
+   * Changes a register of the given run to a value of at most 32.
    *
    * @param end the end of the runs, which must be followed by space for {@link #growth}
    * @return the new end of the runs
@@ -217,7 +221,10 @@ public final class SparseRegisters {
     return join(a, at - ((int) place & 0xff), end + growth);
   }
 
-  /** Merges runs with the same value, starting at a place; returns the new end. */
+  /**
+   * Merges adjacent runs with the same value, starting at an offset. Returns the new end of the
+   * runs.
+   */
   private static int join(ByteBuffer a, int from, int end) {
     int newEnd = end;
     int at = from;
@@ -243,8 +250,8 @@ public final class SparseRegisters {
   // ---- all registers
 
   /**
-   * Raises registers, stored as one byte each; returns false when the runs have another total
-   * length.
+   * Merges the sparse registers into an array of one-byte registers, keeping the maximum of each.
+   * Returns false if the runs do not cover exactly 16,384 registers.
    */
   static boolean merge(byte[] registers, ByteBuffer a, int from, int end) {
     int index = 0;

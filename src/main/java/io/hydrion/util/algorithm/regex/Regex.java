@@ -15,21 +15,24 @@ public final class Regex {
    * position follows.
    */
 
-  /** Consumes a byte of the set with the number in {@link #first}. */
+  /** Opcode: consumes a byte that is in the character set whose index is in {@link #first}. */
   static final int BYTE = 0;
 
-  /** Goes on at both {@link #first} and {@link #second}. */
+  /** Opcode: continues at both target instructions, {@link #first} and {@link #second}. */
   static final int SPLIT = 1;
 
-  /** Goes on at {@link #first}. */
+  /** Opcode: jumps to the instruction in {@link #first}. */
   static final int JUMP = 2;
 
-  /** Goes on if the position in the text is one of the kind in {@link #first}. */
+  /**
+   * Opcode: continues only if the zero-width assertion in {@link #first} holds at the current text
+   * position.
+   */
   static final int ASSERT = 3;
 
   static final int MATCH = 4;
 
-  // Kinds of positions.
+  // The kinds of zero-width assertion.
   static final int TEXT_START = 0;
   static final int TEXT_END = 1;
   static final int WORD_START = 2;
@@ -54,7 +57,10 @@ public final class Regex {
   private int count;
   private final int[] pending;
 
-  /** The position for which each state was added last, so that none is added twice. */
+  /**
+   * For each NFA state, the text position at which it was last added, so that no state is added
+   * twice.
+   */
   private final int[] addedAt;
 
   private byte[] text = Bytes.EMPTY;
@@ -163,7 +169,10 @@ public final class Regex {
     return false;
   }
 
-  /** Adds a state and all that follow from it without a byte; true when one is a match. */
+  /**
+   * Adds an NFA state and all states reachable from it without consuming a byte. Returns true if
+   * one of them is a match.
+   */
   private boolean add(int state, int at) {
     int waiting = 0;
     pending[waiting++] = state;
@@ -194,7 +203,10 @@ public final class Regex {
     return false;
   }
 
-  /** As in TRE, a zero byte counts as the end. */
+  /**
+   * Whether a zero-width assertion holds at a position. As in the TRE regex library, a zero byte
+   * counts as the end of the text.
+   */
   private boolean holds(int kind, int at) {
     boolean isStart = at == start;
     boolean isEnd = at == end || text[at] == 0;

@@ -8,18 +8,18 @@ import java.util.List;
 /** Parses a regular expression and writes the program of a {@link Regex}. */
 final class RegexParser {
   /*
-   * The text becomes a tree of nodes first, because a repeated part is written several times. What
-   * TRE makes of doubtful expressions is kept: a closing parenthesis without an opening one is a
-   * character, and flags as in (?i) hold up to the end of the group.
+   * The pattern is first parsed into a tree, because a repeated part is emitted several times.
+   * Ambiguous patterns behave as in the TRE library: an unmatched closing parenthesis is a literal
+   * character, and flags such as (?i) apply until the end of the group.
    */
 
-  /** The largest number in braces. */
+  /** The largest count allowed in a {@code {m,n}} repetition. */
   private static final int REPEAT_MAX = 255;
 
   /** The maximum number of instructions. */
   private static final int PROGRAM_MAX = 1 << 16;
 
-  /** The maximum number of groups within one another. */
+  /** The maximum nesting depth of groups. */
   private static final int DEPTH_MAX = 250;
 
   private static final int ENDLESS = -1;
@@ -29,7 +29,7 @@ final class RegexParser {
 
   private sealed interface Node {}
 
-  /** A byte of a set; the numbers of the bits are the bytes. */
+  /** Matches one byte from a set, which is a 256-bit bitmap indexed by byte value. */
   private record OneOf(long[] set) implements Node {}
 
   private record Position(int kind) implements Node {}
@@ -96,7 +96,10 @@ final class RegexParser {
     return at + ahead < end && a[at + ahead] == c;
   }
 
-  /** Branches up to the end of the group, which is passed, or of the text. */
+  /**
+   * Parses alternatives up to the end of the group or of the pattern, and consumes the closing
+   * parenthesis.
+   */
   private Node expression() {
     if (++nesting > DEPTH_MAX) {
       throw RegexException.tooLarge();
@@ -130,7 +133,7 @@ final class RegexParser {
     return parts.size() == 1 ? parts.getFirst() : new Sequence(parts);
   }
 
-  /** An atom and the operators after it. */
+  /** Parses a regex atom and the repetition operators that follow it. */
   private Node piece() {
     Node node = atom();
     while (at < end && !isLiteral) {
@@ -149,7 +152,9 @@ final class RegexParser {
     return node;
   }
 
-  /** Whether an operator is greedy makes no difference here. */
+  /**
+   * Skips a quantifier's lazy modifier, since greediness does not affect whether a text matches.
+   */
   private void endOperator() {
     if (isAt('?')) {
       at++;
@@ -183,7 +188,7 @@ final class RegexParser {
     return new Repeat(node, least, most);
   }
 
-  /** A decimal number; -1 when there is none. */
+  /** Parses a decimal number. Returns -1 if there are no digits. */
   private int number() {
     int from = at;
     int n = 0;
@@ -238,7 +243,7 @@ final class RegexParser {
     return character(c & 0xff);
   }
 
-  /** Text between \Q and \E. */
+  /** Parses one character of the literal text between \Q and \E. */
   private Node literal() {
     if (isAt('\\') && isAt(1, 'E')) {
       isLiteral = false;
@@ -273,7 +278,9 @@ final class RegexParser {
     return node;
   }
 
-  /** Flags, a comment, or the colon of a group that is not counted. */
+  /**
+   * Parses what follows {@code (?}: inline flags, a comment, or the colon of a non-capturing group.
+   */
   private void flags() {
     boolean value = true;
     while (at < end) {
@@ -352,7 +359,7 @@ final class RegexParser {
     }
   }
 
-  /** Up to two digits, or up to eight in braces. */
+  /** Parses a hexadecimal escape: up to two digits, or up to eight in braces. */
   private int hexadecimal() {
     boolean inBraces = isAt('{');
     at += inBraces ? 1 : 0;
@@ -455,7 +462,7 @@ final class RegexParser {
       case "space" -> c == ' ' || c >= '\t' && c <= '\r';
       case "upper" -> isUpper;
       case "xdigit" -> Character.digit(c, 16) >= 0;
-      default -> true; // ascii
+      default -> true; // the [:ascii:] class
     };
   }
 
@@ -511,7 +518,7 @@ final class RegexParser {
   private void write(Repeat repeat) {
     int from = size;
     for (int i = 0; i < repeat.least && (i == 0 || size > from); i++) {
-      write(repeat.part); // once if it is empty
+      write(repeat.part); // a part that emits no instructions is not repeated
     }
     if (repeat.most == ENDLESS) {
       int split = add(Regex.SPLIT, size + 1, 0);

@@ -11,7 +11,7 @@ import java.lang.invoke.MethodType;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Writes the instructions of one method, with the constants of its class. */
+/** Emits the bytecode of one method, and collects the constants of its class. */
 class Assembler {
   /** A public method or constructor that compiled code calls, found when this class is loaded. */
   record Callee(ClassDesc owner, String name, MethodTypeDesc type, boolean isStatic) {
@@ -28,7 +28,7 @@ class Assembler {
       }
     }
 
-    /** A constructor. */
+    /** Describes a constructor that compiled code calls. */
     static Callee of(Class<?> owner, Class<?>... parameters) {
       return new Callee(desc(owner), "<init>", type(void.class, parameters), false);
     }
@@ -68,7 +68,7 @@ class Assembler {
     }
   }
 
-  /** Pushes an object that is known now. */
+  /** Emits code that pushes an object known at compile time. */
   void constant(Object value) {
     int index = 0;
     while (index < constants.size() && constants.get(index) != value) {
@@ -88,13 +88,13 @@ class Assembler {
     call(BOX);
   }
 
-  /** Turns the object on the stack, which is a Double, into its value. */
+  /** Emits code that unboxes the Double on top of the stack. */
   void unbox() {
     code.checkcast(DOUBLE);
     call(UNBOX);
   }
 
-  /** Jumps where a variable holds no Double. */
+  /** Emits a jump that is taken if a local variable does not hold a Double. */
   void jumpUnlessNumber(int local, Label target) {
     code.aload(local).instanceOf(DOUBLE).ifeq(target);
   }
@@ -103,7 +103,10 @@ class Assembler {
     return code.allocateLocal(isNumber ? TypeKind.DOUBLE : TypeKind.REFERENCE);
   }
 
-  /** Wraps the object on the stack into a new cell. */
+  /**
+   * Emits code that wraps the object on the stack in a new {@link Cell}, so that closures can
+   * capture it.
+   */
   void wrapInCell() {
     code.new_(desc(Cell.class)).dup_x1().swap();
     call(CELL);
@@ -111,7 +114,7 @@ class Assembler {
 
   private static final Callee CELL = Callee.of(Cell.class, Object.class);
 
-  /** Pushes a new array of objects, each pushed by an action. */
+  /** Emits code that pushes a new Object array. The callback emits the code for each element. */
   void array(int length, java.util.function.IntConsumer push) {
     code.loadConstant(length).anewarray(OBJECT);
     for (int i = 0; i < length; i++) {
@@ -121,7 +124,10 @@ class Assembler {
     }
   }
 
-  /** Pushes a boolean object, by which way the code comes here. */
+  /**
+   * Emits code that pushes Boolean.TRUE if reached through the {@code isTrue} label, and
+   * Boolean.FALSE on fall-through.
+   */
   void booleans(Label isTrue) {
     Label end = code.newLabel();
     bool(false);

@@ -23,14 +23,21 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes a subclass of {@link Code} for a function: the forms of {@code call} pass their arguments
- * on to one static method. Constants are static fields, which the JVM's compiler can rely on.
+ * Generates a subclass of {@link Code} for a Lua function. The overloads of {@code call} forward
+ * their arguments to one static method. Constants are static fields, which the JIT compiler can
+ * fold.
  */
 final class ClassWriter {
-  /** Methods above this size are never compiled by the JVM, so that the interpreter is faster. */
+  /**
+   * The maximum bytecode size of a generated method. The JVM never JIT-compiles larger methods, so
+   * the Lua interpreter would be faster.
+   */
   private static final int CODE_MAX = 8000;
 
-  /** The most arguments that {@link Code} takes one by one. */
+  /**
+   * The maximum number of arguments that {@link Code} accepts as separate parameters rather than in
+   * an array.
+   */
   private static final int ARGUMENTS_MAX = 3;
 
   private static final String RUN = "run";
@@ -65,7 +72,7 @@ final class ClassWriter {
     runType = callType(isArray ? List.of(ARRAY) : objects(parameters));
   }
 
-  /** Compiles a function; null where it is left to the interpreter. */
+  /** Compiles a Lua function. Returns null if it must stay interpreted. */
   static @Nullable Code compile(Syntax.Function function) {
     try {
       ClassWriter writer = new ClassWriter(function);
@@ -80,7 +87,7 @@ final class ClassWriter {
               .getDeclaredConstructor()
               .newInstance();
     } catch (ExpressionCompiler.Unsupported | IllegalArgumentException e) {
-      return null; // it has what is not compiled, or it is too large for a method
+      return null; // the function has an unsupported construct or is too large
     } catch (ReflectiveOperationException e) {
       throw new LinkageError(function.chunk + ":" + function.line, e);
     }
@@ -133,7 +140,10 @@ final class ClassWriter {
     }
   }
 
-  /** Passes single arguments on: missing ones are nil, those too many are dropped. */
+  /**
+   * Emits code that forwards individual arguments. Missing arguments become nil, and extra ones are
+   * dropped.
+   */
   private void forwardArguments(Assembler form, int count) {
     form.code.aload(1);
     if (isArray) {

@@ -25,9 +25,9 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Writes the code of expressions. It does the same as the nodes of the interpreter. */
+/** Emits the bytecode for Lua expressions, with the same semantics as the interpreter's nodes. */
 class ExpressionCompiler extends Assembler {
-  /** Says that a function is left to the interpreter. */
+  /** Thrown when a Lua function cannot be compiled and must stay interpreted. */
   static final class Unsupported extends RuntimeException {
     private static final long serialVersionUID = 1;
 
@@ -102,7 +102,7 @@ class ExpressionCompiler extends Assembler {
     return Operand.of(e);
   }
 
-  /** The variable of the JVM that stands for one of Lua. */
+  /** Returns the JVM local variable slot that holds a Lua variable. */
   int local(Variable variable) {
     Integer local = locals.get(variable);
     assert local != null;
@@ -111,7 +111,10 @@ class ExpressionCompiler extends Assembler {
 
   // ---- values
 
-  /** Pushes the value of an expression as a double; it must be one. */
+  /**
+   * Emits code that pushes an expression's value as a primitive double. The expression must be
+   * numeric.
+   */
   void number(Expression e) {
     switch (e) {
       case Syntax.Constant c when c.value() instanceof Double d ->
@@ -220,7 +223,10 @@ class ExpressionCompiler extends Assembler {
     booleans(isTrue);
   }
 
-  /** Pushes all values of an expression as an outcome. */
+  /**
+   * Emits code that pushes all values of a multi-valued expression, in the same form as a function
+   * call's result.
+   */
   void all(Expression e, boolean isTail) {
     switch (e) {
       case Syntax.Varargs v -> {
@@ -277,7 +283,7 @@ class ExpressionCompiler extends Assembler {
     }
   }
 
-  /** Pushes the values of a list in an array. */
+  /** Emits code that evaluates an expression list and pushes its values as an array. */
   void list(List<Expression> list) {
     if (hasOpenEnd(list)) {
       array(list.size() - 1, i -> object(list.get(i)));
@@ -318,7 +324,10 @@ class ExpressionCompiler extends Assembler {
     }
   }
 
-  /** Leaves to the interpreter what reads a variable that a later operand may assign to. */
+  /**
+   * Falls back to the interpreter if an operand reads a variable that a later operand may assign
+   * to.
+   */
   static void checkOrder(Expression... operands) {
     if (Syntax.readsLate(operands)) {
       throw new Unsupported();
@@ -421,7 +430,10 @@ class ExpressionCompiler extends Assembler {
     call(ARITHMETIC);
   }
 
-  /** Evaluates both operands into variables, jumps where one is no number, else pushes both. */
+  /**
+   * Emits code that evaluates both operands into locals. It jumps to the slow path if either is not
+   * a number, and otherwise pushes both.
+   */
   private int[] operands(Syntax.Binary b, Label slow) {
     checkOrder(b.left(), b.right());
     int[] at = {newLocal(false), newLocal(false)};
@@ -471,7 +483,7 @@ class ExpressionCompiler extends Assembler {
 
   // ---- conditions
 
-  /** Jumps if an expression counts as true, or if it does not. */
+  /** Emits a jump that is taken if the expression's Lua truth value equals {@code when}. */
   void jump(Expression e, Label target, boolean when) {
     switch (e) {
       case Syntax.Constant c -> {
@@ -532,7 +544,7 @@ class ExpressionCompiler extends Assembler {
     Label slow = code.newLabel();
     Label end = code.newLabel();
     int[] at = operands(b, slow);
-    // NaN is neither less nor greater: the instruction must then not say what the jump asks for.
+    // Choose dcmpg or dcmpl so that an ordering comparison with NaN is always false.
     if (operator == Operator.LT || operator == Operator.LE) {
       code.dcmpg();
     } else {

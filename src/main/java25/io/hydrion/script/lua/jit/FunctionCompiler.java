@@ -23,11 +23,15 @@ import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes the body of a function: a static method {@code run} with the closure and its arguments.
- * Each variable of Lua is one of the JVM's, in a {@link Cell} where inner functions use it.
+ * Emits the body of a Lua function as a static method {@code run}, which takes the closure and its
+ * arguments. Each Lua variable becomes a JVM local, wrapped in a {@link Cell} if an inner function
+ * captures it.
  */
 final class FunctionCompiler extends ExpressionCompiler {
-  /** A frame of the JVM, and what its variables add to that, as {@link LuaState#enter} counts. */
+  /**
+   * The stack cost of a compiled function in the units of {@link LuaState#enter}: a base cost, plus
+   * one unit per group of local variables.
+   */
   private static final int FRAMES = 8;
 
   private static final int VARIABLES_PER_FRAME = 8;
@@ -63,7 +67,10 @@ final class FunctionCompiler extends ExpressionCompiler {
     frames = FRAMES + function.slots / VARIABLES_PER_FRAME;
   }
 
-  /** Writes the method; it has the parameters one by one, or all in an array. */
+  /**
+   * Emits the method body. The method takes its parameters individually or, if {@code isArray}, in
+   * an array.
+   */
   void write(boolean isArray) {
     code.aload(closure);
     field(LuaClosure.class, "state", STATE);
@@ -120,7 +127,7 @@ final class FunctionCompiler extends ExpressionCompiler {
 
   // ---- variables
 
-  /** Begins the scope of a variable with the object on the stack. */
+  /** Declares a Lua local variable, initialized with the object on the stack. */
   private void declare(Variable variable) {
     int local = newLocal(false);
     locals.put(variable, local);
@@ -130,7 +137,9 @@ final class FunctionCompiler extends ExpressionCompiler {
     code.astore(local);
   }
 
-  /** Begins the scope of a variable with the value of an expression, nil where there is none. */
+  /**
+   * Declares a Lua local variable, initialized with an expression, or with nil if there is none.
+   */
   private void declare(Variable variable, @Nullable Expression value) {
     if (numeric.contains(variable) && value != null) {
       number(value);
@@ -242,7 +251,7 @@ final class FunctionCompiler extends ExpressionCompiler {
     }
   }
 
-  /** Gives the object on the stack to a variable that is declared already. */
+  /** Assigns the object on the stack to a variable that is already declared. */
   private void store(Variable variable) {
     store(variable, false);
   }
@@ -310,7 +319,10 @@ final class FunctionCompiler extends ExpressionCompiler {
     }
   }
 
-  /** Pushes the table or the key of a target, which was saved in a slot before the values. */
+  /**
+   * Pushes the table or key of an assignment target. Unless it must be read late, it comes from the
+   * local in which it was saved before the right-hand side was evaluated.
+   */
   private void targetPart(Expression part, boolean isReadLate, int saved) {
     if (isReadLate) {
       object(part);
@@ -319,7 +331,10 @@ final class FunctionCompiler extends ExpressionCompiler {
     }
   }
 
-  /** Evaluates objects and keys, then the values, and assigns from the last target to the first. */
+  /**
+   * Compiles a multiple assignment: evaluates the target tables and keys, then the values, and
+   * assigns from the last target to the first.
+   */
   private void assignAll(Syntax.Assignment s) {
     int size = s.targets().size();
     BiPredicate<Integer, Expression> isReadLate = s.lateReads();

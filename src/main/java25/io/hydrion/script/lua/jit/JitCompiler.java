@@ -10,14 +10,17 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Turns hot functions into bytecode of the JVM, on a thread of its own. The classes are hidden
- * ones: they go with the function that they belong to.
+ * Compiles hot Lua functions to JVM bytecode on a background thread. The generated classes are
+ * hidden classes, so they are unloaded along with their function.
  */
 public final class JitCompiler {
-  /** Functions that wait; more are asked for again when they are called again. */
+  /**
+   * The maximum number of functions queued for compilation. Further requests are dropped, and
+   * repeated when those functions are called again.
+   */
   private static final int QUEUE_MAX = 256;
 
-  /** Compiled functions that are in use at the same time. */
+  /** The maximum number of compiled functions that may be live at the same time. */
   private static final int CLASSES_MAX = 4096;
 
   private static final ThreadPoolExecutor EXECUTOR =
@@ -34,7 +37,7 @@ public final class JitCompiler {
     EXECUTOR.allowCoreThreadTimeOut(true);
   }
 
-  /** The compiled functions; the garbage collector clears those that are gone. */
+  /** Weak references to the compiled functions, for counting how many are still live. */
   private static final List<WeakReference<Code>> COMPILED = new ArrayList<>();
 
   private JitCompiler() {}

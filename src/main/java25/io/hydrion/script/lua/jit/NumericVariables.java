@@ -12,9 +12,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the local variables of a function that hold nothing but numbers, so that compiled code can
- * keep them unboxed. It assumes that of all, and drops those to which something else is assigned
- * until nothing changes any more.
+ * Finds the local variables of a Lua function that only ever hold numbers, so that compiled code
+ * can keep them unboxed. It starts by assuming that all are numeric, and removes those that are
+ * assigned anything else until it reaches a fixed point.
  */
 final class NumericVariables {
   /** Variables that may be numeric. */
@@ -37,7 +37,7 @@ final class NumericVariables {
     return numeric.getOrDefault(variable, false);
   }
 
-  /** Whether an expression is a number whatever happens. */
+  /** Whether an expression is guaranteed to evaluate to a number. */
   boolean isNumber(Expression e) {
     return switch (e) {
       case Syntax.Constant c -> c.value() instanceof Double;
@@ -111,7 +111,7 @@ final class NumericVariables {
     }
   }
 
-  /** The expression that alone gives the value at an index of a list, null if there is none. */
+  /** Returns the expression at an index of an expression list, or null if the list is shorter. */
   private static @Nullable Expression valueAt(List<Expression> values, int index) {
     return index < values.size() ? values.get(index) : null;
   }

@@ -41,7 +41,7 @@ final class ChangeParser {
       Pattern.compile("(DECIMAL|NUMERIC) .*|((VAR)?(CHAR|BINARY)|TEXT) \\d+|TIMESTAMP 6");
   private static final Pattern NUMBER = Pattern.compile("[+-]?" + DIGITS);
 
-  /** With more characters, a number is an F64. */
+  /** The maximum length of a numeric literal that is parsed exactly. Longer literals become F64. */
   private static final int EXACT_LENGTH_MAX = 40;
 
   /** A token, its position, and how many placeholders precede it. */
@@ -50,7 +50,7 @@ final class ChangeParser {
   private final String text;
   private final List<String> parameters;
 
-  /** The last one is empty. */
+  /** The statement's tokens, ending with an empty sentinel token. */
   private final List<Token> tokens = new ArrayList<>();
 
   private int at;
@@ -191,7 +191,10 @@ final class ChangeParser {
 
   // ---- queries and expressions
 
-  /** The rest of the statement. It keeps its place, so that errors name the right one. */
+  /**
+   * Returns the rest of the statement as a query. The preceding text is replaced by spaces, so that
+   * error positions still match the original.
+   */
   private Fragment query() {
     int from = at;
     at = tokens.size() - 1;
@@ -214,7 +217,10 @@ final class ChangeParser {
     return fragment(from);
   }
 
-  /** The tokens from one to the last that has been read. */
+  /**
+   * Returns the SQL text and parameter values from token {@code from} through the last token
+   * consumed.
+   */
   private Fragment fragment(int from) {
     if (from == at) {
       throw unexpected("a value or a query");

@@ -18,16 +18,22 @@ import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** A DESCRIBE or an EXPLAIN, whose rows are about a table or a query. */
+/** A DESCRIBE or EXPLAIN statement, whose result describes a table or a query. */
 public final class Description {
   private static final Pattern KEYWORD = Pattern.compile("(?i)DESC|DESCRIBE|EXPLAIN");
 
   private final boolean explains;
 
-  /** The statement with blanks for its first word, so that errors name the right place. */
+  /**
+   * The statement with its leading keyword replaced by spaces, so that error positions still match
+   * the original.
+   */
   private final String query;
 
-  /** The only word behind the first, or null. */
+  /**
+   * The table name if the keyword is followed by a single word, as in {@code DESCRIBE t}. Otherwise
+   * null.
+   */
   private final @Nullable String table;
 
   private Description(boolean explains, String query, @Nullable String table) {
@@ -36,7 +42,7 @@ public final class Description {
     this.table = table;
   }
 
-  /** Null for a statement of another kind. */
+  /** Parses a DESCRIBE or EXPLAIN statement, or returns null for any other statement. */
   public static @Nullable Description of(String text) {
     List<MatchResult> words =
         ChangeParser.TOKEN
@@ -58,9 +64,9 @@ public final class Description {
   }
 
   /**
-   * Its rows.
+   * Returns a plan that produces the output of this DESCRIBE or EXPLAIN.
    *
-   * @param planner plans a query
+   * @param planner plans the query being described
    */
   public Plan plan(List<Plan.Scan> tables, Function<String, Plan> planner) {
     if (explains) {

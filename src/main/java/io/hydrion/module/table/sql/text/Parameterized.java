@@ -13,18 +13,19 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A look-up whose literals have become parameters, so that one cached plan serves all their values.
+ * A simple lookup query whose literals have been replaced by parameters, so that one cached plan
+ * serves all values.
  *
- * <p>A literal and a parameter are not typed by the same rules. So this takes only what means the
- * same either way, and can't fail: one SELECT of one table, whose WHERE is a conjunction of columns
- * compared with values of their own types. See decision 57.
+ * <p>Literals and parameters follow different typing rules. The rewrite is therefore limited to
+ * queries where it cannot change the meaning or fail: a single-table SELECT whose WHERE is an AND
+ * of columns compared with values of their own types. See decision 57.
  */
 public record Parameterized(String text, List<String> parameters) {
   private static final int LENGTH_MAX = 4096;
 
   /**
-   * A name, a number, a string or a symbol. It matches no comment, parameter, prefixed string or
-   * other quotes, around which Calcite might find other tokens than we do.
+   * Matches a name, number, string or symbol. It deliberately does not match comments, parameters,
+   * prefixed strings or other quoting styles, which Calcite might tokenize differently.
    */
   private static final Pattern TOKEN =
       Pattern.compile(
@@ -32,7 +33,7 @@ public record Parameterized(String text, List<String> parameters) {
               + "|(?:'[^']*+')++|(?:\"[^\"\\\\]*+\")++"
               + "|<[=>]|[>!]=|-(?!-)|/(?![*/])|[(),.*+%|:;<=>]))");
 
-  /** Names that mean something else than the column that has them. */
+  /** Names that SQL reads as constants or functions, even if a column has the same name. */
   private static final Pattern RESERVED =
       Pattern.compile("(?i)TRUE|FALSE|NULL|UNKNOWN|PI|(\\w+_)?USER|CURRENT_\\w+|LOCALTIME(STAMP)?");
 
@@ -43,7 +44,10 @@ public record Parameterized(String text, List<String> parameters) {
   /** A number with up to this many digits is the same double however it is converted. */
   private static final int DOUBLE_DIGITS = 15;
 
-  /** Null if the statement is of another kind. */
+  /**
+   * Replaces a statement's literals with parameters, or returns null if it is not a simple
+   * single-table lookup.
+   */
   public static @Nullable Parameterized of(String text, List<Scan> tables) {
     if (tables.size() != 1 || text.length() > LENGTH_MAX) {
       return null;
@@ -76,7 +80,10 @@ public record Parameterized(String text, List<String> parameters) {
     }
   }
 
-  /** Each method reads a part of the grammar, and returns whether it was there. */
+  /**
+   * A recursive-descent parser for simple lookup queries. Each method parses one grammar rule, and
+   * returns whether it matched.
+   */
   private static final class Parser {
     private static final Token END = new Token(";", 0, 0);
 
@@ -128,7 +135,7 @@ public record Parameterized(String text, List<String> parameters) {
           : null;
     }
 
-    /** Everything up to the WHERE. */
+    /** Parses the select list and the FROM clause, up to and including the WHERE keyword. */
     private boolean from() {
       int depth = 0;
       while (at < tokens.size() && !(depth == 0 && peek().is("FROM"))) {
@@ -184,7 +191,7 @@ public record Parameterized(String text, List<String> parameters) {
 
     private boolean value(Type type) {
       if (type.kind() == Type.Kind.BOOL) {
-        return accept("TRUE", "FALSE"); // two plans will do
+        return accept("TRUE", "FALSE"); // keep boolean literals: they need only two cached plans
       }
       int start = peek().start;
       String value =
@@ -206,7 +213,10 @@ public record Parameterized(String text, List<String> parameters) {
       return true;
     }
 
-    /** A number with at most so many digits before its point, behind it, and in all. */
+    /**
+     * Parses a number, or returns null if it exceeds the limits on its integer, fractional or total
+     * digits.
+     */
     private @Nullable String number(int wholeMax, int fractionMax, int digitsMax) {
       String sign = accept("-") ? "-" : "";
       String digits = next().text;

@@ -4,7 +4,10 @@ import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import java.util.regex.Pattern;
 
-/** The comments and strings of a statement, where dialects differ. This does not need Calcite. */
+/**
+ * Checks the comments and string literals of an SQL statement, which SQL dialects interpret
+ * differently. Does not depend on Calcite.
+ */
 public final class SourceText {
   /** The longest statement, in characters. */
   private static final int LENGTH_MAX = 1 << 16;
@@ -22,7 +25,8 @@ public final class SourceText {
   }
 
   /**
-   * Replaces block comments by blanks. Calcite misses the end of some, and takes others for hints.
+   * Replaces block comments by blanks. Calcite fails to find the end of some comments, and mistakes
+   * others for optimizer hints.
    *
    * @throws TableException for a comment or a string that would be misread
    */

@@ -22,7 +22,7 @@ public sealed interface SqlChange {
     return new ChangeParser(text, parameters).parse();
   }
 
-  /** What a column is set to. */
+  /** The value that an INSERT or UPDATE assigns to a column. */
   sealed interface Operand {}
 
   /** A literal or a placeholder, which is read as a value of its column's type. */
@@ -34,10 +34,10 @@ public sealed interface SqlChange {
   /** A query or an expression, with the values of its placeholders. */
   record Fragment(String text, List<String> parameters) implements Operand, RowSource {}
 
-  /** The rows after VALUES. */
+  /** The rows of a VALUES clause. */
   record Tuples(List<List<Operand>> rows) implements RowSource {}
 
-  /** No rows, only the definitions of columns. */
+  /** The column definitions of a CREATE TABLE that creates an empty table. */
   record Columns(Schema schema) implements RowSource {}
 
   /** What CREATE TABLE does if the table exists. */
@@ -47,20 +47,23 @@ public sealed interface SqlChange {
     REPLACE
   }
 
-  /** CREATE TABLE. */
+  /** A parsed CREATE TABLE statement. */
   record Create(String table, IfExists ifExists, RowSource source) implements SqlChange {}
 
-  /** DROP TABLE. */
+  /** A parsed DROP TABLE statement. */
   record Drop(String table, boolean mayBeMissing) implements SqlChange {}
 
   /**
-   * INSERT.
+   * A parsed INSERT statement.
    *
-   * @param columns empty: all
+   * @param columns the target columns, or empty for all columns
    */
   record Insert(String table, List<String> columns, RowSource source) implements SqlChange {}
 
-  /** UPDATE, with a value for each column; or DELETE, with none. */
+  /**
+   * A parsed UPDATE, with one value per assigned column, or a DELETE, which has no columns or
+   * values.
+   */
   record Update(
       String table, String alias, List<String> columns, List<Operand> values, Fragment condition)
       implements SqlChange {}
