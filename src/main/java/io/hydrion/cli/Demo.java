@@ -73,7 +73,7 @@ final class Demo extends Tool {
       shop.fill(loader);
     }
     try (RespConnection reports = servers.connect("reports")) {
-      DemoShop.trespass(reports);
+      DemoShop.provokeAclDenial(reports);
     }
     servers.clearHistories();
     out.printf("The console is at http://%s:%s/%n", DemoServers.HOST, servers.httpPort());

@@ -22,7 +22,7 @@ final class DemoShop {
   private static final int IMAGES = 300;
   private static final int SALES = 50_000;
   private static final int ORDERS = 24;
-  private static final int TICKS_A_WAVE = 900;
+  private static final int TICKS_PER_WAVE = 900;
   private static final int HOT_KEYS_SECONDS = 5;
 
   private static final List<String> COUNTRIES = List.of("US", "DE", "GB", "FR", "JP", "BR", "IN");
@@ -78,7 +78,7 @@ final class DemoShop {
   }
 
   /** Reads a key as a user without permission, so that the demo has an ACL denial to show. */
-  static void trespass(RespConnection to) throws IOException {
+  static void provokeAclDenial(RespConnection to) throws IOException {
     to.call("AUTH", "reports", "any");
     to.send("HGETALL", "user:1");
     to.flush();
@@ -213,7 +213,7 @@ final class DemoShop {
 
   /** Sends one round of demo traffic. The volume rises and falls in a sine wave. */
   void tick(RespConnection to) throws IOException {
-    double wave = Math.sin(2 * Math.PI * (double) (ticks++ % TICKS_A_WAVE) / TICKS_A_WAVE);
+    double wave = Math.sin(2 * Math.PI * (double) (ticks++ % TICKS_PER_WAVE) / TICKS_PER_WAVE);
     long visits = Math.round(3 + 1.5 * wave + random.nextDouble(-1, 1));
     for (long i = 0; i < visits; i++) {
       int user = popular(USERS);

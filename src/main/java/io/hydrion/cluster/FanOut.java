@@ -41,7 +41,7 @@ public final class FanOut {
    * answered, so a key that moves in between is found twice rather than missed.
    */
   private static final String MARK = "_part";
-  private static final int MARK_WORDS = 4;
+  private static final int MARK_ARGUMENTS = 4;
 
   /** How long the topology may keep changing before the client gets TRYAGAIN. */
   private static final long RETRY_MILLIS_MAX = 10_000;
@@ -75,7 +75,7 @@ public final class FanOut {
    * Whether a command in a transaction or script can run without a fan-out, because this node owns
    * all slots and the command's locks prevent them from moving.
    */
-  public static boolean isNeedless(Request request, Cluster cluster) {
+  public static boolean canRunLocally(Request request, Cluster cluster) {
     TopologyView view = cluster.view();
     return !request.mayBlock()
         && view.isUp()
@@ -217,7 +217,7 @@ public final class FanOut {
      */
     boolean ask(List<Node> nodes, boolean isForImports) {
       RespWriter out = new RespWriter();
-      out.array(command.size() + MARK_WORDS);
+      out.array(command.size() + MARK_ARGUMENTS);
       command.forEach(out::bulk);
       List.of(MARK, Long.toString(topology.epoch()), isForImports ? "1" : "0", cluster.id())
           .forEach(out::bulk);
@@ -256,7 +256,7 @@ public final class FanOut {
    * @throws CommandError if this node cannot answer right now
    */
   public static @Nullable Part part(Request request, Cluster cluster) {
-    int mark = request.argc() - MARK_WORDS;
+    int mark = request.argc() - MARK_ARGUMENTS;
     if (request.session().peer() != Session.Peer.NODE
         || request.isNested()
         || mark < 1

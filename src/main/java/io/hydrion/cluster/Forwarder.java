@@ -79,7 +79,7 @@ final class Forwarder implements ClusterState.Forwarding {
   /** The kind of connection that a forwarded command needs. */
   enum Kind {
     /** A constant-time command, which can share a pooled connection with other clients. */
-    BRIEF,
+    FAST,
     /** A possibly slow command, behind which no other client's commands may be queued. */
     LONG,
     /** A blocking command, which needs a dedicated connection. */
@@ -88,7 +88,7 @@ final class Forwarder implements ClusterState.Forwarding {
     WATCH;
 
     boolean isPooled() {
-      return this == BRIEF || this == LONG;
+      return this == FAST || this == LONG;
     }
   }
 
@@ -379,7 +379,7 @@ final class Forwarder implements ClusterState.Forwarding {
     int count = target == null ? call.count : call.count + 1;
     if (call.kind.isPooled()) {
       transport
-          .pooled(call.caller, to, call.kind == Kind.BRIEF)
+          .pooled(call.caller, to, call.kind == Kind.FAST)
           .send(call.caller, topology.epoch(), commands, count, reply -> take(pending, reply));
       if (isClosed) {
         close();

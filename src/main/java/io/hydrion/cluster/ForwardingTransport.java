@@ -71,10 +71,10 @@ public interface ForwardingTransport {
    * Returns a pooled sender for commands that leave no state in their connection. Other clients
    * never queue behind more than a few of them.
    *
-   * @param isBrief whether the commands take constant time; if not, no other client queues behind
-   *     them
+   * @param isConstantTime whether the commands take constant time; if not, no other client queues
+   *     behind them
    */
-  Sender pooled(ForwardedClient caller, Node to, boolean isBrief);
+  Sender pooled(ForwardedClient caller, Node to, boolean isConstantTime);
 
   /** Returns a connection to another node that only this client uses. */
   Link dedicated(ForwardedClient caller, Node to);

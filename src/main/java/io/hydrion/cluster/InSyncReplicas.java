@@ -83,7 +83,7 @@ public final class InSyncReplicas {
      * Whether the replica also has all writes that were acknowledged before replies began to wait
      * for it.
      */
-    boolean isWhole;
+    boolean hasEarlierWrites;
 
     private Member(long target, long nowNanos) {
       this.target = target;
@@ -128,7 +128,7 @@ public final class InSyncReplicas {
         member.heardNanos = now;
         if (member.connection != replica) { // a new connection: the replica may have restarted
           member.connection = replica;
-          member.isWhole = false;
+          member.hasEarlierWrites = false;
           member.target = offset;
         }
         // Offset 0 does not mean "no data": keys written before the first replica connected are in
@@ -161,7 +161,7 @@ public final class InSyncReplicas {
       member.completeNanos = sample.getValue();
     }
     if (acknowledged >= member.target) {
-      member.isWhole |= member.isAwaited;
+      member.hasEarlierWrites |= member.isAwaited;
       member.isAwaited = true;
       member.target = offset;
       member.reachedNanos = now;
@@ -171,7 +171,7 @@ public final class InSyncReplicas {
       timers.after(0, () -> replicas.askFor(offset));
     }
     boolean isLate = now - member.reachedNanos > TimeUnit.MILLISECONDS.toNanos(SILENCE_MILLIS_MAX);
-    return member.isWhole && !isLate;
+    return member.hasEarlierWrites && !isLate;
   }
 
   private void updateLagDeadline(long now) {

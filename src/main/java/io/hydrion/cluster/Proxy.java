@@ -48,7 +48,7 @@ final class Proxy {
   private static final byte[] DOWN = Bytes.of("-" + Cluster.DOWN + "\r\n");
 
   /** A forwarded command with more arguments than this is treated as slow, even MGET. */
-  private static final int BRIEF_ARGUMENTS_MAX = 8;
+  private static final int FAST_ARGUMENTS_MAX = 8;
 
   /** How long a publishing client waits for another node to confirm its pub/sub message. */
   private static final long BROADCAST_MILLIS_MAX = 1000;
@@ -309,7 +309,7 @@ final class Proxy {
     } else if (command.has(CommandFlags.BLOCKING)) {
       return Kind.BLOCKING;
     }
-    return command.isBrief() && request.argc() <= BRIEF_ARGUMENTS_MAX ? Kind.BRIEF : Kind.LONG;
+    return command.isConstantTime() && request.argc() <= FAST_ARGUMENTS_MAX ? Kind.FAST : Kind.LONG;
   }
 
   /** Handles EXEC for a transaction whose keys or watched keys are on another node. */

@@ -181,7 +181,8 @@ final class ScatterGather {
       scan(forwarder, topology, request, then);
     } else if (byNode != null) {
       byte[] command = command(request, i -> request.copy(i));
-      List<Node> nodes = CODE.containsKey(name) ? runningCode(view, request) : primaries(topology);
+      List<Node> nodes =
+          CODE.containsKey(name) ? nodesNeedingCode(view, request) : primaries(topology);
       Gathering gathering =
           new Gathering(forwarder, nodes.size(), new int[0], byNode, isWrite, then);
       for (int i = 0; i < nodes.size(); i++) {
@@ -300,7 +301,7 @@ final class ScatterGather {
    * primary with slots, whereas clients resend a missing script. Scripts also go to this node, even
    * if it is a replica, because keyless scripts run locally.
    */
-  private static List<Node> runningCode(TopologyView view, Request request) {
+  private static List<Node> nodesNeedingCode(TopologyView view, Request request) {
     boolean isFunction = request.command().has(CommandFlags.WRITE);
     List<Node> serving = primaries(view.topology());
     List<Node> nodes =

@@ -46,7 +46,7 @@ final class ServiceLog {
         isServing = true;
       }
       loggedReason = null;
-    } else if (!isBrief()
+    } else if (!isTransientOutage()
         && (isServing || loggedReason != null || now - firstCheckMillis > START_MILLIS)) {
       String reason = reason();
       if (!reason.equals(loggedReason)) {
@@ -61,7 +61,7 @@ final class ServiceLog {
    * Whether the missing lease is not worth logging, because commands are just waiting for its
    * renewal or the node is shutting down.
    */
-  private boolean isBrief() {
+  private boolean isTransientOutage() {
     return isServing
         && !cluster.hasMajority()
         && (cluster.quorum().isInGracePeriod() || cluster.quorum().isStartingOrStopping());

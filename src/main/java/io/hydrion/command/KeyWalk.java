@@ -33,7 +33,7 @@ public final class KeyWalk {
   public static final int STEP = 512;
 
   /** The number of bytes that count as one unit of scan work. */
-  public static final int BYTES_A_UNIT = 256;
+  public static final int BYTES_PER_UNIT = 256;
 
   /** The units of scan work charged for one disk read. */
   public static final int DISK_READ = 64;
@@ -196,7 +196,7 @@ public final class KeyWalk {
     }
 
     private void visit(Partition partition, Entry key) {
-      reader.work += 1 + key.keyLength() / BYTES_A_UNIT;
+      reader.work += 1 + key.keyLength() / BYTES_PER_UNIT;
       if (key.expireAt() > reader.now
           && pattern.matches(ByteBuffer.wrap(key.keyBytes()), key.keyOffset(), key.keyLength())
           && permission.allows(key.keyBytes(), key.keyOffset(), key.keyLength())) {

@@ -39,7 +39,7 @@ public final class DatasetPurge {
   private final List<String> others;
   private final Step tier;
   private volatile boolean isAborted;
-  private volatile boolean hasRight;
+  private volatile boolean holdsSnapshotPermit;
 
   /**
    * @param others the names of further files that a running server does not need
@@ -72,10 +72,11 @@ public final class DatasetPurge {
    */
   public void run() throws IOException {
     persistence.quarantine().purge();
-    alone(this::deleteUnfinished); // delete leftover temporary files first, to free disk space
-    alone(tier);
-    alone(this::replaceRdb);
-    alone(persistence.durability()::purge);
+    runWithSnapshotPermit(
+        this::deleteUnfinished); // delete leftover temporary files first, to free disk space
+    runWithSnapshotPermit(tier);
+    runWithSnapshotPermit(this::replaceRdb);
+    runWithSnapshotPermit(persistence.durability()::purge);
   }
 
   /** One step of DISK.PURGE. */
@@ -87,11 +88,11 @@ public final class DatasetPurge {
    * Runs a purge step while holding the snapshot permit, so that no other snapshot or rewrite runs
    * concurrently.
    */
-  private void alone(Step step) throws IOException {
+  private void runWithSnapshotPermit(Step step) throws IOException {
     while (!snapshots.acquire()) {
       pause();
     }
-    hasRight = true;
+    holdsSnapshotPermit = true;
     try {
       checkAborted();
       if (persistence.loading().isRunning()) {
@@ -99,7 +100,7 @@ public final class DatasetPurge {
       }
       step.run();
     } finally {
-      hasRight = false;
+      holdsSnapshotPermit = false;
       snapshots.release();
     }
   }
@@ -127,7 +128,7 @@ public final class DatasetPurge {
     RdbSaver rdbSaver = persistence.rdbSaver();
     if (disk.exists(rdbSaver.file())) {
       persistence.durability().lockDirectory();
-      if (!rdbSaver.saveAlone()) {
+      if (!rdbSaver.saveWithPermit()) {
         throw new IOException("the snapshot was not saved, see the server's log");
       }
     }
@@ -152,7 +153,7 @@ public final class DatasetPurge {
   /** Makes the running purge fail as soon as possible, and all later purges too. */
   public void abort() {
     isAborted = true;
-    if (hasRight) {
+    if (holdsSnapshotPermit) {
       snapshots.abort();
     }
   }

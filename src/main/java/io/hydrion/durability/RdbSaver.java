@@ -205,7 +205,7 @@ public final class RdbSaver implements AutoCloseable {
    * Saves an empty dataset after FLUSHALL, if there are save points: at once, or after the snapshot
    * that is being made.
    */
-  public void saveNone() {
+  public void saveAfterFlush() {
     if (!isSavingWanted()) {
       return;
     }
@@ -285,7 +285,7 @@ public final class RdbSaver implements AutoCloseable {
 
   private boolean saveAndRelease() {
     try {
-      return saveAlone();
+      return saveWithPermit();
     } finally {
       snapshots.release();
     }
@@ -297,7 +297,7 @@ public final class RdbSaver implements AutoCloseable {
   }
 
   /** Saves the RDB file in the foreground. The caller must hold the snapshot permit. */
-  boolean saveAlone() {
+  boolean saveWithPermit() {
     stats = stats.counted();
     boolean worked = finish(begin());
     if (worked) {
@@ -433,7 +433,7 @@ public final class RdbSaver implements AutoCloseable {
     assert isAlone;
     keyspace.locks().lock(keyspace.allShards());
     try {
-      if (saves && !saveAlone()) {
+      if (saves && !saveWithPermit()) {
         return Reload.NOT_SAVED;
       }
       if (empties) {

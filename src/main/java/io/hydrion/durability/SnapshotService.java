@@ -335,7 +335,7 @@ public final class SnapshotService {
   }
 
   /** A server that receives a snapshot of the dataset, such as a replica in a full sync. */
-  public interface Taker {
+  public interface Receiver {
     Session session();
 
     Snapshot.Purpose purpose();
@@ -386,7 +386,7 @@ public final class SnapshotService {
    * @throws IOException when the file could not be written or the client has disconnected; the
    *     caller must close the connection, since part of the file may have been sent
    */
-  public long send(Taker to) throws IOException {
+  public long send(Receiver to) throws IOException {
     try (FullSyncSnapshot.Reader copy = copyFor(to)) {
       to.begun(copy.replicationOffset());
       long timeoutNanos = TimeUnit.SECONDS.toNanos(settings.get(REPL_TIMEOUT));
@@ -493,7 +493,7 @@ public final class SnapshotService {
     }
   }
 
-  private FullSyncSnapshot.Reader copyFor(Taker to) throws IOException {
+  private FullSyncSnapshot.Reader copyFor(Receiver to) throws IOException {
     while (true) {
       synchronized (copies) {
         FullSyncSnapshot current = shared.get(to.purpose());
@@ -518,7 +518,7 @@ public final class SnapshotService {
    * Starts writing a full sync snapshot on a new thread, which releases the {@link #copies} permit
    * when done.
    */
-  private FullSyncSnapshot.Reader beginCopy(Taker to) throws IOException {
+  private FullSyncSnapshot.Reader beginCopy(Receiver to) throws IOException {
     long id = to.session().id();
     Path path = settings.resolve("temp-sync-" + runId + "-" + id + ".rdb");
     Object token = new Object();

@@ -77,7 +77,7 @@ public final class ClientInfo {
     to.append(" io-thread=").append(session.output().ioThread());
     to.append(" tot-net-in=").append(session.totals().inputBytes);
     to.append(" tot-net-out=").append(session.totals().allOutputBytes());
-    long uncounted = self ? request.worker().commandsInTurn() : 0;
+    long uncounted = self ? request.worker().commandsInBatch() : 0;
     to.append(" tot-cmds=").append(session.totals().allCommands() + uncounted);
     return to.toString();
   }

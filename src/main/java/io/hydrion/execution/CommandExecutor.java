@@ -246,11 +246,11 @@ public final class CommandExecutor {
     if (request.hasFlag(CommandFlags.LONG) && request.mayOffload()) {
       String refusal = refusal(worker, request);
       if (refusal == null) {
-        LongCommands.Turn turn = longCommands.begin(request);
-        if (turn == null) {
+        LongCommands.Batch longBatch = longCommands.begin(request);
+        if (longBatch == null) {
           worker.out().error(NoMemoryException.WORK_ERROR);
         }
-        worker.setLongTurn(turn);
+        worker.setLongBatch(longBatch);
       } else {
         runner.refuse(request, refusal, worker.out());
       }
@@ -286,12 +286,12 @@ public final class CommandExecutor {
    *
    * @param request a command that needs no further checks except those made under its locks
    */
-  public boolean joinLongTurn(Worker worker, Request request) {
-    LongCommands.Turn turn = worker.longTurn();
-    return turn != null
+  public boolean joinLongBatch(Worker worker, Request request) {
+    LongCommands.Batch longBatch = worker.longBatch();
+    return longBatch != null
         && request.hasFlag(CommandFlags.LONG)
         && refusal(worker, request) == null
-        && turn.add(request);
+        && longBatch.add(request);
   }
 
   /** The shards that a command needs; for EXEC those of the queued commands and watched keys. */

@@ -14,8 +14,8 @@ public final class CommandTimer {
    * a command log or the latency monitor has a threshold that grouped commands could reach.
    */
   private static final int RUN_MAX = 64;
-  private static final int BRIEF_BYTES_MAX = 4096;
-  private static final long BRIEF_NANOS_MAX = 1000;
+  private static final int GROUPED_BYTES_MAX = 4096;
+  private static final long GROUPED_NANOS_MAX = 1000;
 
   /** Returned instead of a duration for a command that is timed as part of a group. */
   public static final long IN_RUN = -1;
@@ -26,9 +26,9 @@ public final class CommandTimer {
   private final int[] run = new int[RUN_MAX];
   private int runLength;
   private long lastNanos;
-  private long turnBeganNanos;
-  private long turnNanosMax = Long.MAX_VALUE;
-  private boolean turnOver;
+  private long timeSliceBeganNanos;
+  private long timeSliceNanosMax = Long.MAX_VALUE;
+  private boolean timeSliceOver;
 
   public CommandTimer(Clock clock, ServerFlags flags, WorkerStats stats) {
     this.clock = clock;
@@ -39,37 +39,37 @@ public final class CommandTimer {
   // ---- time slices
 
   /** Begins a client's time slice. */
-  public void beginTurn() {
+  public void beginTimeSlice() {
     begin(clock.nanos());
-    turnOver = false;
+    timeSliceOver = false;
   }
 
   /** Starts timing commands; the first has been running since the given time. */
   public void begin(long sinceNanos) {
     runLength = 0;
     lastNanos = sinceNanos;
-    turnBeganNanos = sinceNanos;
+    timeSliceBeganNanos = sinceNanos;
   }
 
   /**
    * Sets how long one client's commands may run before its time slice ends. Unlimited by default.
    */
   public void setTimeSliceNanos(long ns) {
-    turnNanosMax = ns;
+    timeSliceNanosMax = ns;
   }
 
-  public void endTurn() {
-    turnOver = true;
+  public void endTimeSlice() {
+    timeSliceOver = true;
   }
 
   /** Whether the client's remaining commands have to wait for its next time slice. */
   public boolean isTimeSliceOver() {
-    return turnOver;
+    return timeSliceOver;
   }
 
-  private void checkTurn(long now) {
-    if (now - turnBeganNanos > turnNanosMax) {
-      turnOver = true;
+  private void checkTimeSlice(long now) {
+    if (now - timeSliceBeganNanos > timeSliceNanosMax) {
+      timeSliceOver = true;
     }
   }
 
@@ -94,7 +94,7 @@ public final class CommandTimer {
 
   /** Called before a command runs. */
   public void calling(CommandSpec command) {
-    if (runLength > 0 && (!command.isBrief() || runLength == RUN_MAX)) {
+    if (runLength > 0 && (!command.isConstantTime() || runLength == RUN_MAX)) {
       endRun(clock.nanos(), Long.MAX_VALUE);
     }
   }
@@ -108,7 +108,10 @@ public final class CommandTimer {
    * @return how long it took in ns, or {@link #IN_RUN}
    */
   public long called(CommandSpec command, long bytes, long began, boolean isRetry) {
-    if (command.isBrief() && bytes < BRIEF_BYTES_MAX && !flags.timesEachCommand() && !isRetry) {
+    if (command.isConstantTime()
+        && bytes < GROUPED_BYTES_MAX
+        && !flags.timesEachCommand()
+        && !isRetry) {
       if (runLength == RUN_MAX) { // the group can only fill up here in a transaction
         endRun(clock.nanos(), Long.MAX_VALUE);
       }
@@ -117,12 +120,12 @@ public final class CommandTimer {
     }
     long now = clock.nanos();
     if (runLength > 0) { // a constant-time command with a long reply ends the group
-      endRun(now, BRIEF_NANOS_MAX);
+      endRun(now, GROUPED_NANOS_MAX);
     }
     // Measure EXEC from its own start, since its nested commands have advanced lastNanos.
-    long elapsed = now - (command.isBrief() ? lastNanos : began);
+    long elapsed = now - (command.isConstantTime() ? lastNanos : began);
     lastNanos = now;
-    checkTurn(now);
+    checkTimeSlice(now);
     if (isRetry) {
       stats.served(command.id(), elapsed, flags.tracksLatency());
     } else {
@@ -138,7 +141,7 @@ public final class CommandTimer {
   public void waits(CommandSpec command, boolean isRetry) {
     long now = clock.nanos();
     if (runLength > 0) {
-      endRun(now, BRIEF_NANOS_MAX);
+      endRun(now, GROUPED_NANOS_MAX);
     }
     long elapsed = now - lastNanos;
     lastNanos = now;
@@ -152,7 +155,7 @@ public final class CommandTimer {
     if (runLength > 0) {
       endRun(clock.nanos(), Long.MAX_VALUE);
     }
-    stats.commandNanos += lastNanos - turnBeganNanos;
+    stats.commandNanos += lastNanos - timeSliceBeganNanos;
   }
 
   /**
@@ -162,7 +165,7 @@ public final class CommandTimer {
   private void endRun(long now, long eachMaxNanos) {
     long each = Math.min((now - lastNanos) / runLength, eachMaxNanos);
     lastNanos = eachMaxNanos == Long.MAX_VALUE ? now : lastNanos + each * runLength;
-    checkTurn(now);
+    checkTimeSlice(now);
     boolean track = flags.tracksLatency();
     for (int i = 0; i < runLength; ) {
       int command = run[i];

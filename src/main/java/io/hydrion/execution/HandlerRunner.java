@@ -175,12 +175,12 @@ final class HandlerRunner {
 
   private void observe(Worker worker, Request request, long elapsedNanos, long replyBytes) {
     CommandSpec command = request.command();
-    if (!command.isBrief()) {
+    if (!command.isConstantTime()) {
       worker.readClock();
     }
     telemetry.ran(command, request, request.session(), worker.nowMillis(), elapsedNanos);
     long requestBytes = worker.isNested() ? 0 : request.respLength();
-    telemetry.carried(
+    telemetry.recordSizes(
         command, request, request.session(), worker.nowMillis(), requestBytes, replyBytes);
     // Commands called by a script are counted as part of the script's cost.
     if (telemetry.hotKeys().isActive() && !worker.isCalledByScript()) {

@@ -27,7 +27,7 @@ public final class HeldLocks {
    * Whether this thread holds the permit for undeclared keys, which lets a running command lock
    * further shards.
    */
-  private boolean reaches;
+  private boolean hasUndeclaredPermit;
 
   public HeldLocks(Keyspace keyspace, Settings settings, PendingChanges changes) {
     this.changes = changes;
@@ -55,12 +55,12 @@ public final class HeldLocks {
   /**
    * Locks these shards and releases all others.
    *
-   * @param mayReach whether the command may need further shards for undeclared keys ({@link
-   *     #holdMore})
+   * @param mayUseUndeclaredKeys whether the command may need further shards for undeclared keys
+   *     ({@link #holdMore})
    * @return false if the wait for a lock, or for the permit for undeclared keys, timed out
    */
-  public boolean holdAll(long shards, boolean mayReach) {
-    return lock(shards, mayReach, timeoutNanos());
+  public boolean holdAll(long shards, boolean mayUseUndeclaredKeys) {
+    return lock(shards, mayUseUndeclaredKeys, timeoutNanos());
   }
 
   /** Locks these shards and releases all others, waiting without a timeout. */
@@ -69,19 +69,19 @@ public final class HeldLocks {
   }
 
   /** Locks shards like {@link #holdAll}, but waits without a timeout. */
-  public void awaitAll(long shards, boolean mayReach) {
-    lock(shards, mayReach, Long.MAX_VALUE);
+  public void awaitAll(long shards, boolean mayUseUndeclaredKeys) {
+    lock(shards, mayUseUndeclaredKeys, Long.MAX_VALUE);
   }
 
-  private boolean lock(long shards, boolean mayReach, long timeoutNanos) {
+  private boolean lock(long shards, boolean mayUseUndeclaredKeys, long timeoutNanos) {
     release();
     // A thread that reloads all data from the append log already holds the permit for undeclared
     // keys.
-    if (mayReach && !locks.hasUndeclaredAccess()) {
+    if (mayUseUndeclaredKeys && !locks.hasUndeclaredAccess()) {
       if (!locks.beginUndeclaredAccess(timeoutNanos)) {
         return false;
       }
-      reaches = true;
+      hasUndeclaredPermit = true;
     }
     if (!locks.lock(shards, timeoutNanos)) {
       release();
@@ -108,7 +108,7 @@ public final class HeldLocks {
       if (!locks.hasUndeclaredAccess()) {
         throw new IllegalStateException("keys that are not locked");
       }
-      locks.reach(missing);
+      locks.lockUndeclared(missing);
       set |= missing;
     }
   }
@@ -136,8 +136,8 @@ public final class HeldLocks {
       set = 0;
       locks.unlock(shards);
     }
-    if (reaches) {
-      reaches = false;
+    if (hasUndeclaredPermit) {
+      hasUndeclaredPermit = false;
       locks.endUndeclaredAccess();
     }
   }

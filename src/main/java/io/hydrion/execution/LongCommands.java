@@ -53,7 +53,7 @@ public final class LongCommands {
   private final ServerContext context;
   private final CommandExecutor executor;
   private final ExecutorService threads = threads("hydrion-long-", THREADS);
-  private final ExecutorService reachingThread = threads("hydrion-reach-", 1);
+  private final ExecutorService undeclaredKeysThread = threads("hydrion-reach-", 1);
   private final WorkerPool workers;
 
   LongCommands(ServerContext context, CommandExecutor executor, WorkerPool workers) {
@@ -80,14 +80,14 @@ public final class LongCommands {
    * A batch of one client's commands that run in order on another thread while the client waits.
    * Batching amortizes the thread handoff, which costs more than a short script.
    */
-  public final class Turn {
+  public final class Batch {
     private final Session session;
-    private final boolean reaches;
+    private final boolean usesUndeclaredKeys;
     private final List<QueuedCommand> commands = new ArrayList<>();
 
-    private Turn(Session session, boolean reaches) {
+    private Batch(Session session, boolean usesUndeclaredKeys) {
       this.session = session;
-      this.reaches = reaches;
+      this.usesUndeclaredKeys = usesUndeclaredKeys;
     }
 
     /**
@@ -97,7 +97,7 @@ public final class LongCommands {
     boolean add(Request request) {
       boolean fits =
           commands.size() < COMMANDS_MAX
-              && request.hasFlag(CommandFlags.UNDECLARED_KEYS) == reaches;
+              && request.hasFlag(CommandFlags.UNDECLARED_KEYS) == usesUndeclaredKeys;
       try {
         return fits && commands.add(request.queue());
       } catch (NoMemoryException e) {
@@ -106,7 +106,7 @@ public final class LongCommands {
     }
 
     public void start() {
-      (reaches ? reachingThread : threads).execute(() -> run(this));
+      (usesUndeclaredKeys ? undeclaredKeysThread : threads).execute(() -> run(this));
     }
   }
 
@@ -115,32 +115,32 @@ public final class LongCommands {
    *
    * @return null when there is no memory for a copy of the command
    */
-  @Nullable Turn begin(Request request) {
-    Turn turn = new Turn(request.session(), request.hasFlag(CommandFlags.UNDECLARED_KEYS));
-    if (!turn.add(request)) {
+  @Nullable Batch begin(Request request) {
+    Batch batch = new Batch(request.session(), request.hasFlag(CommandFlags.UNDECLARED_KEYS));
+    if (!batch.add(request)) {
       return null;
     }
     request.session().setHalt(Session.Halt.BLOCKED);
-    return turn;
+    return batch;
   }
 
-  private void run(Turn turn) {
+  private void run(Batch batch) {
     try {
-      runAll(turn);
+      runAll(batch);
     } catch (RuntimeException e) { // otherwise the client would wait forever
-      turn.session.output().close(true);
+      batch.session.output().close(true);
       throw e;
     }
   }
 
-  private void runAll(Turn turn) {
-    Session session = turn.session;
+  private void runAll(Batch batch) {
+    Session session = batch.session;
     Worker worker = workers.take();
     ByteArrayOutputStream replies = new ByteArrayOutputStream();
     long position = 0;
     PendingReplies pending = null;
     long began = context.clock().nanos();
-    for (QueuedCommand command : turn.commands) {
+    for (QueuedCommand command : batch.commands) {
       if (session.isClosing() || threads.isShutdown()) {
         break;
       }
@@ -181,7 +181,7 @@ public final class LongCommands {
       request.point(command, session);
       return executor.offload(worker, request);
     } finally {
-      session.totals().addCommands(worker.commandsInTurn());
+      session.totals().addCommands(worker.commandsInBatch());
       worker.end();
     }
   }
@@ -189,10 +189,10 @@ public final class LongCommands {
   /** Ends the threads; commands that have not begun do not run. */
   void close() {
     threads.shutdown();
-    reachingThread.shutdown();
+    undeclaredKeysThread.shutdown();
     try {
       threads.awaitTermination(CLOSE_SECONDS_MAX, TimeUnit.SECONDS);
-      reachingThread.awaitTermination(CLOSE_SECONDS_MAX, TimeUnit.SECONDS);
+      undeclaredKeysThread.awaitTermination(CLOSE_SECONDS_MAX, TimeUnit.SECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

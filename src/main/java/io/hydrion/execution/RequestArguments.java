@@ -215,7 +215,7 @@ public abstract sealed class RequestArguments implements Arguments permits Reque
   }
 
   /** An argument up to its first zero byte, which is what Redis shows in most errors. */
-  public String textOfC(int i) {
+  public String textUpToNul(int i) {
     int end = offset(i) + length(i);
     int zero = Bytes.indexOf(bytes(i), offset(i), end, '\0');
     checkText(length(i));

@@ -88,7 +88,7 @@ public final class Worker implements MessageSender {
 
   private int inputBytes;
   private int inputFree;
-  private long commandsBeforeTurn;
+  private long commandsBeforeBatch;
 
   private @Nullable EvictionPool evictionPool;
   private @Nullable StoreRules storeRules;
@@ -104,7 +104,7 @@ public final class Worker implements MessageSender {
    * The current client's batch of long-running commands that is about to be handed to another
    * thread, or null.
    */
-  private LongCommands.@Nullable Turn longTurn;
+  private LongCommands.@Nullable Batch longBatch;
 
   /** A worker for a thread that runs commands of clients. */
   public Worker(ServerContext context) {
@@ -156,12 +156,12 @@ public final class Worker implements MessageSender {
     return context;
   }
 
-  public LongCommands.@Nullable Turn longTurn() {
-    return longTurn;
+  public LongCommands.@Nullable Batch longBatch() {
+    return longBatch;
   }
 
-  public void setLongTurn(LongCommands.@Nullable Turn value) {
-    longTurn = value;
+  public void setLongBatch(LongCommands.@Nullable Batch value) {
+    longBatch = value;
   }
 
   public CommandBatch batch() {
@@ -255,7 +255,7 @@ public final class Worker implements MessageSender {
     inputBytes = bytes;
     inputFree = free;
     readClock();
-    timer.beginTurn();
+    timer.beginTimeSlice();
     session.setActive(nowMillis);
   }
 
@@ -271,13 +271,13 @@ public final class Worker implements MessageSender {
   }
 
   /** Returns the number of commands that have run in the current client's batch. */
-  public long commandsInTurn() {
-    return stats.commands - commandsBeforeTurn;
+  public long commandsInBatch() {
+    return stats.commands - commandsBeforeBatch;
   }
 
   /** Clears the state left by a client whose commands ended in an internal failure. */
   private void reset() {
-    commandsBeforeTurn = stats.commands;
+    commandsBeforeBatch = stats.commands;
     out.clear();
     out.setMuted(false);
     changes.clear();
@@ -346,8 +346,8 @@ public final class Worker implements MessageSender {
   /**
    * Ends the current client's time slice: the commands after the running one are left for later.
    */
-  public void endTurn() {
-    timer.endTurn();
+  public void endTimeSlice() {
+    timer.endTimeSlice();
   }
 
   /** Returns when the last time slice ended, on the nanosecond clock. */

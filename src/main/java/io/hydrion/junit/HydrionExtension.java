@@ -40,7 +40,7 @@ public final class HydrionExtension
   /**
    * One lock per deployment, held during a test so that a parallel test does not reset its servers.
    */
-  private static final Map<LocalDeployment, Lock> TURNS =
+  private static final Map<LocalDeployment, Lock> LOCKS =
       Collections.synchronizedMap(new WeakHashMap<>());
 
   /** Creates the extension. Called by JUnit. */
@@ -50,16 +50,16 @@ public final class HydrionExtension
   @SuppressWarnings("LockNotBeforeTry") // afterEach always releases the lock
   public void beforeEach(ExtensionContext context) {
     LocalDeployment deployment = deployment(context);
-    Lock turn = TURNS.computeIfAbsent(deployment, any -> new ReentrantLock());
-    turn.lock();
-    context.getStore(NAMESPACE).put(Lock.class, turn);
+    Lock testLock = LOCKS.computeIfAbsent(deployment, any -> new ReentrantLock());
+    testLock.lock();
+    context.getStore(NAMESPACE).put(Lock.class, testLock);
     deployment.reset();
   }
 
   @Override
   public void afterEach(ExtensionContext context) {
-    if (context.getStore(NAMESPACE).remove(Lock.class) instanceof Lock turn) {
-      turn.unlock();
+    if (context.getStore(NAMESPACE).remove(Lock.class) instanceof Lock testLock) {
+      testLock.unlock();
     }
   }
 

@@ -38,16 +38,16 @@ public final class RespClient implements Closeable {
     commands.array(words);
   }
 
-  public void word(String word) throws IOException {
-    word(Bytes.of(word));
+  public void argument(String argument) throws IOException {
+    argument(Bytes.of(argument));
   }
 
-  public void word(byte[] word) throws IOException {
-    word(word, word.length);
+  public void argument(byte[] argument) throws IOException {
+    argument(argument, argument.length);
   }
 
   /** Adds the first bytes of an array as an argument. */
-  public void word(byte[] a, int length) throws IOException {
+  public void argument(byte[] a, int length) throws IOException {
     if (commands.length() + length <= CHUNK) {
       commands.bulk(a, 0, length);
       return;

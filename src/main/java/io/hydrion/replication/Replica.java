@@ -164,7 +164,7 @@ public final class Replica {
   public @Nullable String unsupportedData(Keyspace keyspace) {
     if (!isValkey()) {
       return null;
-    } else if (keyspace.sum(Partition::newer) > 0) {
+    } else if (keyspace.sum(Partition::redis88Values) > 0) {
       return "arrays, or streams with features of Redis 8.8";
     } else if (keyspace.sum(Partition::objectBytes) > 0) {
       return "JSON, filters, time series or other values of modules, unless it has their module";

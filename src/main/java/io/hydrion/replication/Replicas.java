@@ -316,7 +316,7 @@ public final class Replicas {
   }
 
   /** A replica that gets a copy of all keys. */
-  private final class SyncResult implements SnapshotService.Taker {
+  private final class SyncResult implements SnapshotService.Receiver {
     private final Replica replica;
     private final boolean tellsPlace;
     private final boolean findsEnd;

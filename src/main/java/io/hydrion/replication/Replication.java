@@ -653,6 +653,6 @@ public final class Replication implements AutoCloseable {
     if (old != null) {
       old.close();
     }
-    history.leaveDisk();
+    history.dropSpilledBacklog();
   }
 }

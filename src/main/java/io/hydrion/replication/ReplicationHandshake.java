@@ -251,7 +251,7 @@ final class ReplicationHandshake {
   private String ask(String... words) throws IOException {
     client.command(words.length);
     for (String word : words) {
-      client.word(word);
+      client.argument(word);
     }
     client.flush();
     return SnapshotTransfer.line(client);
@@ -268,12 +268,12 @@ final class ReplicationHandshake {
    */
   void acknowledge(long offset, long synced) throws IOException {
     client.command(synced < 0 ? 3 : 5);
-    client.word("REPLCONF");
-    client.word("ACK");
-    client.word(Long.toString(offset));
+    client.argument("REPLCONF");
+    client.argument("ACK");
+    client.argument(Long.toString(offset));
     if (synced >= 0) {
-      client.word("FACK");
-      client.word(Long.toString(synced));
+      client.argument("FACK");
+      client.argument(Long.toString(synced));
     }
     client.flush();
   }

@@ -278,7 +278,7 @@ public final class ReplicationHistory {
   }
 
   /** Deletes the on-disk part of the backlog, once no replica will be served any more. */
-  void leaveDisk() {
+  void dropSpilledBacklog() {
     Backlog current = backlog;
     if (current != null) {
       current.close();

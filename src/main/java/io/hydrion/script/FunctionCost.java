@@ -16,7 +16,7 @@ final class FunctionCost {
    * The maximum total number of iterations of nested loops in a script that is classified as
    * bounded.
    */
-  static final long TURNS_MAX = 10_000;
+  static final long ITERATIONS_MAX = 10_000;
 
   /**
    * The steps assumed for a loop over data, or for a function that reads all its input. Nesting two
@@ -47,7 +47,7 @@ final class FunctionCost {
 
   private final Syntax.Function function;
   private long steps;
-  private long turns = 1;
+  private long iterations = 1;
 
   FunctionCost(@Nullable FunctionCost parent, Syntax.Function function) {
     this.parent = parent;
@@ -56,7 +56,7 @@ final class FunctionCost {
 
   /** Adds steps that run in every iteration of the enclosing loops. */
   void add(long count) {
-    steps = Math.min(steps + turns * Math.min(count, STEPS_MAX + 1), STEPS_MAX + 1);
+    steps = Math.min(steps + iterations * Math.min(count, STEPS_MAX + 1), STEPS_MAX + 1);
   }
 
   long steps() {
@@ -68,16 +68,16 @@ final class FunctionCost {
    * passed to {@link #endLoop}.
    */
   long beginLoop(long count) {
-    long outer = turns;
-    turns = Math.min(outer * Math.min(count, TURNS_MAX + 1), TURNS_MAX + 1);
-    if (turns > TURNS_MAX) {
+    long outer = iterations;
+    iterations = Math.min(outer * Math.min(count, ITERATIONS_MAX + 1), ITERATIONS_MAX + 1);
+    if (iterations > ITERATIONS_MAX) {
       steps = STEPS_MAX + 1;
     }
     return outer;
   }
 
   void endLoop(long outer) {
-    turns = outer;
+    iterations = outer;
   }
 
   /** Resolves an upvalue to the variable of an enclosing function. */

@@ -16,13 +16,13 @@ public record FunctionLibrary(
   /**
    * A function that FCALL runs.
    *
-   * @param isBrief whether its whole library is proven to have a {@linkplain ScriptTraits#isBrief
-   *     bounded running time}
+   * @param isBounded whether its whole library is proven to have a {@linkplain
+   *     ScriptTraits#isBounded bounded running time}
    */
   public record Function(
       String name,
       LuaFunction callback,
       @Nullable String description,
       Set<ScriptFlag> flags,
-      boolean isBrief) {}
+      boolean isBounded) {}
 }

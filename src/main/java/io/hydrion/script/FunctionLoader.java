@@ -35,7 +35,7 @@ final class FunctionLoader {
 
   private final LuaState lua;
   private long loadedBytes;
-  private boolean isLoadedBrief;
+  private boolean isLoadedBounded;
   private final CommandTable commands;
   private final Scheduler timers;
   private final LuaTable lookup;
@@ -84,7 +84,7 @@ final class FunctionLoader {
     try {
       Chunk chunk = Chunk.parse(code, "@user_function");
       loadedBytes = chunk.bytes();
-      isLoadedBrief = ScriptTraits.of(chunk, commands).isBrief();
+      isLoadedBounded = ScriptTraits.of(chunk, commands).isBounded();
       main = chunk.load(lua);
     } catch (LuaError e) {
       throw new InvalidScriptException("Error compiling function: " + e.getMessage());
@@ -167,7 +167,7 @@ final class FunctionLoader {
     if (!(callback instanceof LuaFunction function)) {
       throw error("second argument to redis.register_function must be a function");
     }
-    return new Function(text.toString(), function, null, Set.of(), isLoadedBrief);
+    return new Function(text.toString(), function, null, Set.of(), isLoadedBounded);
   }
 
   private Function named(@Nullable Object arguments) {
@@ -212,7 +212,7 @@ final class FunctionLoader {
     if (callback == null) {
       throw error("redis.register_function must get a callback argument");
     }
-    return new Function(name, callback, description, flags, isLoadedBrief);
+    return new Function(name, callback, description, flags, isLoadedBounded);
   }
 
   private String text(@Nullable Object value, String argument) {

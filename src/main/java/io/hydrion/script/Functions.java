@@ -233,13 +233,13 @@ public final class Functions {
   public int flags(Arguments arguments, int base) {
     Function function = find(arguments);
     // A function may be loaded or replaced by the time the call runs, even by the same transaction.
-    boolean isBrief =
+    boolean isBounded =
         function != null
-            && function.isBrief()
+            && function.isBounded()
             && arguments instanceof Request request
             && !request.session().isInTransaction();
     return Scripts.flags(
-        isBrief ? base : base | CommandFlags.LONG, function == null ? null : function.flags());
+        isBounded ? base : base | CommandFlags.LONG, function == null ? null : function.flags());
   }
 
   private @Nullable Function find(Arguments arguments) {
@@ -263,7 +263,7 @@ public final class Functions {
     int keys = Scripts.keys(request, "ERR Bad number of keys provided");
     scripts.checkRunnable(request, function.flags(), isReadOnly);
     ScriptRun run = scripts.newRun(function.name(), true, request, function.flags(), isReadOnly);
-    if (function.isBrief()) {
+    if (function.isBounded()) {
       // A function with a bounded running time needs no slow-script tracking.
       host.call(run, function.callback(), keys, out);
       return;

@@ -164,7 +164,7 @@ final class LibraryFacts {
    * Returns whether the cost estimate from {@link #steps} holds when a library function is called
    * with these arguments.
    */
-  static boolean isBrief(String function, List<AbstractValue> arguments) {
+  static boolean isBounded(String function, List<AbstractValue> arguments) {
     return switch (function) {
       case "pcall", "xpcall" ->
           !arguments.isEmpty() && arguments.getFirst() instanceof AbstractValue.Defined;

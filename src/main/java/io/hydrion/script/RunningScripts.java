@@ -31,7 +31,7 @@ final class RunningScripts {
   private static final String KILLED = "ERR Script killed by user with SCRIPT KILL...";
 
   private static final Logger LOG = LogManager.getLogger(RunningScripts.class);
-  private static final long LOOK_MILLIS = 20;
+  private static final long CHECK_MILLIS = 20;
 
   /** How long shutdown waits for scripts that have performed writes. */
   private static final long CLOSE_MILLIS = 1000;
@@ -70,7 +70,7 @@ final class RunningScripts {
 
   private void scheduleWatchdog() {
     if (!isWatched.get() && isWatched.compareAndSet(false, true)) {
-      timers.after(LOOK_MILLIS, this::runWatchdog);
+      timers.after(CHECK_MILLIS, this::runWatchdog);
     }
   }
 
@@ -90,7 +90,7 @@ final class RunningScripts {
    * accounting misses: their stacks, and many scripts growing at once.
    */
   private void stopIfHeapIsExhausted() {
-    List<ScriptRun> suspects = running.stream().filter(run -> millis(run) >= LOOK_MILLIS).toList();
+    List<ScriptRun> suspects = running.stream().filter(run -> millis(run) >= CHECK_MILLIS).toList();
     if (!suspects.isEmpty() && Heap.isExhausted()) {
       // A script that fills a cache with keys evicts as it goes, and must not stop half-way.
       boolean isStoreAtFault =

@@ -48,7 +48,7 @@ final class ScriptAnalysis {
   private final CommandTable commands;
   private final Map<Variable, AbstractValue> values = new HashMap<>();
   private boolean keepsToKeys = true;
-  private boolean isBrief = true;
+  private boolean isBounded = true;
   private boolean followsLinks;
   private int depth;
   private FunctionCost current;
@@ -62,13 +62,13 @@ final class ScriptAnalysis {
   ScriptTraits traits() {
     return new ScriptTraits(
         keepsToKeys,
-        isBrief && current.steps() <= FunctionCost.STEPS_MAX,
+        isBounded && current.steps() <= FunctionCost.STEPS_MAX,
         keepsToKeys && !followsLinks);
   }
 
   private void abandon() {
     keepsToKeys = false;
-    isBrief = false;
+    isBounded = false;
   }
 
   // ---- statements
@@ -78,7 +78,7 @@ final class ScriptAnalysis {
       abandon();
     }
     for (Statement statement : block.statements()) {
-      if (!keepsToKeys && !isBrief) {
+      if (!keepsToKeys && !isBounded) {
         break;
       }
       read(statement);
@@ -101,12 +101,12 @@ final class ScriptAnalysis {
       case Syntax.CallStatement s -> value(s.call());
       case Syntax.Do s -> read(s.body());
       case Syntax.While s -> {
-        isBrief = false;
+        isBounded = false;
         release(s.condition());
         read(s.body());
       }
       case Syntax.Repeat s -> {
-        isBrief = false;
+        isBounded = false;
         read(s.body());
         release(s.condition());
       }
@@ -174,8 +174,8 @@ final class ScriptAnalysis {
     current.writes = true;
     if (!current.iterated.isEmpty()) {
       Variable variable = ownTable(table);
-      isBrief =
-          isBrief
+      isBounded =
+          isBounded
               && variable != null
               && !current.iterated.contains(Kind.ANY)
               && !current.iterated.contains(variable);
@@ -184,8 +184,8 @@ final class ScriptAnalysis {
 
   // ---- loops
 
-  private void readLoop(long turns, Block body) {
-    long outer = current.beginLoop(turns);
+  private void readLoop(long iterations, Block body) {
+    long outer = current.beginLoop(iterations);
     current.add(1);
     read(body);
     current.endLoop(outer);
@@ -229,7 +229,7 @@ final class ScriptAnalysis {
     } else {
       List<AbstractValue> given = values(s.values());
       given.forEach(this::release);
-      isBrief &= given.equals(List.of(Kind.MATCHES));
+      isBounded &= given.equals(List.of(Kind.MATCHES));
     }
     readLoop(FunctionCost.DATA_STEPS, s.body());
     if (call != null) {
@@ -276,11 +276,11 @@ final class ScriptAnalysis {
         if (k == Kind.KEYS || k == Kind.COMMAND_CALL) {
           abandon();
         }
-        isBrief &= k != Kind.ARGV;
+        isBounded &= k != Kind.ARGV;
       }
       case AbstractValue.Library l -> abandon();
-      case AbstractValue.LibraryFunction f -> isBrief = false;
-      case AbstractValue.Defined d -> isBrief = false;
+      case AbstractValue.LibraryFunction f -> isBounded = false;
+      case AbstractValue.Defined d -> isBounded = false;
       case Literal l -> {}
     }
   }
@@ -302,7 +302,7 @@ final class ScriptAnalysis {
     if (depth >= DEPTH_MAX) {
       abandon();
     }
-    if (!keepsToKeys && !isBrief) {
+    if (!keepsToKeys && !isBounded) {
       return Kind.ANY;
     }
     depth++;
@@ -448,7 +448,7 @@ final class ScriptAnalysis {
   private void register(Expression argument) {
     AbstractValue value = value(argument);
     if (value instanceof AbstractValue.Defined function) {
-      isBrief &= function.cost().isComplete && function.cost().steps() <= FunctionCost.STEPS_MAX;
+      isBounded &= function.cost().isComplete && function.cost().steps() <= FunctionCost.STEPS_MAX;
     } else {
       release(value);
     }
@@ -486,14 +486,14 @@ final class ScriptAnalysis {
       case Kind k when k == Kind.COMMAND_CALL -> {
         given.forEach(this::release);
         keepsToKeys = keepsToKeys && DeclaredKeys.areAllOf(commands, given, isOpen(arguments));
-        isBrief = isBrief && !DeclaredKeys.isQuery(commands, given);
+        isBounded = isBounded && !DeclaredKeys.isQuery(commands, given);
         followsLinks |= DeclaredKeys.followsLinks(commands, given);
         return Kind.NEW_TABLE;
       }
       case AbstractValue v -> {
         release(v);
         given.forEach(this::release);
-        isBrief = false;
+        isBounded = false;
         return Kind.ANY;
       }
     }
@@ -532,7 +532,7 @@ final class ScriptAnalysis {
     if (name.equals("string.format")) {
       join(given);
     }
-    isBrief = isBrief && LibraryFacts.isBrief(name, given);
+    isBounded = isBounded && LibraryFacts.isBounded(name, given);
     return switch (name) {
       case "unpack" ->
           !given.isEmpty() && given.getFirst() == Kind.KEYS ? Kind.SEVERAL_KEYS : Kind.ANY;
@@ -549,7 +549,7 @@ final class ScriptAnalysis {
     current.add(times * (cost.steps() + 1));
     current.writes |= cost.writes;
     if (!cost.isComplete || (cost.writes && !current.iterated.isEmpty())) {
-      isBrief = false;
+      isBounded = false;
     }
   }
 }

@@ -10,11 +10,11 @@ import io.hydrion.script.lua.parser.Chunk;
  *
  * @param keepsToKeys whether the commands that the script runs touch only keys in KEYS, in any
  *     database
- * @param isBrief whether the script itself, without its commands, ends after a number of steps that
- *     is roughly proportional to the size of its source and data
+ * @param isBounded whether the script itself, without its commands, ends after a number of steps
+ *     that is roughly proportional to the size of its source and data
  * @param avoidsLinks whether none of its commands follows the links of a value to other keys
  */
-public record ScriptTraits(boolean keepsToKeys, boolean isBrief, boolean avoidsLinks) {
+public record ScriptTraits(boolean keepsToKeys, boolean isBounded, boolean avoidsLinks) {
   /**
    * Analyses a script, in time proportional to its length.
    *

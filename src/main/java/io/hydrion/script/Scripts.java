@@ -94,7 +94,7 @@ public final class Scripts {
     }
     int flags = script.traits.keepsToKeys() ? base & ~CommandFlags.UNDECLARED_KEYS : base;
     flags &= script.traits.avoidsLinks() ? ~CommandFlags.FOLLOWS_LINKS : ~0;
-    flags |= script.traits.isBrief() ? 0 : CommandFlags.LONG;
+    flags |= script.traits.isBounded() ? 0 : CommandFlags.LONG;
     return flags(flags, script.flags);
   }
 
@@ -142,7 +142,7 @@ public final class Scripts {
     int keys = keys(request, Errors.NOT_INTEGER);
     checkRunnable(request, script.flags, isReadOnly);
     ScriptRun run = newRun(script.sha, false, request, script.flags, isReadOnly);
-    if (script.traits.isBrief()) {
+    if (script.traits.isBounded()) {
       // A script with a bounded running time needs no slow-script tracking.
       eval(run, script, keys, out);
     } else {

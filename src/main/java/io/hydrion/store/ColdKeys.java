@@ -105,7 +105,7 @@ public final class ColdKeys {
   private int absent;
   private int absentExpiring;
   private int absentFieldExpiring;
-  private int absentNewer;
+  private int absentRequiringRedis88;
   private boolean hasDeadlines;
   private volatile boolean hasAccessEntries;
 
@@ -184,8 +184,8 @@ public final class ColdKeys {
     return absentFieldExpiring;
   }
 
-  int absentNewer() {
-    return absentNewer;
+  int absentRequiringRedis88() {
+    return absentRequiringRedis88;
   }
 
   /** The cuckoo filter of the keys that are only on disk. */
@@ -373,7 +373,7 @@ public final class ColdKeys {
     absentBySlot[stub.slot & slotMask] += sign;
     absentExpiring += stub.hasExpiry() ? sign : 0;
     absentFieldExpiring += stub.hasFieldExpiry() ? sign : 0;
-    absentNewer += stub.isNewer() ? sign : 0;
+    absentRequiringRedis88 += stub.requiresRedis88() ? sign : 0;
     long size = ColdRecord.size(stub);
     long none = SizeHistogram.NONE;
     partition.sizes().change(stub.type(), sign > 0 ? none : size, sign > 0 ? size : none);

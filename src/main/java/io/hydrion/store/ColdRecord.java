@@ -125,7 +125,7 @@ public final class ColdRecord {
     int flags = Entry.flagsFor(like.keyLength, length, expireAt, fieldsAt);
     ByteBuffer record = ByteBuffer.wrap(allocate(Entry.recordBytes(flags, like.keyLength, length)));
     int layout = like.type().id() | encoding.id() << 4;
-    int newer = like.flags() & Entry.NEWER;
+    int newer = like.flags() & Entry.REQUIRES_REDIS_88;
     entry.create(record, 0, like.address, layout, like.access(), length, expireAt, fieldsAt, newer);
     entry.load(record, 0, entry.element());
     return entry;

@@ -43,7 +43,7 @@ public final class Defragmenter {
   private final DefragStep step = new DefragStep();
   private volatile Counts counts = new Counts(0, 0, 0, 0);
 
-  private volatile boolean isPatient;
+  private volatile boolean skipsChangingValues;
   private Effort effort = Effort.NORMAL;
   private Effort nextEffort = Effort.NORMAL;
   private long hitsBeforeRound;
@@ -66,8 +66,8 @@ public final class Defragmenter {
    * Sets whether normal defragmentation rounds skip large values that are growing or shrinking
    * fast. Such values soon fill their own holes, or free the blocks that would be moved.
    */
-  public void setPatient(boolean value) {
-    isPatient = value;
+  public void setSkipsChangingValues(boolean value) {
+    skipsChangingValues = value;
   }
 
   /** Sets the effort level of the next defragmentation round. */
@@ -101,7 +101,9 @@ public final class Defragmenter {
   private boolean moveBlocks(Shard shard) {
     Partition partition = shard.partition(database);
     if (pass == null && partition != null) {
-      pass = PartitionDefrag.begin(shard, partition, effort, isPatient && effort == Effort.NORMAL);
+      pass =
+          PartitionDefrag.begin(
+              shard, partition, effort, skipsChangingValues && effort == Effort.NORMAL);
     }
     if (pass != null && !pass.advance(step)) {
       return false;

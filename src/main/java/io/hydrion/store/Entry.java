@@ -39,7 +39,7 @@ public final class Entry {
   static final int FIRST_EPOCH = 8;
 
   /** Only Redis 8.8 and later can read the value. */
-  static final int NEWER = 0x80;
+  static final int REQUIRES_REDIS_88 = 0x80;
 
   private static final int FLAGS_SHIFT = 8;
   private static final int ACCESS_SHIFT = 16;
@@ -249,8 +249,8 @@ public final class Entry {
   }
 
   /** Whether only Redis 8.8 and later can read the value. */
-  public boolean isNewer() {
-    return exists() && (header & (long) NEWER << FLAGS_SHIFT) != 0;
+  public boolean requiresRedis88() {
+    return exists() && (header & (long) REQUIRES_REDIS_88 << FLAGS_SHIFT) != 0;
   }
 
   /**
@@ -458,7 +458,10 @@ public final class Entry {
     return (flags() ^ epochs) & EPOCHS;
   }
 
-  /** Flips a flag in the record's header: one of the {@link #EPOCHS} bits, or {@link #NEWER}. */
+  /**
+   * Flips a flag in the record's header: one of the {@link #EPOCHS} bits, or {@link
+   * #REQUIRES_REDIS_88}.
+   */
   void flipFlag(int flag) {
     header ^= (long) flag << FLAGS_SHIFT;
     Blocks.putLong(chunk, base, header);

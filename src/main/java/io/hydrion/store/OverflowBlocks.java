@@ -153,9 +153,9 @@ public final class OverflowBlocks {
   }
 
   /** Records that only Redis 8.8 and later can read the value. */
-  public void markNewer() {
+  public void markRequiresRedis88() {
     if (hasRecord) {
-      partition.setNewer(ownerEntry, true);
+      partition.setRequiresRedis88(ownerEntry, true);
     }
   }
 

@@ -74,7 +74,7 @@ public final class Partition {
   private volatile @Nullable ColdKeys cold;
 
   private final SizeHistogram sizes = new SizeHistogram();
-  private int newer;
+  private int redis88Values;
   private boolean mayHaveConsumers;
   private boolean isDropped;
   private @Nullable Offer offered;
@@ -188,9 +188,9 @@ public final class Partition {
   }
 
   /** How many values only Redis 8.8 and later can read. */
-  public int newer() {
+  public int redis88Values() {
     ColdKeys disk = cold;
-    return newer + (disk != null ? disk.absentNewer() : 0);
+    return redis88Values + (disk != null ? disk.absentRequiringRedis88() : 0);
   }
 
   /** Returns false if no stream in this partition has ever had a consumer. */
@@ -203,10 +203,10 @@ public final class Partition {
   }
 
   /** Records whether only Redis 8.8 and later can read an entry's value. */
-  public void setNewer(Entry entry, boolean value) {
-    if (entry.exists() && entry.isNewer() != value) {
-      entry.flipFlag(Entry.NEWER);
-      newer += value ? 1 : -1;
+  public void setRequiresRedis88(Entry entry, boolean value) {
+    if (entry.exists() && entry.requiresRedis88() != value) {
+      entry.flipFlag(Entry.REQUIRES_REDIS_88);
+      redis88Values += value ? 1 : -1;
     }
   }
 
@@ -543,18 +543,18 @@ public final class Partition {
     if (encoding == Encoding.LINKED) {
       linkedSlots.set(entry.slot & slotMask);
     }
-    boolean wasNewer = entry.isNewer();
-    if (!wasNewer && type != ValueType.ARRAY) {
+    boolean requiredRedis88 = entry.requiresRedis88();
+    if (!requiredRedis88 && type != ValueType.ARRAY) {
       storeRecord(entry, layout, n, expireAt, fieldsExpireAt, access, keep);
       return;
     }
-    boolean isNewer = wasNewer;
-    setNewer(entry, false);
+    boolean requiresRedis88 = requiredRedis88;
+    setRequiresRedis88(entry, false);
     try {
       storeRecord(entry, layout, n, expireAt, fieldsExpireAt, access, keep);
-      isNewer = keep || type == ValueType.ARRAY;
+      requiresRedis88 = keep || type == ValueType.ARRAY;
     } finally {
-      setNewer(entry, isNewer);
+      setRequiresRedis88(entry, requiresRedis88);
     }
   }
 
@@ -829,7 +829,7 @@ public final class Partition {
     if (disk != null) {
       disk.beforeDelete(entry);
     }
-    setNewer(entry, false);
+    setRequiresRedis88(entry, false);
     int local = entry.slot & slotMask;
     assert keys.at(local, entry.position) == entry.element();
     sizes.change(entry.type(), SizeHistogram.sizeOf(this, entry), SizeHistogram.NONE);

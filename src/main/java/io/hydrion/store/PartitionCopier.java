@@ -43,7 +43,7 @@ public final class PartitionCopier {
       } else if (!to.isPlain()) {
         partition.sizes().change(ValueType.STRING, n, ColdRecord.size(to));
       }
-      partition.setNewer(to, from.isNewer());
+      partition.setRequiresRedis88(to, from.requiresRedis88());
       return;
     }
     AggregateValue value = AggregateValue.of(fromPartition, from);
@@ -72,7 +72,7 @@ public final class PartitionCopier {
     }
     putRoot(to, built.root(), built.isOwn() ? built.arena() : null);
     to.setAccess(access);
-    partition.setNewer(to, from.isNewer());
+    partition.setRequiresRedis88(to, from.requiresRedis88());
   }
 
   /**
@@ -108,7 +108,7 @@ public final class PartitionCopier {
     }
     putRoot(to, ByteBuffer.wrap(root), handedOver);
     to.setAccess(from.access());
-    partition.setNewer(to, from.isNewer());
+    partition.setRequiresRedis88(to, from.requiresRedis88());
   }
 
   private void putRoot(Entry entry, ByteBuffer root, @Nullable Arena own) {

@@ -51,9 +51,9 @@ final class PartitionDefrag {
 
   /** Begins a defragmentation pass, or returns null if the partition needs none. */
   static @Nullable PartitionDefrag begin(
-      Shard shard, Partition partition, Effort effort, boolean isPatient) {
+      Shard shard, Partition partition, Effort effort, boolean skipsChangingValues) {
     partition.ownArenas().forEach(Arena::sampleSize);
-    Predicate<Arena> isPostponed = own -> isPatient && own.isResizing();
+    Predicate<Arena> isPostponed = own -> skipsChangingValues && own.isResizing();
     Arena arena = partition.arena();
     boolean shared = arena.isFragmented(effort) && arena.beginEvacuation(effort);
     return shared

@@ -32,13 +32,13 @@ public final class ShardLocks {
    * How often a thread that waits for one lock while holding others checks whether it must release
    * them to avoid a deadlock.
    */
-  private static final long LOOK_NANOS = 50_000;
+  private static final long CHECK_INTERVAL_NANOS = 50_000;
 
   /** The shortened lock timeout for a shard on which an earlier wait has timed out. */
-  private static final long BRIEF_NANOS = 1_000_000;
+  private static final long STUCK_TIMEOUT_NANOS = 1_000_000;
 
   private final Shard[] shards;
-  private final AdaptiveLock reach = new AdaptiveLock();
+  private final AdaptiveLock undeclaredPermit = new AdaptiveLock();
 
   /** The shards whose lock the holder of the permit for undeclared keys is waiting for. */
   private volatile long wanted;
@@ -141,7 +141,8 @@ public final class ShardLocks {
    * @return false on timeout, in which case no shard is locked
    */
   public boolean lock(long set, long timeoutNanos) {
-    long waitNanos = (stuck.get() & set) != 0 ? Math.min(timeoutNanos, BRIEF_NANOS) : timeoutNanos;
+    long waitNanos =
+        (stuck.get() & set) != 0 ? Math.min(timeoutNanos, STUCK_TIMEOUT_NANOS) : timeoutNanos;
     long rest = set;
     while (rest != 0 && shards[Long.numberOfTrailingZeros(rest)].tryLock()) {
       rest &= rest - 1;
@@ -163,7 +164,7 @@ public final class ShardLocks {
         return false;
       }
       while ((wanted & set) != 0 && !isOver(waitNanos, since)) {
-        LockSupport.parkNanos(LOOK_NANOS);
+        LockSupport.parkNanos(CHECK_INTERVAL_NANOS);
       }
     }
   }
@@ -190,7 +191,7 @@ public final class ShardLocks {
       return true;
     }
     while (!isOver(timeoutNanos, sinceNanos) && (wanted & held) == 0) {
-      if (shard.tryLock(LOOK_NANOS)) {
+      if (shard.tryLock(CHECK_INTERVAL_NANOS)) {
         return true;
       }
     }
@@ -200,16 +201,16 @@ public final class ShardLocks {
   // ---- locks for undeclared keys
 
   /**
-   * Acquires the exclusive permit for undeclared keys, which allows {@linkplain #reach locking more
-   * shards} later. Waits while another thread has it. The caller must hold no lock.
+   * Acquires the exclusive permit for undeclared keys, which allows {@linkplain #undeclaredPermit
+   * locking more shards} later. Waits while another thread has it. The caller must hold no lock.
    */
   public boolean beginUndeclaredAccess(long timeoutNanos) {
     assert noneIsHeld();
     if (timeoutNanos == Long.MAX_VALUE) {
-      reach.lock();
+      undeclaredPermit.lock();
       return true;
     }
-    if (reach.trySpinning()) {
+    if (undeclaredPermit.trySpinning()) {
       return true;
     }
     long until = System.nanoTime() + timeoutNanos;
@@ -217,7 +218,7 @@ public final class ShardLocks {
     try {
       while (true) {
         try {
-          return reach.tryLock(until - System.nanoTime(), TimeUnit.NANOSECONDS);
+          return undeclaredPermit.tryLock(until - System.nanoTime(), TimeUnit.NANOSECONDS);
         } catch (InterruptedException e) {
           isInterrupted = true;
         }
@@ -231,19 +232,19 @@ public final class ShardLocks {
 
   /** Whether the caller holds the permit to lock more shards for undeclared keys. */
   public boolean hasUndeclaredAccess() {
-    return reach.isHeldByCurrentThread();
+    return undeclaredPermit.isHeldByCurrentThread();
   }
 
   /** Releases the permit for undeclared keys. The shard locks must be released first. */
   public void endUndeclaredAccess() {
-    reach.unlock();
+    undeclaredPermit.unlock();
   }
 
   /**
    * Locks more shards while the caller holds others. The caller must have the permit for undeclared
    * keys.
    */
-  public void reach(long more) {
+  public void lockUndeclared(long more) {
     assert hasUndeclaredAccess();
     for (long rest = more; rest != 0; rest &= rest - 1) {
       Shard shard = shards[Long.numberOfTrailingZeros(rest)];

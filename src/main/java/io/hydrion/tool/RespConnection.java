@@ -158,9 +158,9 @@ public final class RespConnection implements AutoCloseable {
     wire.command(words.length);
     for (Object word : words) {
       switch (word) {
-        case byte[] bytes -> wire.word(bytes);
-        case RdbOutput payload -> wire.word(payload.array(), payload.size());
-        default -> wire.word(word.toString());
+        case byte[] bytes -> wire.argument(bytes);
+        case RdbOutput payload -> wire.argument(payload.array(), payload.size());
+        default -> wire.argument(word.toString());
       }
     }
   }

@@ -155,7 +155,7 @@ class StripesTest {
     locks.lock(1L << 12);
     other.start();
     await().until(() -> other.getState() == Thread.State.TIMED_WAITING); // for shard 13
-    locks.reach(1L << 0);
+    locks.lockUndeclared(1L << 0);
     assertThat(keyspace().shard(1).isHeld()).isTrue();
     locks.unlock(1L << 0 | 1L << 12);
     locks.endUndeclaredAccess();

@@ -306,13 +306,13 @@ class ScriptTraitsTest {
   @ParameterizedTest
   @FieldSource("BRIEF")
   void isBrief_isTrue(String script) {
-    assertThat(traits(script).isBrief()).isTrue();
+    assertThat(traits(script).isBounded()).isTrue();
   }
 
   @ParameterizedTest
   @FieldSource("LONG")
   void isBrief_isFalse(String script) {
-    assertThat(traits(script).isBrief()).isFalse();
+    assertThat(traits(script).isBounded()).isFalse();
   }
 
   @Test

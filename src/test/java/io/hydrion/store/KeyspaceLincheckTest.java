@@ -133,7 +133,7 @@ public class KeyspaceLincheckTest {
       try {
         write(from, read(from) - 1);
         long more = shardSet(to) & ~set;
-        locks.reach(more);
+        locks.lockUndeclared(more);
         set |= more;
         write(to, read(to) + 1);
       } finally {

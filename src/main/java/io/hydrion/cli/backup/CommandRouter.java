@@ -208,7 +208,7 @@ final class CommandRouter implements Closeable {
 
   /** Reads all replies, and collects the rejected commands and their errors. */
   private static void receive(
-      NodeClient client, List<Command> sent, List<Command> turnedAway, List<IOException> refusals)
+      NodeClient client, List<Command> sent, List<Command> rejected, List<IOException> refusals)
       throws IOException {
     BitSet waiting = new BitSet();
     for (Command command : sent) {
@@ -219,7 +219,7 @@ final class CommandRouter implements Closeable {
           throw new TransferException("a database was not selected: " + refusal.getMessage());
         }
         refusals.add(refusal);
-        turnedAway.add(command);
+        rejected.add(command);
         waiting.set(command.slot);
       } else if (command.isOrdered && waiting.get(command.slot)) {
         refusals.add(

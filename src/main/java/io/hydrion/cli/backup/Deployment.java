@@ -27,9 +27,9 @@ public final class Deployment {
   /**
    * The node that most recently supplied the slot map; initially the node that the user specified.
    */
-  private volatile Member informant;
+  private volatile Member mapSource;
 
-  /** The nodes to ask for the slot map if {@link #informant} is unreachable. */
+  /** The nodes to ask for the slot map if {@link #mapSource} is unreachable. */
   private volatile List<Member> known = List.of();
 
   /**
@@ -51,7 +51,7 @@ public final class Deployment {
     this.network = network;
     this.sentinel = sentinel;
     named = Member.alone(host, port);
-    informant = named;
+    mapSource = named;
     this.user = user;
     this.password = password;
   }
@@ -115,7 +115,7 @@ public final class Deployment {
 
   /** Fetches the deployment's current nodes and slot assignment. */
   ShardMap map() throws IOException {
-    return map(Stream.concat(Stream.of(informant), known.stream()).toList());
+    return map(Stream.concat(Stream.of(mapSource), known.stream()).toList());
   }
 
   /** Returns the slot map from the first candidate node that answers. */
@@ -146,7 +146,7 @@ public final class Deployment {
     ShardMap map = ShardMap.of(client, node.host(), node.port());
     if (!map.isStandalone()) {
       known = map.nodes();
-      informant = node;
+      mapSource = node;
     }
     return map;
   }

@@ -46,7 +46,7 @@ final class Destination {
   private final Map<String, ByteKey> libraries = new ConcurrentHashMap<>();
   private final Set<String> definitions = ConcurrentHashMap.newKeySet();
   private final AtomicLong keys = new AtomicLong();
-  private final AtomicLong lastingKeys = new AtomicLong();
+  private final AtomicLong keysWithoutTtl = new AtomicLong();
 
   /** Fails unless the deployment serves all slots and has no keys, functions or events. */
   Destination(Deployment deployment, Progress progress) throws IOException {
@@ -109,7 +109,7 @@ final class Destination {
    */
   void add(CommandRouter router, RdbPayloads.Key key) throws IOException {
     keys.incrementAndGet();
-    lastingKeys.addAndGet(key.mayExpire() ? 0 : 1);
+    keysWithoutTtl.addAndGet(key.mayExpire() ? 0 : 1);
     if (map.isCluster() && hasRuleBeyondSlot(key)) {
       throw new TransferException(
           "the time series '%s' has a rule into another slot; in a cluster, both keys need one hash tag"
@@ -255,9 +255,13 @@ final class Destination {
     for (NodeClient client : router.primaries()) {
       present += client.keyCounts().values().stream().mapToLong(Long::longValue).sum();
     }
-    if (present + evicted < lastingKeys.get()) {
+    if (present + evicted < keysWithoutTtl.get()) {
       throw new TransferException(
-          "the target has " + present + " keys, but " + lastingKeys + " without a TTL were sent");
+          "the target has "
+              + present
+              + " keys, but "
+              + keysWithoutTtl
+              + " without a TTL were sent");
     }
   }
 }

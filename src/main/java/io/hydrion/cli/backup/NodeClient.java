@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 final class NodeClient implements Closeable {
 
   /** The errors of a server that is starting, failing over or moving slots. */
-  private static final Pattern PASSING =
+  private static final Pattern TRANSIENT_ERROR =
       Pattern.compile("(LOADING|BUSY|TRYAGAIN|CLUSTERDOWN|MASTERDOWN|NOMASTERLINK|MOVED|ASK) .*");
 
   final RespConnection connection;
@@ -157,13 +157,13 @@ final class NodeClient implements Closeable {
     return FunctionDump.codes(bytes(call("FUNCTION", "DUMP")));
   }
 
-  static boolean isPassing(ReplyError error) {
-    return PASSING.matcher(error.message()).matches();
+  static boolean isTransient(ReplyError error) {
+    return TRANSIENT_ERROR.matcher(error.message()).matches();
   }
 
   IOException refusal(String what, ReplyError error) {
     String message = Printable.line(address + " refuses " + what + ": " + error.message());
-    return isPassing(error) ? new IOException(message) : new TransferException(message);
+    return isTransient(error) ? new IOException(message) : new TransferException(message);
   }
 
   /** Wraps a connection failure in an exception whose message includes the server's address. */

@@ -31,7 +31,7 @@ public final class Reimport {
   private final boolean replaces;
   private long restored;
   private long kept;
-  private long homeless;
+  private long keysWithoutStore;
   private long libraries;
   private long events;
 
@@ -66,7 +66,9 @@ public final class Reimport {
   public String summary() {
     return "Keys restored: %d. Keys left as the cluster has them: %d. Function libraries loaded: %d. Events sent: %d."
             .formatted(restored, kept, libraries, events)
-        + (homeless == 0 ? "" : " Keys of stores that the cluster lacks: " + homeless + ".");
+        + (keysWithoutStore == 0
+            ? ""
+            : " Keys of stores that the cluster lacks: " + keysWithoutStore + ".");
   }
 
   private final class Sender implements RdbPayloads.Sink {
@@ -114,7 +116,7 @@ public final class Reimport {
       }
       int database = databases.getOrDefault(key.database(), key.database());
       if (database < 0) {
-        homeless++;
+        keysWithoutStore++;
         return;
       }
       List<Object> words = Destination.restoreCommand(key);

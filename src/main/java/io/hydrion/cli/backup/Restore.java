@@ -270,7 +270,7 @@ public final class Restore {
           NodeClient client = router.client(each.getKey());
           if (client.attempt("EVENT.RESTORE", joined.toByteArray()) instanceof ReplyError error) {
             refusal = client.refusal("events", error);
-            if (!NodeClient.isPassing(error)) {
+            if (!NodeClient.isTransient(error)) {
               throw refusal;
             }
             left.addAll(each.getValue());

@@ -239,7 +239,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
   /** Replays writes until the connection to the source breaks, and returns the cause. */
   private IOException follow(Disk.Input stream) throws IOException {
     long start = offset;
-    CommandSplitter commands = new CommandSplitter(this::repeat);
+    CommandSplitter commands = new CommandSplitter(this::replay);
     byte[] buffer = new byte[READ_BYTES];
     while (true) {
       int n;
@@ -296,7 +296,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     throw why;
   }
 
-  private void repeat(byte[][] words) throws IOException {
+  private void replay(byte[][] words) throws IOException {
     String name = lowerCase(words, 0);
     if (name.equals("select")) {
       database = Integer.parseInt(lowerCase(words, 1));

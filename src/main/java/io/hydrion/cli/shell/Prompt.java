@@ -61,7 +61,7 @@ public final class Prompt {
             .terminal(terminal)
             .completer((unused, line, candidates) -> complete(line, candidates))
             .highlighter(new Hints())
-            .history(new DiscreetHistory())
+            .history(new PasswordFilteringHistory())
             .variable(LineReader.HISTORY_SIZE, HISTORY_LINES)
             .variable(LineReader.HISTORY_FILE_SIZE, HISTORY_LINES)
             // Or JLine strips ! and backslashes.
@@ -180,7 +180,7 @@ public final class Prompt {
     }
   }
 
-  private static final class DiscreetHistory extends DefaultHistory {
+  private static final class PasswordFilteringHistory extends DefaultHistory {
     @Override
     public void add(Instant time, String line) {
       if (!hasSecret(line)) {

@@ -77,7 +77,7 @@ public final class ClusterAgent implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(ClusterAgent.class);
 
   /** The number of heartbeats sent per lease period. */
-  private static final int REPORTS = 10;
+  private static final int HEARTBEATS_PER_LEASE = 10;
 
   /**
    * The maximum heartbeat interval, so that long leases do not slow down joins and other topology
@@ -86,7 +86,7 @@ public final class ClusterAgent implements AutoCloseable {
   private static final long TICK_MILLIS_MAX = 150;
 
   /** The factor by which a node speeds up its heartbeats while it looks for a new leader. */
-  private static final int HASTE = 4;
+  private static final int LEADER_SEARCH_SPEEDUP = 4;
 
   private static final int LEASE_MILLIS_MIN = 500;
   private static final int LEASE_MILLIS_MAX = 600_000;
@@ -700,9 +700,9 @@ public final class ClusterAgent implements AutoCloseable {
    * find the next leader before its lease ends.
    */
   private long tickMillis() {
-    long usual = Math.min(leaseMillis() / REPORTS, TICK_MILLIS_MAX);
+    long usual = Math.min(leaseMillis() / HEARTBEATS_PER_LEASE, TICK_MILLIS_MAX);
     boolean isUnanswered = contact.silentMillis() > 2 * usual;
-    return isUnanswered && isInGracePeriod() ? usual / HASTE : usual;
+    return isUnanswered && isInGracePeriod() ? usual / LEADER_SEARCH_SPEEDUP : usual;
   }
 
   // ---- finding a cluster
@@ -846,7 +846,7 @@ public final class ClusterAgent implements AutoCloseable {
                 this::topology,
                 this::rules,
                 this::timeoutMillis,
-                voting.ballots(current),
+                voting.remoteVoters(current),
                 clock,
                 loop);
       } else {

@@ -69,7 +69,7 @@ final class QuorumRecovery {
    * @param offset how much data the node has; see {@link
    *     io.hydrion.cluster.topology.MetadataQuorum#recover}
    */
-  private record Standing(
+  private record NodeStatus(
       String id,
       @Nullable String cluster,
       Known known,
@@ -82,7 +82,7 @@ final class QuorumRecovery {
    *
    * @param base if not null, the node must first create a replacement cluster from this topology
    */
-  private record Request(Standing from, @Nullable Topology base) {}
+  private record Request(NodeStatus from, @Nullable Topology base) {}
 
   private final String id;
   private final ClusterBus bus;
@@ -238,7 +238,7 @@ final class QuorumRecovery {
     return true;
   }
 
-  private void follow(Standing other) {
+  private void follow(NodeStatus other) {
     boolean isOwn = other.known.cluster().equals(other.cluster);
     follow(other.cluster, isOwn ? other.known.topology() : Topology.EMPTY);
   }
@@ -275,7 +275,7 @@ final class QuorumRecovery {
       if (own == null) {
         throw new IOException("this node has not found a cluster yet");
       }
-      Map<String, Standing> survivors = survey(own);
+      Map<String, NodeStatus> survivors = survey(own);
       if (verdictNanos - began > 0) {
         Map<String, Long> offsets = new HashMap<>();
         survivors.values().forEach(node -> offsets.put(node.id, node.offset));
@@ -301,8 +301,8 @@ final class QuorumRecovery {
    * Queries all known nodes and returns the replies by address. This node's own entry has the empty
    * address.
    */
-  private Map<String, Standing> survey(String own) throws IOException {
-    Map<String, Standing> found = new ConcurrentHashMap<>();
+  private Map<String, NodeStatus> survey(String own) throws IOException {
+    Map<String, NodeStatus> found = new ConcurrentHashMap<>();
     CompletableFuture<?>[] answers =
         await(loop.call(this::addresses)).stream()
             .map(
@@ -315,7 +315,7 @@ final class QuorumRecovery {
     found
         .values()
         .removeIf(node -> node.id.equals(id) || !ClusterIds.areRelated(own, node.cluster));
-    found.put("", standing());
+    found.put("", nodeStatus());
     return found;
   }
 
@@ -332,20 +332,20 @@ final class QuorumRecovery {
   }
 
   /** Returns the reason why a recovery must not replace the cluster now, or null if it may. */
-  private static @Nullable String obstacle(String own, Collection<Standing> survivors) {
+  private static @Nullable String obstacle(String own, Collection<NodeStatus> survivors) {
     if (survivors.stream().anyMatch(node -> !node.isLeaderless || !own.equals(node.cluster))) {
       return "other nodes have a leader, which this node does not reach";
     }
     Set<String> voters =
         survivors.stream()
-            .map(Standing::voters)
+            .map(NodeStatus::voters)
             .max(Comparator.comparingLong(Voters.Configuration::index))
             .orElseThrow()
             .ids();
     long present =
         survivors.stream()
             .filter(node -> !node.voters.ids().isEmpty())
-            .map(Standing::id)
+            .map(NodeStatus::id)
             .distinct()
             .filter(voters::contains)
             .count();
@@ -358,7 +358,7 @@ final class QuorumRecovery {
    * Asks the survivor with the lowest ID to create the replacement cluster, so that concurrent
    * recoveries choose the same node.
    */
-  private void replace(Map<String, Standing> survivors) throws IOException {
+  private void replace(Map<String, NodeStatus> survivors) throws IOException {
     Topology base =
         survivors.values().stream()
             .map(node -> topologyOf(node.known))
@@ -392,9 +392,9 @@ final class QuorumRecovery {
     }
   }
 
-  private Standing standing() {
+  private NodeStatus nodeStatus() {
     Progress current = progress.get();
-    return new Standing(
+    return new NodeStatus(
         id,
         membership.cluster(),
         file.newest(),
@@ -403,19 +403,19 @@ final class QuorumRecovery {
         current.offset() == 0 && current.hasKeys() ? 1 : current.offset());
   }
 
-  private CompletableFuture<Standing> ask(String address) {
-    return send(address, new Request(standing(), null), ANSWER_MILLIS);
+  private CompletableFuture<NodeStatus> ask(String address) {
+    return send(address, new Request(nodeStatus(), null), ANSWER_MILLIS);
   }
 
   /**
    * Exchanges recovery state with another node. If one of the two is in a replaced cluster, it
    * joins the other's cluster.
    */
-  private CompletableFuture<Standing> send(String address, Request request, long timeoutMillis) {
+  private CompletableFuture<NodeStatus> send(String address, Request request, long timeoutMillis) {
     return bus.ask(address, Kind.RECOVER, ClusterJson.write(request), timeoutMillis)
         .thenApplyAsync(
             json -> {
-              Standing answer = ClusterJson.readUnchecked(json, Standing.class);
+              NodeStatus answer = ClusterJson.readUnchecked(json, NodeStatus.class);
               follow(answer);
               return answer;
             },
@@ -432,7 +432,7 @@ final class QuorumRecovery {
               found(request.from.cluster, request.base);
             }
             await(CompletableFuture.runAsync(() -> follow(request.from), loop));
-            return ClusterJson.write(standing());
+            return ClusterJson.write(nodeStatus());
           } catch (IOException e) {
             throw new CompletionException(e);
           }

@@ -139,7 +139,7 @@ public final class ClusterMerger {
    * Returns a future that completes when this node and the other are in the same cluster, or after
    * a timeout of a few seconds.
    */
-  public CompletableFuture<Void> awaitUnion(String other, String address) {
+  public CompletableFuture<Void> awaitMerge(String other, String address) {
     CompletableFuture<Boolean> united = new CompletableFuture<>();
     poll(other, address, united);
     return united.completeOnTimeout(false, ANSWER_MILLIS, TimeUnit.MILLISECONDS).thenRun(() -> {});

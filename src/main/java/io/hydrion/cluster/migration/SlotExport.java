@@ -35,7 +35,7 @@ public final class SlotExport {
    * The chunk size of a migration, in bytes. The target acknowledges each chunk before the next is
    * sent.
    */
-  private static final int PIECE = 256 * 1024;
+  private static final int CHUNK_BYTES = 256 * 1024;
 
   /** Commands pause once the target node lags by less than this. */
   private static final int CLOSE_BYTES = 64 * 1024;
@@ -358,17 +358,17 @@ public final class SlotExport {
 
   /** An output that sends its bytes to the migration target in fixed-size chunks. */
   private final class Sender implements Disk.Output {
-    private final byte[] buffer = new byte[PIECE];
+    private final byte[] buffer = new byte[CHUNK_BYTES];
     private int used;
 
     @Override
     public void write(byte[] a, int off, int len, int kept) throws IOException {
       for (int done = 0; done < kept; ) {
-        int n = Math.min(kept - done, PIECE - used);
+        int n = Math.min(kept - done, CHUNK_BYTES - used);
         System.arraycopy(a, off + done, buffer, used, n);
         used += n;
         done += n;
-        if (used == PIECE) {
+        if (used == CHUNK_BYTES) {
           flush();
         }
       }

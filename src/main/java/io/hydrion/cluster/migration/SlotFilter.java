@@ -25,7 +25,7 @@ final class SlotFilter implements RecordedCommands.Target {
   private static final int KEPT_MAX = 1 << 20;
 
   /** Commands that flush or swap databases, after which the keys must be copied again. */
-  private static final Set<String> UPHEAVALS = Set.of("flushall", "flushdb", "swapdb");
+  private static final Set<String> FLUSH_OR_SWAP_COMMANDS = Set.of("flushall", "flushdb", "swapdb");
 
   private final BitSet slots;
   private final Disk.Output out;
@@ -95,7 +95,7 @@ final class SlotFilter implements RecordedCommands.Target {
   public void run(Request request, int after) throws IOException {
     int from = next;
     next = after;
-    if (UPHEAVALS.contains(request.command().name())) {
+    if (FLUSH_OR_SWAP_COMMANDS.contains(request.command().name())) {
       throw new IOException("all keys have been replaced or deleted");
     } else if (request.command().name().equals("select")) {
       database = request.longAt(1);

@@ -392,7 +392,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       if (message.kind() == Kind.CEDE) {
         return switchOver(message.from());
       } else if (message.kind() == Kind.SUCCEED) {
-        return CompletableFuture.supplyAsync(this::succeed, Thread::startVirtualThread);
+        return CompletableFuture.supplyAsync(
+            this::answerTakeOverRequest, Thread::startVirtualThread);
       } else if (message.kind() == Kind.STREAM) {
         return server.streams().answer(message.body());
       } else if (message.kind() == Kind.LEARN) {
@@ -465,7 +466,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
    * Handles a primary's request to take over. Returns the reason for a failure, or an empty
    * response on success.
    */
-  private byte[] succeed() {
+  private byte[] answerTakeOverRequest() {
     String error = server.context().flags().diskError();
     return Bytes.utf8(error != null ? error : Objects.requireNonNullElse(takeOver(), ""));
   }
@@ -514,7 +515,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   public @Nullable String failOverTo(Node replica) {
     String error =
         cluster.view().isSelf(replica)
-            ? new String(succeed(), UTF_8)
+            ? new String(answerTakeOverRequest(), UTF_8)
             : askToTakeOver(replica, TAKE_OVER_MILLIS);
     return error.isEmpty()
         ? cluster.catchUp()

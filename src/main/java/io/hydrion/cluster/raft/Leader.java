@@ -49,7 +49,7 @@ public final class Leader {
   private static final long AGE_NANOS_MAX = TimeUnit.DAYS.toNanos(1);
 
   /** Starts and stops voters on other nodes. */
-  interface Ballots {
+  interface RemoteVoters {
     /**
      * Starts a Raft voter on the node. The future completes when that voter can be added to the
      * group.
@@ -65,7 +65,7 @@ public final class Leader {
   private final Supplier<Topology> topology;
   private final Supplier<Controller.Rules> rules;
   private final IntSupplier timeoutMillis;
-  private final Ballots ballots;
+  private final RemoteVoters ballots;
   private final Clock clock;
   private final ScheduledExecutorService loop;
   private final Controller controller;
@@ -104,7 +104,7 @@ public final class Leader {
       Supplier<Topology> topology,
       Supplier<Controller.Rules> rules,
       IntSupplier timeoutMillis,
-      Ballots ballots,
+      RemoteVoters ballots,
       Clock clock,
       ScheduledExecutorService loop) {
     this.id = id;

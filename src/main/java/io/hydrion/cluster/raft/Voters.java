@@ -50,7 +50,7 @@ public final class Voters {
    *
    * @param index the leader's {@link Voter#votersIndex}, used to detect an outdated message
    */
-  private record Ballot(String cluster, boolean votes, long index) {}
+  private record VoterRequest(String cluster, boolean votes, long index) {}
 
   /**
    * The Raft membership as this node's voter knows it.
@@ -314,7 +314,7 @@ public final class Voters {
     Thread.startVirtualThread(
         () -> {
           try {
-            Ballot ballot = ClusterJson.read(question, Ballot.class);
+            VoterRequest ballot = ClusterJson.read(question, VoterRequest.class);
             if (!ballot.cluster.equals(cluster.get())) {
               throw new IOException("another cluster");
             }
@@ -328,7 +328,7 @@ public final class Voters {
     return done;
   }
 
-  private synchronized void follow(Ballot ballot) throws IOException {
+  private synchronized void follow(VoterRequest ballot) throws IOException {
     Voter old = voter;
     if (old != null
         && !isClosed
@@ -346,21 +346,21 @@ public final class Voters {
   }
 
   /** Returns the callbacks with which the leader starts and stops voters on other nodes. */
-  public Leader.Ballots ballots(Voter leader) {
-    return new Leader.Ballots() {
+  public Leader.RemoteVoters remoteVoters(Voter leader) {
+    return new Leader.RemoteVoters() {
       @Override
       public CompletableFuture<Void> begin(String node) {
-        return send(node, new Ballot(leader.cluster(), true, leader.votersIndex()));
+        return send(node, new VoterRequest(leader.cluster(), true, leader.votersIndex()));
       }
 
       @Override
       public void end(String node) {
-        send(node, new Ballot(leader.cluster(), false, leader.votersIndex()));
+        send(node, new VoterRequest(leader.cluster(), false, leader.votersIndex()));
       }
     };
   }
 
-  private CompletableFuture<Void> send(String node, Ballot ballot) {
+  private CompletableFuture<Void> send(String node, VoterRequest ballot) {
     String address = addresses.apply(node);
     return address == null
         ? CompletableFuture.failedFuture(new IOException(node + " is not there"))

@@ -521,7 +521,7 @@ public final class ClusterCommands {
   private static Node knownNode(Cluster cluster, Request request, int i) {
     Node node = cluster.view().topology().node(request.text(i));
     if (node == null) {
-      throw new CommandError("ERR Unknown node " + request.textOfC(i));
+      throw new CommandError("ERR Unknown node " + request.textUpToNul(i));
     }
     return node;
   }
@@ -694,7 +694,7 @@ public final class ClusterCommands {
       if (cluster.hasForgotten(id)) {
         out.ok(); // already forgotten: tools send CLUSTER FORGET to every node
       } else {
-        out.error("ERR Unknown node " + request.textOfC(2));
+        out.error("ERR Unknown node " + request.textUpToNul(2));
       }
     } else if (id.equals(cluster.id())) {
       out.error("ERR I tried hard but I can't forget myself...");
@@ -707,16 +707,19 @@ public final class ClusterCommands {
 
   private static void meet(Cluster cluster, Request request, RespWriter out) {
     if (!request.isLong(3)) {
-      throw new CommandError("ERR Invalid base port specified: " + request.textOfC(3));
+      throw new CommandError("ERR Invalid base port specified: " + request.textUpToNul(3));
     } else if (request.argc() > 4 && !request.isLong(4)) {
-      throw new CommandError("ERR Invalid bus port specified: " + request.textOfC(4));
+      throw new CommandError("ERR Invalid bus port specified: " + request.textUpToNul(4));
     }
     long port = request.longAt(3);
     long busPort = request.argc() > 4 ? request.longAt(4) : port + BUS_PORT_DISTANCE;
     String host = request.text(2);
     if (port < 1 || port > PORT_MAX || busPort < 1 || busPort > PORT_MAX || !isAddress(host)) {
       throw new CommandError(
-          "ERR Invalid node address specified: " + request.textOfC(2) + ":" + request.textOfC(3));
+          "ERR Invalid node address specified: "
+              + request.textUpToNul(2)
+              + ":"
+              + request.textUpToNul(3));
     }
     Offload.replyOk(request, out, () -> cluster.meet(host, (int) port, (int) busPort));
   }
@@ -893,7 +896,7 @@ public final class ClusterCommands {
     } else if (!leaves && isOwner) {
       out.error("ERR I'm already the owner of hash slot " + slot);
     } else if (other == null) {
-      out.error("ERR I don't know about node " + request.textOfC(4));
+      out.error("ERR I don't know about node " + request.textUpToNul(4));
     } else if (!other.isPrimary()) {
       out.error("ERR Target node is not a master");
     } else {

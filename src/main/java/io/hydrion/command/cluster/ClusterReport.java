@@ -137,7 +137,7 @@ final class ClusterReport {
   void replicas(Cluster cluster, Request request, RespWriter out) {
     Node primary = cluster.view().topology().node(request.text(2));
     if (primary == null) {
-      out.error("ERR Unknown node " + request.textOfC(2));
+      out.error("ERR Unknown node " + request.textUpToNul(2));
     } else if (!primary.isPrimary()) {
       out.error("ERR The specified node is not a master");
     } else {

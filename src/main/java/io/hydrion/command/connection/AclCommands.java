@@ -179,14 +179,14 @@ public final class AclCommands {
   private void dryRun(Request request, RespWriter out) {
     User user = users().find(request.text(2));
     if (user == null) {
-      throw new CommandError("ERR User '" + request.textOfC(2) + "' not found");
+      throw new CommandError("ERR User '" + request.textUpToNul(2) + "' not found");
     }
     CommandSpec command = serverContext.commands().find(request.text(3));
     if (command != null && !command.subcommands().isEmpty() && request.argc() > 4) {
       command = command.subcommands().get(Bytes.lower(request.text(4)));
     }
     if (command == null) {
-      throw new CommandError("ERR Command '" + request.textOfC(3) + "' not found");
+      throw new CommandError("ERR Command '" + request.textUpToNul(3) + "' not found");
     }
     Request inner = request.tail(command, 3);
     if (!command.accepts(inner.argc())) {

@@ -279,7 +279,7 @@ public final class ClientCommands {
   private static void setInfo(Request request, RespWriter out) {
     boolean isName = request.is(2, "lib-name");
     if (!isName && !request.is(2, "lib-ver")) {
-      out.error("ERR Unrecognized option '" + request.textOfC(2) + "'");
+      out.error("ERR Unrecognized option '" + request.textUpToNul(2) + "'");
     } else if (!isPlain(request, 3)) {
       out.error(
           "ERR " + request.text(2) + " cannot contain spaces, newlines or special characters.");

@@ -177,7 +177,7 @@ final class ClientFilter {
   /** Returns a predicate for clients that have all of the given flag or capability letters. */
   private @Nullable Predicate<Session> letters(
       int i, String known, String what, boolean isNot, Function<Session, String> of) {
-    String wanted = request.textOfC(i);
+    String wanted = request.textUpToNul(i);
     if (!wanted.chars().allMatch(c -> known.indexOf(c) >= 0)) {
       String where = isNot ? "NOT-" + Bytes.upper(what) : "provided";
       return wrong("ERR Unknown " + what + " found in the " + where + " filter: " + wanted);
@@ -210,6 +210,6 @@ final class ClientFilter {
   }
 
   private static String unknownKind(Request request, int i) {
-    return "ERR Unknown client type '" + request.textOfC(i) + "'";
+    return "ERR Unknown client type '" + request.textUpToNul(i) + "'";
   }
 }

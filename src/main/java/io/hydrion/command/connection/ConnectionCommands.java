@@ -251,7 +251,7 @@ public final class ConnectionCommands {
           throw new CommandError(ClientCommands.BAD_NAME);
         }
       } else {
-        throw new CommandError("ERR Syntax error in HELLO option '" + request.textOfC(i) + "'");
+        throw new CommandError("ERR Syntax error in HELLO option '" + request.textUpToNul(i) + "'");
       }
     }
     if (login > 0 && !authenticate(request, request.text(login + 1), login + 2, null)) {

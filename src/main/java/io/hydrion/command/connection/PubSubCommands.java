@@ -210,7 +210,7 @@ public final class PubSubCommands {
               + "'. Try PUBSUB HELP.");
     }
     List<byte[]> found = pubSub.channels(kind, request.argc() == 3 ? request.copy(2) : null);
-    found.removeIf(channel -> !request.session().mayHear(channel));
+    found.removeIf(channel -> !request.session().mayReceive(channel));
     out.array(found.size());
     found.forEach(out::bulk);
   }

@@ -180,7 +180,7 @@ public final class GeoCommands {
     if (added + moved > 0) {
       request.db().changedElements(entry, set, request.command().event(), added + moved);
       if (request.isLogged()) {
-        nameAdded(request, first, scores);
+        propagateAsZadd(request, first, scores);
       }
       if (!isThere) {
         request.db().ready(entry);
@@ -190,7 +190,7 @@ public final class GeoCommands {
   }
 
   /** Logs GEOADD as ZADD, since positions are stored as scores. */
-  private static void nameAdded(Request request, int first, double[] scores) {
+  private static void propagateAsZadd(Request request, int first, double[] scores) {
     Effects effect =
         request.effect(first + 2 * scores.length).word("zadd").arguments(request, 1, first);
     for (int i = 0; i < scores.length; i++) {

@@ -29,7 +29,7 @@ final class GeoHits {
   private double[] scores = new double[INITIAL];
   private int[] offsets = new int[INITIAL];
   private int[] lengths = new int[INITIAL];
-  private long[] turns = new long[INITIAL];
+  private long[] sequenceNumbers = new long[INITIAL];
   private byte[] members = new byte[INITIAL * INITIAL];
   private int used;
   private int longest;
@@ -65,7 +65,7 @@ final class GeoHits {
       return;
     }
     put(i, a, off, len, score, distance);
-    turns[i] = found++;
+    sequenceNumbers[i] = found++;
     if (count == most) {
       if (i == 0 && most > 1) {
         sink(0);
@@ -113,7 +113,7 @@ final class GeoHits {
     scores = Arrays.copyOf(scores, size);
     offsets = Arrays.copyOf(offsets, size);
     lengths = Arrays.copyOf(lengths, size);
-    turns = Arrays.copyOf(turns, size);
+    sequenceNumbers = Arrays.copyOf(sequenceNumbers, size);
   }
 
   // ---- the binary heap of hits
@@ -123,7 +123,7 @@ final class GeoHits {
     if (distances[i] != distances[j]) {
       return isBetter(distances[j], distances[i]);
     }
-    return turns[i] > turns[j];
+    return sequenceNumbers[i] > sequenceNumbers[j];
   }
 
   private void heapify() {
@@ -160,22 +160,22 @@ final class GeoHits {
     int length = lengths[i];
     lengths[i] = lengths[j];
     lengths[j] = length;
-    long turn = turns[i];
-    turns[i] = turns[j];
-    turns[j] = turn;
+    long sequenceNumber = sequenceNumbers[i];
+    sequenceNumbers[i] = sequenceNumbers[j];
+    sequenceNumbers[j] = sequenceNumber;
   }
 
   // ---- results
 
   /** Sorts the hits in the order in which they were found. */
-  void inTurn() {
+  void useOriginalOrder() {
     order = new int[count];
     Arrays.setAll(order, i -> i);
   }
 
   /** Sorts the hits, best first. */
   void sort() {
-    inTurn();
+    useOriginalOrder();
     sortBy((i, j) -> isWorse(i, j) ? 1 : isWorse(j, i) ? -1 : 0);
   }
 
@@ -223,7 +223,7 @@ final class GeoHits {
         scores[i] = distances[i] / unit;
       }
     }
-    inTurn();
+    useOriginalOrder();
     sortBy(this::compareAsMembers);
     return new ScoredSource() {
       private int at = -1;

@@ -270,12 +270,15 @@ final class GeoSearch {
     }
     if (!GeoHash.isValidPosition(longitude, latitude)) {
       throw new CommandError(
-          "ERR invalid longitude,latitude pair " + six(longitude) + "," + six(latitude));
+          "ERR invalid longitude,latitude pair "
+              + withSixDecimals(longitude)
+              + ","
+              + withSixDecimals(latitude));
     }
   }
 
   /** Formats a number with six decimal places. */
-  private static String six(double x) {
+  private static String withSixDecimals(double x) {
     if (Double.isInfinite(x)) {
       return x < 0 ? "-inf" : "inf";
     }
@@ -345,7 +348,7 @@ final class GeoSearch {
       return;
     }
     if (sorting == Sorting.NONE) {
-      hits.inTurn();
+      hits.useOriginalOrder();
     } else {
       hits.sort();
     }

@@ -164,7 +164,7 @@ final class FieldOptions {
             throw new CommandError(Errors.SYNTAX);
           }
         } else {
-          throw new CommandError("ERR unknown argument: " + request.textOfC(i));
+          throw new CommandError("ERR unknown argument: " + request.textUpToNul(i));
         }
       }
       throw new CommandError(Errors.wrongArity(request.command().name()));

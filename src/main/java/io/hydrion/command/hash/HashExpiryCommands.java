@@ -202,7 +202,7 @@ public final class HashExpiryCommands {
     }
   }
 
-  private static void nameDeleted(Request request, int field) {
+  private static void propagateDeletion(Request request, int field) {
     request.db().changesField(field);
     request.effect(3).word("HDEL").argument(request, 1).argument(request, field);
   }
@@ -234,7 +234,7 @@ public final class HashExpiryCommands {
     }
     if (request.isPast(at)) {
       hash.removeFound();
-      nameDeleted(request, i);
+      propagateDeletion(request, i);
       return DELETED;
     }
     request.memory().checkName(request.length(i));
@@ -420,7 +420,7 @@ public final class HashExpiryCommands {
       for (int i = options.first; i < request.argc(); i += 2) {
         if (deletes) {
           hash.remove(request.buffer(i), request.offset(i), request.length(i));
-          nameDeleted(request, i);
+          propagateDeletion(request, i);
         } else {
           boolean keeps = options.keeps && HashCommands.findLive(request, hash, i);
           HashCommands.put(request, hash, i, i + 1, keeps ? hash.expireAt() : options.at);

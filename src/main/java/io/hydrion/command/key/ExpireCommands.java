@@ -142,7 +142,7 @@ public final class ExpireCommands {
       } else if (request.is(i, "lt")) {
         options |= LT;
       } else {
-        throw new CommandError("ERR Unsupported option " + request.textOfC(i));
+        throw new CommandError("ERR Unsupported option " + request.textUpToNul(i));
       }
     }
     if ((options & NX) != 0 && options != NX) {

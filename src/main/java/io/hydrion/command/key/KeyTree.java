@@ -36,7 +36,7 @@ final class KeyTree extends KeyWalk.Reader {
    * The number of scan steps between short sleeps. Without them, an event loop that wakes up on the
    * same core would wait for a whole OS time slice.
    */
-  private static final int STEPS_A_PAUSE = 4;
+  private static final int STEPS_PER_PAUSE = 4;
 
   private static final long PAUSE_NANOS = 50_000;
 
@@ -133,7 +133,7 @@ final class KeyTree extends KeyWalk.Reader {
 
   @Override
   protected boolean beforeStep() {
-    if (++steps % STEPS_A_PAUSE == 0) {
+    if (++steps % STEPS_PER_PAUSE == 0) {
       LockSupport.parkNanos(PAUSE_NANOS);
     }
     return prefixesBytes < PREFIXES_BYTES_MAX;

@@ -31,7 +31,7 @@ public final class KeyTreeCommand {
   private static final int DELIMITER_MAX = 16;
 
   /** The units of scan work per key: one for the key, and about one for its bucket. */
-  private static final int WORK_A_KEY = 2;
+  private static final int WORK_PER_KEY = 2;
 
   private final Supplier<@Nullable Cluster> currentCluster;
 
@@ -39,7 +39,7 @@ public final class KeyTreeCommand {
    * Allows one KEYS.TREE call at a time, so that any number of clients use at most one core and one
    * page's memory.
    */
-  private final Semaphore turn = new Semaphore(1, true);
+  private final Semaphore permit = new Semaphore(1, true);
 
   public KeyTreeCommand(Supplier<@Nullable Cluster> currentCluster) {
     this.currentCluster = currentCluster;
@@ -132,19 +132,19 @@ public final class KeyTreeCommand {
     private final long work;
     private long cursor;
     private @Nullable String error;
-    private boolean hasTurn;
+    private boolean hasPermit;
 
     Page(KeyWalk walk, KeyTree.Options options, long cursor, int count) {
       this.walk = walk;
       this.cursor = cursor;
       tree = new KeyTree(options);
-      work = (long) WORK_A_KEY * count;
+      work = (long) WORK_PER_KEY * count;
     }
 
     void read() {
       try {
-        turn.acquire();
-        hasTurn = true;
+        permit.acquire();
+        hasPermit = true;
         cursor = walk.read(cursor, work, tree);
       } catch (CommandError e) {
         error = e.getMessage();
@@ -162,7 +162,7 @@ public final class KeyTreeCommand {
     }
 
     void end() {
-      turn.release(hasTurn ? 1 : 0);
+      permit.release(hasPermit ? 1 : 0);
     }
   }
 }

@@ -109,8 +109,8 @@ public final class MigrateCommand {
     }
     Options options =
         new Options(
-            request.textOfC(1),
-            leadingNumber(request.textOfC(2)),
+            request.textUpToNul(1),
+            leadingNumber(request.textUpToNul(2)),
             request.longAt(4),
             timeout(request.longAt(5)),
             copies,

@@ -296,16 +296,16 @@ public final class Migration {
     int count = 0;
     if (!options.credentials().isEmpty()) {
       to.command(1 + options.credentials().size());
-      to.word("AUTH");
+      to.argument("AUTH");
       for (byte[] word : options.credentials()) {
-        to.word(word);
+        to.argument(word);
       }
       count++;
     }
     if (options.database() != 0) {
       to.command(2);
-      to.word("SELECT");
-      to.word(Long.toString(options.database()));
+      to.argument("SELECT");
+      to.argument(Long.toString(options.database()));
       count++;
     }
     if (count > 0) {
@@ -327,22 +327,22 @@ public final class Migration {
     if (payload == null) {
       if (isClustered) {
         to.command(1);
-        to.word("ASKING");
+        to.argument("ASKING");
       }
       to.command(2);
-      to.word("DEL");
-      to.word(parcel.key);
+      to.argument("DEL");
+      to.argument(parcel.key);
       return;
     }
     boolean replaces = options.replaces() || round > 0;
     to.command(replaces ? 5 : 4);
-    to.word(isClustered ? "RESTORE-ASKING" : "RESTORE");
-    to.word(parcel.key);
-    to.word(Long.toString(parcel.ttl));
-    to.word(payload.array(), payload.size());
+    to.argument(isClustered ? "RESTORE-ASKING" : "RESTORE");
+    to.argument(parcel.key);
+    to.argument(Long.toString(parcel.ttl));
+    to.argument(payload.array(), payload.size());
     parcel.payload = null; // release the possibly large payload
     if (replaces) {
-      to.word("REPLACE");
+      to.argument("REPLACE");
     }
   }
 

@@ -50,10 +50,10 @@ public final class ScanCommands {
   static final int SLOT_BITS = 14;
 
   /** The maximum number of buckets that a call scans per requested key. */
-  private static final int BUCKETS_A_KEY = 10;
+  private static final int BUCKETS_PER_KEY = 10;
 
   /** How many keys or tables to scan before the lock is released for a moment. */
-  private static final int KEYS_A_LOCK = 512;
+  private static final int KEYS_PER_LOCK = 512;
 
   /** A slot with at most this many keys is scanned in one step, instead of bucket by bucket. */
   private static final int WHOLE_SLOT_MAX = 16;
@@ -112,7 +112,7 @@ public final class ScanCommands {
           slot = end;
           continue;
         }
-        for (long until = filter.visited() + KEYS_A_LOCK;
+        for (long until = filter.visited() + KEYS_PER_LOCK;
             slot < end && filter.visited() < until;
             slot++) {
           partition.scanner().forEach(slot, request.walker(), filter);
@@ -228,7 +228,7 @@ public final class ScanCommands {
       slot = filter.firstSlot();
       bucket = 0;
     }
-    long bucketsLeft = (long) count * BUCKETS_A_KEY;
+    long bucketsLeft = (long) count * BUCKETS_PER_KEY;
     while (slot <= filter.lastSlot()) {
       Shard shard = keyspace.shardOfSlot(slot);
       int end = Math.min(filter.lastSlot() + 1, shard.firstSlot() + shard.slots());
@@ -240,7 +240,7 @@ public final class ScanCommands {
           bucket = 0;
           continue;
         }
-        for (int held = 0; held < KEYS_A_LOCK && slot < end; held++) {
+        for (int held = 0; held < KEYS_PER_LOCK && slot < end; held++) {
           if (partition.slotSize(slot) > 0) {
             if (filter.visited() >= count
                 || bucketsLeft-- == 0

@@ -259,7 +259,7 @@ public final class SortCommand {
         list.step(!descending);
       }
     }
-    inTurn();
+    useOriginalOrder();
   }
 
   /**
@@ -293,7 +293,7 @@ public final class SortCommand {
         assert more || i == n - 1;
       }
     }
-    inTurn();
+    useOriginalOrder();
   }
 
   /** Clamps LIMIT to the number of elements, and returns how many elements it selects. */
@@ -302,13 +302,13 @@ public final class SortCommand {
     return most < 0 ? size - first : Math.min(most, size - first);
   }
 
-  private void inTurn() {
+  private void useOriginalOrder() {
     order = elements.indexes();
   }
 
   /** Keeps only the elements within LIMIT. */
   private void keepRange() {
-    inTurn();
+    useOriginalOrder();
     int n = (int) range(order.length);
     order = Arrays.copyOfRange(order, (int) first, (int) first + n);
   }
@@ -317,7 +317,7 @@ public final class SortCommand {
 
   /** Sorts the elements. Returns false if a numeric sort meets a value that is not a number. */
   private boolean sortElements() {
-    inTurn();
+    useOriginalOrder();
     IntComparator comparator;
     if (byText) {
       StringList texts = by == null ? elements : texts(by);

@@ -52,7 +52,7 @@ public final class ListBatchMoves {
               .run((request, out) -> new ListBatchMoves(request, out, 5).run()));
 
   /** The heap overhead of an element, which exists twice: as an array and in the reply. */
-  private static final int BYTES_AN_ELEMENT = 64;
+  private static final int BYTES_PER_ELEMENT = 64;
 
   private final Request request;
   private final RespWriter out;
@@ -154,7 +154,7 @@ public final class ListBatchMoves {
     ListValue left = again(source);
     left.trim(n, fromFront);
     db.changedElements(source, left, fromFront ? "lpop" : "rpop");
-    namePush(moved);
+    propagatePush(moved);
     request.effect(3).word(fromFront ? "LPOP" : "RPOP").argument(request, 1).number(n);
     reply(moved);
   }
@@ -174,7 +174,7 @@ public final class ListBatchMoves {
     out.expect(bytes);
     // Reserve three times the size: a large heap copy may occupy twice its length, and the
     // destination list needs space too.
-    request.budget().reserve((long) n * BYTES_AN_ELEMENT + 3 * bytes);
+    request.budget().reserve((long) n * BYTES_PER_ELEMENT + 3 * bytes);
     List<byte[]> elements = new ArrayList<>(n);
     from.visit(n, (a, at, len) -> elements.add(Buffers.copy(a, at, len)));
     if (isReversed) {
@@ -197,7 +197,7 @@ public final class ListBatchMoves {
     }
   }
 
-  private void namePush(List<byte[]> elements) {
+  private void propagatePush(List<byte[]> elements) {
     Effects effect = request.effect(2 + elements.size()).word(toFront ? "LPUSH" : "RPUSH");
     effect.argument(request, 2);
     (toFront ? elements.reversed() : elements).forEach(effect::bytes);
@@ -210,7 +210,7 @@ public final class ListBatchMoves {
     if (fromFront != toFront) {
       push(list, moved);
       list.trim(n, fromFront);
-      namePush(moved);
+      propagatePush(moved);
       request.effect(3).word(fromFront ? "LPOP" : "RPOP").argument(request, 1).number(n);
     } else if (isReversed) {
       push(list, moved);

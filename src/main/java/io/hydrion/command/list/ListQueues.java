@@ -110,7 +110,7 @@ public final class ListQueues {
     Entry source = request.key(1);
     if (find(request, source)) {
       move(request, out, source, fromFront, toFront);
-      nameMove(request, fromFront, toFront);
+      propagateMove(request, fromFront, toFront);
     } else if (request.mayBlock()) {
       request.suspension().block(1, 1, timeoutMillis, RespWriter::nilArray);
     } else {
@@ -119,7 +119,7 @@ public final class ListQueues {
   }
 
   /** Propagates a blocking move as its non-blocking form, LMOVE or RPOPLPUSH. */
-  private static void nameMove(Request request, boolean fromFront, boolean toFront) {
+  private static void propagateMove(Request request, boolean fromFront, boolean toFront) {
     if (request.argc() == 4) {
       request.effect(3).word("RPOPLPUSH").arguments(request, 1, 3);
     } else if (request.isRetry()) {

@@ -131,7 +131,7 @@ public final class ReplicationCommands {
       throw new CommandError("ERR REPLICAOF not allowed while failing over.");
     }
     if (request.is(1, "no") && request.is(2, "one")) {
-      done(request, out, () -> lead());
+      changeRole(request, out, () -> lead());
       return;
     }
     if (!request.isLong(2) || request.longAt(2) < 0 || request.longAt(2) > PORT_MAX) {
@@ -139,7 +139,7 @@ public final class ReplicationCommands {
     }
     String host = request.text(1);
     int port = (int) request.longAt(2);
-    done(request, out, () -> follow(host, port));
+    changeRole(request, out, () -> follow(host, port));
   }
 
   private boolean isFailingOver() {
@@ -161,7 +161,7 @@ public final class ReplicationCommands {
    * Changes the replication role in the background, because it may have to wait for replicated
    * commands that are still running.
    */
-  private static void done(Request request, RespWriter out, Supplier<String> change) {
+  private static void changeRole(Request request, RespWriter out, Supplier<String> change) {
     Offload.run(request, out, change, (reply, to) -> to.simple(reply));
   }
 
@@ -317,7 +317,7 @@ public final class ReplicationCommands {
         return null;
       case "rdb-filter-only":
         if (request.length(value) > 0 && !request.is(value, "functions")) {
-          return "ERR Unsupported rdb-filter-only option: " + request.textOfC(value);
+          return "ERR Unsupported rdb-filter-only option: " + request.textUpToNul(value);
         }
         replica.setWantsFunctionsOnly(request.length(value) > 0);
         return null;
@@ -361,7 +361,7 @@ public final class ReplicationCommands {
         replica.setValkeyVersion(request.text(value));
         return null;
       default:
-        return "ERR Unrecognized REPLCONF option: " + request.textOfC(i);
+        return "ERR Unrecognized REPLCONF option: " + request.textUpToNul(i);
     }
   }
 

@@ -154,7 +154,7 @@ public final class FunctionCommands {
   private static void misused(Request request, RespWriter out) {
     out.error(
         "ERR unknown subcommand or wrong number of arguments for '"
-            + request.textOfC(1)
+            + request.textUpToNul(1)
             + "'. Try FUNCTION HELP.");
   }
 
@@ -163,7 +163,7 @@ public final class FunctionCommands {
     boolean replaces = false;
     for (int i = 2; i < last; i++) {
       if (!request.is(i, "replace")) {
-        throw new CommandError("ERR Unknown option given: " + request.textOfC(i));
+        throw new CommandError("ERR Unknown option given: " + request.textUpToNul(i));
       }
       replaces = true;
     }
@@ -220,7 +220,7 @@ public final class FunctionCommands {
         }
         pattern = request.copy(i);
       } else {
-        throw new CommandError("ERR Unknown argument " + request.textOfC(i));
+        throw new CommandError("ERR Unknown argument " + request.textUpToNul(i));
       }
     }
     byte[] wanted = pattern;

@@ -205,7 +205,7 @@ public final class DebugCommands {
   }
 
   private static void unknown(Request request, RespWriter out) {
-    String name = request.textOfC(1);
+    String name = request.textUpToNul(1);
     out.error(
         "ERR unknown subcommand or wrong number of arguments for '"
             + name.substring(0, Math.min(128, name.length()))

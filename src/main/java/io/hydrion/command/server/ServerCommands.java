@@ -104,7 +104,7 @@ public final class ServerCommands {
       Databases.flush(db, isLazy(request));
     }
     db.select(current);
-    rdbSaver.saveNone();
+    rdbSaver.saveAfterFlush();
     request.logAsSent();
     out.ok();
   }

@@ -92,7 +92,7 @@ public final class SetAlgebra {
   }
 
   /** The temporary memory needed per input set, in bytes. */
-  private static final int BYTES_A_SET = 600;
+  private static final int BYTES_PER_SET = 600;
 
   /** With up to this many sets, duplicates in a union are found by lookups in all other sets. */
   private static final int JOINED_BY_LOOKUP_MAX = 8;
@@ -233,7 +233,7 @@ public final class SetAlgebra {
    */
   private static @Nullable List<SetValue> operands(
       Request request, Operation operation, int first, int count) {
-    request.budget().reserve((long) count * BYTES_A_SET);
+    request.budget().reserve((long) count * BYTES_PER_SET);
     List<SetValue> sets = new ArrayList<>();
     boolean isFirstThere = false;
     Entry entry = new Entry();

@@ -241,7 +241,7 @@ public final class SetCommands {
       out.expect(set.length());
     }
     out.bulk(a, set.offset(), set.length());
-    nameRemoval(request, i, count, a, set.offset(), set.length());
+    propagateRemoval(request, i, count, a, set.offset(), set.length());
     set.removeFound();
   }
 
@@ -249,7 +249,7 @@ public final class SetCommands {
    * Propagates the removal of the i-th of {@code count} popped members, batching them into SREM
    * commands.
    */
-  private static void nameRemoval(
+  private static void propagateRemoval(
       Request request, long i, long count, ByteBuffer a, int off, int len) {
     if (i % REMOVED_MAX == 0) {
       int members = (int) Math.min(REMOVED_MAX, count - i);
@@ -334,7 +334,7 @@ public final class SetCommands {
         (a, at, n) -> {
           if (taking.takesNext()) {
             out.bulk(a, at, n);
-            nameRemoval(request, taken[0]++, count, a, at, n);
+            propagateRemoval(request, taken[0]++, count, a, at, n);
           }
         });
     try {

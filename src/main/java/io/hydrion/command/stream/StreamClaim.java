@@ -30,8 +30,8 @@ final class StreamClaim {
   private final StreamValue stream;
   private final ConsumerGroup group;
   private int consumer;
-  private boolean isLastIdUnnamed;
-  private boolean isConsumerUnnamed;
+  private boolean mustPropagateLastId;
+  private boolean mustPropagateConsumer;
 
   StreamClaim(Request request, Entry entry, StreamValue stream, ConsumerGroup group, long minIdle) {
     this.request = request;
@@ -61,7 +61,7 @@ final class StreamClaim {
       } else if (hasValue && request.is(i, "lastid")) {
         lastId.parse(request, ++i);
       } else {
-        throw new CommandError("ERR Unrecognized XCLAIM option '" + request.textOfC(i) + "'");
+        throw new CommandError("ERR Unrecognized XCLAIM option '" + request.textUpToNul(i) + "'");
       }
     }
   }
@@ -84,7 +84,7 @@ final class StreamClaim {
 
   /** Creates the consumer or updates its seen time, even if it ends up claiming no entries. */
   void begin() {
-    isConsumerUnnamed =
+    mustPropagateConsumer =
         group.consumer(request.buffer(3), request.offset(3), request.length(3)) == 0;
     consumer = StreamReadCommands.consumer(request, streamEntry, group, 3, now());
   }
@@ -93,7 +93,7 @@ final class StreamClaim {
     if (StreamValue.compareIds(lastId.ms, lastId.seq, group.lastMs(), group.lastSeq()) > 0) {
       group.setLastId(lastId.ms, lastId.seq);
       request.db().changedGroups(streamEntry, "");
-      isLastIdUnnamed = true;
+      mustPropagateLastId = true;
     }
   }
 
@@ -101,18 +101,18 @@ final class StreamClaim {
    * Propagates a changed last-delivered ID or a new consumer that no propagated XCLAIM has covered.
    * Call this at the end of the command.
    */
-  void nameRest() {
-    if (isLastIdUnnamed) {
+  void propagateRest() {
+    if (mustPropagateLastId) {
       StreamEffects.lastId(request, 1, 2, group);
     }
-    if (isConsumerUnnamed) {
+    if (mustPropagateConsumer) {
       StreamEffects.consumer(request, 1, 2, 3);
     }
   }
 
   private void name(int argument) {
     StreamEffects.claim(request, 1, 2, group, argument);
-    isLastIdUnnamed = false;
+    mustPropagateLastId = false;
   }
 
   /**
@@ -144,11 +144,11 @@ final class StreamClaim {
     if (deliveries >= 0) {
       times = deliveries;
     } else if (!idsOnly) {
-      times = ConsumerGroup.oneMore(times);
+      times = ConsumerGroup.incrementDeliveries(times);
     }
     group.addPending(ms, seq, consumer, deliveredAt(), times);
     name(argument);
-    isConsumerUnnamed = false;
+    mustPropagateConsumer = false;
     group.setActive(consumer, now());
     request.db().changedGroups(streamEntry, "");
     return Outcome.TAKEN;

@@ -119,7 +119,7 @@ public final class StreamCommands {
       if (stream.compareLast(id.ms, id.seq) >= 0) {
         stream.producers().countDuplicate();
         if (request.isLogged()) {
-          options.name(request, stream, at);
+          options.propagate(request, stream, at);
         }
       }
       return;
@@ -149,10 +149,10 @@ public final class StreamCommands {
       StreamEffects.firstIdempotentId(request, idempotentId, id);
       // Propagate the trim last: Redis records no idempotent ID for a deleted entry.
       if (isTrimmed) {
-        options.nameTrim(request, stream, at);
+        options.propagateTrim(request, stream, at);
       }
     } else if (request.isLogged() && (options.dependsOnLayout() || !options.hasId || id.isOpen)) {
-      options.name(request, stream, at);
+      options.propagate(request, stream, at);
     }
     request.db().ready(entry);
   }
@@ -312,7 +312,7 @@ public final class StreamCommands {
       stream.rehome();
       request.db().changedValue(entry, deleted);
       if (request.isLogged() && options.dependsOnLayout()) {
-        options.name(request, stream, request.argc());
+        options.propagate(request, stream, request.argc());
       }
     }
     out.integer(deleted);

@@ -59,7 +59,7 @@ public final class StreamPendingCommands {
               .run(StreamPendingCommands::pending));
 
   /** The number of pending entries that XAUTOCLAIM scans per requested entry. */
-  private static final long LOOKS_A_CLAIM = 10;
+  private static final long ATTEMPTS_PER_CLAIM = 10;
 
   private static final long COUNT_DEFAULT = 100;
   private static final long COUNT_MAX = Long.MAX_VALUE / 16;
@@ -129,7 +129,7 @@ public final class StreamPendingCommands {
     request.logOnlyNamed(); // propagate the individual claims instead of XAUTOCLAIM
     claim.begin();
     autoClaim(out, claim, group, id, count);
-    claim.nameRest();
+    claim.propagateRest();
     stream.rehome();
   }
 
@@ -137,7 +137,7 @@ public final class StreamPendingCommands {
       RespWriter out, StreamClaim claim, ConsumerGroup group, StreamId next, long most) {
     LongArrayList gone = new LongArrayList();
     LongArrayList claimed = new LongArrayList();
-    long attempts = most * LOOKS_A_CLAIM;
+    long attempts = most * ATTEMPTS_PER_CLAIM;
     long count = most;
     boolean more = true;
     while (attempts > 0 && count > 0 && more && group.firstPending(next.ms, next.seq)) {
@@ -213,7 +213,7 @@ public final class StreamPendingCommands {
         break; // out of memory; reply with the entries claimed so far
       }
     }
-    claim.nameRest();
+    claim.propagateRest();
     out.array(claimed.size());
     for (int k = 0; k < claimed.size(); k++) {
       if (id.isId(request, claimed.getInt(k))) {

@@ -424,7 +424,7 @@ public final class StreamReadCommands {
       long times = from.deliveries();
       claims.set(end + 3, times);
       try {
-        from.addPending(ms, seq, consumer, request.now(), ConsumerGroup.oneMore(times));
+        from.addPending(ms, seq, consumer, request.now(), ConsumerGroup.incrementDeliveries(times));
       } catch (NoMemoryException full) {
         if (end == 0) {
           throw full;
@@ -679,7 +679,7 @@ public final class StreamReadCommands {
     boolean more = from.firstPendingOf(consumer, id.ms, id.seq);
     for (long k = 0; k < n && more; k++) {
       if (cursor.find(from.pendingMs(), from.pendingSeq())) {
-        from.setDelivery(request.now(), ConsumerGroup.oneMore(from.deliveries()));
+        from.setDelivery(request.now(), ConsumerGroup.incrementDeliveries(from.deliveries()));
         StreamEffects.claim(request, keyAt(i), group, from, 0);
         StreamReplies.entry(out, cursor);
       } else {

@@ -109,7 +109,7 @@ public final class StreamReleaseCommand {
           return "ERR Invalid RETRYCOUNT value, must be >= 0";
         }
       } else {
-        return "ERR Unrecognized XNACK option '" + request.textOfC(i) + "'";
+        return "ERR Unrecognized XNACK option '" + request.textUpToNul(i) + "'";
       }
     }
     return first == 0 ? "ERR syntax error, expected IDS keyword" : null;

@@ -57,9 +57,9 @@ final class StreamReplies {
   static CommandError noGroup(Request request, int key, int group, String rest) {
     return new CommandError(
         "NOGROUP No such key '"
-            + request.textOfC(key)
+            + request.textUpToNul(key)
             + "' or consumer group '"
-            + request.textOfC(group)
+            + request.textUpToNul(group)
             + "'"
             + rest);
   }
@@ -67,9 +67,9 @@ final class StreamReplies {
   static CommandError noGroupOfKey(Request request, int key, int group) {
     return new CommandError(
         "NOGROUP No such consumer group '"
-            + request.textOfC(group)
+            + request.textUpToNul(group)
             + "' for key name '"
-            + request.textOfC(key)
+            + request.textUpToNul(key)
             + "'");
   }
 
@@ -77,7 +77,7 @@ final class StreamReplies {
   static CommandError misuse(Request request, String container) {
     return new CommandError(
         "ERR unknown subcommand or wrong number of arguments for '"
-            + request.textOfC(1)
+            + request.textUpToNul(1)
             + "'. Try "
             + container
             + " HELP.");

@@ -221,25 +221,25 @@ final class TrimOptions {
    *
    * @param idAt the argument index of the ID, or the argument count if there is none
    */
-  void name(Request request, StreamValue stream, int idAt) {
+  void propagate(Request request, StreamValue stream, int idAt) {
     IntPredicate isKept = i -> !request.is(i, "limit");
-    int words = 2 + countWords(request, idAt, isKept) + request.argc() - idAt;
+    int words = 2 + countArguments(request, idAt, isKept) + request.argc() - idAt;
     Effects effect = request.effect(words).name(request).argument(request, 1);
-    nameOptions(effect, request, stream, idAt, isKept);
+    appendOptions(effect, request, stream, idAt, isKept);
     if (idAt < request.argc()) {
       effect.id(id.ms, id.seq).arguments(request, idAt + 1, request.argc());
     }
   }
 
   /** Propagates only the trimming part of an XADD, as XTRIM. */
-  void nameTrim(Request request, StreamValue stream, int idAt) {
+  void propagateTrim(Request request, StreamValue stream, int idAt) {
     IntPredicate isKept =
         i -> i != producer - 1 && !request.is(i, "limit") && !request.is(i, "nomkstream");
-    Effects effect = request.effect(2 + countWords(request, idAt, isKept));
-    nameOptions(effect.word("XTRIM").argument(request, 1), request, stream, idAt, isKept);
+    Effects effect = request.effect(2 + countArguments(request, idAt, isKept));
+    appendOptions(effect.word("XTRIM").argument(request, 1), request, stream, idAt, isKept);
   }
 
-  private static int countWords(Request request, int idAt, IntPredicate isKept) {
+  private static int countArguments(Request request, int idAt, IntPredicate isKept) {
     int words = 0;
     for (int i = 2; i < idAt; i = end(request, i)) {
       words += isKept.test(i) ? end(request, i) - i : 0;
@@ -247,18 +247,18 @@ final class TrimOptions {
     return words;
   }
 
-  private void nameOptions(
+  private void appendOptions(
       Effects effect, Request request, StreamValue stream, int idAt, IntPredicate isKept) {
     for (int i = 2; i < idAt; i = end(request, i)) {
       int end = end(request, i);
       if (endsWithBlock() && request.is(i, "maxlen")) {
-        nameCheckedRange(effect, end == i + 3);
+        appendCheckedRange(effect, end == i + 3);
       } else if (isApproximate && end == i + 3 && !request.is(i, "idmp")) {
         effect.argument(request, i).word("=");
         if (isSelective()) {
           effect.argument(request, end - 1);
         } else {
-          nameThreshold(effect, stream);
+          appendThreshold(effect, stream);
         }
       } else if (isKept.test(i)) {
         effect.arguments(request, i, end);
@@ -266,7 +266,7 @@ final class TrimOptions {
     }
   }
 
-  private void nameCheckedRange(Effects effect, boolean hasOperator) {
+  private void appendCheckedRange(Effects effect, boolean hasOperator) {
     boolean isAll = !lastChecked.increment();
     effect.word(isAll ? "MAXLEN" : "MINID");
     if (hasOperator) {
@@ -279,7 +279,7 @@ final class TrimOptions {
     }
   }
 
-  private void nameThreshold(Effects effect, StreamValue stream) {
+  private void appendThreshold(Effects effect, StreamValue stream) {
     if (strategy == Strategy.LENGTH) {
       effect.number(stream.size());
     } else if (stream.size() > 0) {

@@ -306,7 +306,7 @@ public final class BitmapCommands {
     if (isBeyondRecord(last)) {
       throw new CommandError(Errors.STRING_TOO_LONG);
     }
-    boolean grown = reach(request, entry, last);
+    boolean grown = extendToBit(request, entry, last);
     out.array(operations.size());
     int changes = 0;
     for (FieldOperation operation : operations) {
@@ -353,7 +353,7 @@ public final class BitmapCommands {
   }
 
   /** Extends a string with zeros to include a bit; returns whether it has grown. */
-  private static boolean reach(Request request, Entry entry, long bit) {
+  private static boolean extendToBit(Request request, Entry entry, long bit) {
     int length = entry.exists() ? entry.valueLength() : 0;
     int needed = (int) (bit >>> 3) + 1;
     boolean grows = needed > length;
@@ -548,7 +548,7 @@ public final class BitmapCommands {
     if (isBeyondRecord(offset)) {
       throw new CommandError(Errors.STRING_TOO_LONG);
     }
-    boolean grown = reach(request, entry, offset);
+    boolean grown = extendToBit(request, entry, offset);
     long bit = request.longAt(3);
     long old = BitField.get(entry.bytes(), entry.valueOffset(), entry.valueLength(), offset, 1);
     if (grown || bit != old) {

@@ -67,7 +67,7 @@ public final class HyperLogLogCommands {
   /** Checks that an existing key holds a HyperLogLog. */
   private static void requireHyperLogLog(Entry entry) {
     Database.require(entry, ValueType.STRING);
-    if (!HyperLogLog.isOne(entry.bytes(), entry.valueOffset(), entry.valueLength())) {
+    if (!HyperLogLog.isHyperLogLog(entry.bytes(), entry.valueOffset(), entry.valueLength())) {
       throw new CommandError(NOT_ONE);
     }
   }
@@ -247,7 +247,7 @@ public final class HyperLogLogCommands {
       makeDense(request, entry);
       out.integer(dense ? 0 : 1);
     } else {
-      out.error("ERR Unknown PFDEBUG subcommand '" + request.textOfC(1) + "'");
+      out.error("ERR Unknown PFDEBUG subcommand '" + request.textUpToNul(1) + "'");
     }
   }
 

@@ -106,7 +106,13 @@ public final class StringCommands {
               .trait(CommandTrait.GATHERS_KEYS)
               .summary("Reads several strings.")
               .run(StringCommands::mget),
-          row("MSET", -3, "string", "1.0.1", WRITE | DENYOOM | BRIEF, "key value [key value ...]")
+          row(
+                  "MSET",
+                  -3,
+                  "string",
+                  "1.0.1",
+                  WRITE | DENYOOM | CONSTANT_TIME,
+                  "key value [key value ...]")
               .keys(1, -1, 2, "OW UPDATE")
               .tips("request_policy:multi_shard", "response_policy:all_succeeded")
               .complexity("O(N), N = keys")
@@ -114,20 +120,32 @@ public final class StringCommands {
               .summary("Sets several strings at once.")
               .event("set")
               .run(StringCommands::mset),
-          row("MSETNX", -3, "string", "1.0.1", WRITE | DENYOOM | BRIEF, "key value [key value ...]")
+          row(
+                  "MSETNX",
+                  -3,
+                  "string",
+                  "1.0.1",
+                  WRITE | DENYOOM | CONSTANT_TIME,
+                  "key value [key value ...]")
               .keys(1, -1, 2, "OW INSERT")
               .complexity("O(N), N = keys")
               .summary("Sets several strings at once unless any of the keys exists.")
               .event("set")
               .run(StringCommands::msetnx),
-          row("PSETEX", 4, "string", "2.6.0", WRITE | DENYOOM | BRIEF, "key milliseconds value")
+          row(
+                  "PSETEX",
+                  4,
+                  "string",
+                  "2.6.0",
+                  WRITE | DENYOOM | CONSTANT_TIME,
+                  "key milliseconds value")
               .keys(1, 1, 1, "OW UPDATE")
               .complexity("O(1)")
               .summary("Sets a string with a time to live in milliseconds.")
               .event("set")
               .deprecated("2.6.12", "`SET` with the `PX` argument")
               .run((request, out) -> setUntil(request, out, ExpireOptions.MILLIS)),
-          row("SET", -3, "string", "1.0.0", WRITE | DENYOOM | BRIEF)
+          row("SET", -3, "string", "1.0.0", WRITE | DENYOOM | CONSTANT_TIME)
               .syntax(
                   "key value condition=[NX | XX | IFEQ ifeq-value^8.4.0 | IFNE ifne-value^8.4.0 |"
                       + " IFDEQ ifdeq-digest^8.4.0 | IFDNE ifdne-digest^8.4.0]^2.6.12"
@@ -145,7 +163,7 @@ public final class StringCommands {
               .history("7.0.0", "NX and GET go together")
               .history("8.4.0", "options IFEQ, IFNE, IFDEQ and IFDNE")
               .run(StringCommands::set),
-          row("SETEX", 4, "string", "2.0.0", WRITE | DENYOOM | BRIEF, "key seconds value")
+          row("SETEX", 4, "string", "2.0.0", WRITE | DENYOOM | CONSTANT_TIME, "key seconds value")
               .keys(1, 1, 1, "OW UPDATE")
               .complexity("O(1)")
               .summary("Sets a string with a time to live in seconds.")
@@ -425,9 +443,9 @@ public final class StringCommands {
     }
     if (deadline == Partition.NEVER && request.isLogged()) {
       if (comparison != 0) {
-        nameWithoutComparison(request, (options & ExpireOptions.KEEP) != 0);
+        propagateWithoutComparison(request, (options & ExpireOptions.KEEP) != 0);
       } else if (wantsOld) {
-        nameWithoutGet(request);
+        propagateWithoutGet(request);
       }
     }
   }
@@ -459,7 +477,7 @@ public final class StringCommands {
    * Propagates a successful conditional SET (such as IFEQ) as a plain SET, which older servers
    * understand.
    */
-  private static void nameWithoutComparison(Request request, boolean keepsExpiry) {
+  private static void propagateWithoutComparison(Request request, boolean keepsExpiry) {
     Effects effect = request.effect(keepsExpiry ? 4 : 3).word("SET").arguments(request, 1, 3);
     if (keepsExpiry) {
       effect.word("KEEPTTL");
@@ -467,7 +485,7 @@ public final class StringCommands {
   }
 
   /** Propagates a SET without its GET option. */
-  private static void nameWithoutGet(Request request) {
+  private static void propagateWithoutGet(Request request) {
     int rest = request.argc();
     for (int i = 3; i < request.argc(); i++) {
       rest -= request.is(i, "get") ? 1 : 0;

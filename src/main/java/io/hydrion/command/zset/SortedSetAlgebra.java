@@ -106,7 +106,7 @@ public final class SortedSetAlgebra {
   }
 
   /** The temporary memory needed per input set, in bytes. */
-  private static final int BYTES_A_SET = 1000;
+  private static final int BYTES_PER_SET = 1000;
 
   private static final Comparator<ScoredOperand> SMALLEST_FIRST =
       Comparator.comparingLong(ScoredOperand::size);
@@ -182,7 +182,7 @@ public final class SortedSetAlgebra {
   }
 
   private void find(int keys) {
-    request.budget().reserve((long) keys * BYTES_A_SET);
+    request.budget().reserve((long) keys * BYTES_PER_SET);
     for (int i = numkeys + 1; i <= numkeys + keys; i++) {
       Entry entry = request.key(i, new Entry());
       boolean isThere = request.db().read(entry);

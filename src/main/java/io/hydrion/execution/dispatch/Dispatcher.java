@@ -102,8 +102,8 @@ public final class Dispatcher {
         }
         for (int i = 0; i < count; i++) {
           run(session, worker, a, i);
-          if (worker.longTurn() != null) {
-            i = startLongTurn(session, worker, a, i);
+          if (worker.longBatch() != null) {
+            i = startLongBatch(session, worker, a, i);
           }
           if (isAlone && session.halt() != Session.Halt.POSTPONED) {
             worker.request().forgetDetached();
@@ -142,7 +142,7 @@ public final class Dispatcher {
                 worker.nowMillis(),
                 sessions.replyPeakResetMillis());
       }
-      session.totals().commands += worker.commandsInTurn();
+      session.totals().commands += worker.commandsInBatch();
       worker.end();
       if (end - from > COUNTED_FROM) {
         context.clientMemory().update(session); // the client may retain part of the input
@@ -193,24 +193,24 @@ public final class Dispatcher {
    * @param i the position of the long command in the batch
    * @return the position of the last command that belongs to it
    */
-  private int startLongTurn(Session session, Worker worker, byte[] a, int i) {
+  private int startLongBatch(Session session, Worker worker, byte[] a, int i) {
     int last = i;
-    while (last + 1 < worker.batch().count() && joinsLongTurn(session, worker, a, last + 1)) {
+    while (last + 1 < worker.batch().count() && joinsLongBatch(session, worker, a, last + 1)) {
       last++;
     }
-    LongCommands.Turn turn = worker.longTurn();
-    worker.setLongTurn(null);
-    if (turn != null) {
-      turn.start();
+    LongCommands.Batch longBatch = worker.longBatch();
+    worker.setLongBatch(null);
+    if (longBatch != null) {
+      longBatch.start();
     }
     return last;
   }
 
-  private boolean joinsLongTurn(Session session, Worker worker, byte[] a, int i) {
+  private boolean joinsLongBatch(Session session, Worker worker, byte[] a, int i) {
     CommandSpec command = worker.prefetch().command(i);
     return command != null
         && isUnrestricted(session, command, point(session, worker, a, i, command))
-        && executor.joinLongTurn(worker, worker.request());
+        && executor.joinLongBatch(worker, worker.request());
   }
 
   /**

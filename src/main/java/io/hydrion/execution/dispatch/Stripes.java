@@ -22,14 +22,14 @@ public final class Stripes {
   /** How many shards a new keyspace has. */
   public static int shardCount(Settings settings) {
     int most = settings.get(SHARDS_MAX);
-    return rounded(most > 0 ? most : Math.max(settings.get(SHARDS), enough(settings)));
+    return rounded(most > 0 ? most : Math.max(settings.get(SHARDS), defaultCount(settings)));
   }
 
   /**
    * Returns a shard count at which threads rarely contend: 16 per I/O thread, as far as memory
    * allows.
    */
-  private static int enough(Settings settings) {
+  private static int defaultCount(Settings settings) {
     return rounded(
         Math.clamp(
             Long.highestOneBit(Runtime.getRuntime().maxMemory() / BYTES_PER_SHARD),
@@ -57,7 +57,7 @@ public final class Stripes {
   }
 
   private static void restripe(Settings settings, Keyspace keyspace) {
-    int wanted = settings.get(SHARDS) > 0 ? settings.get(SHARDS) : enough(settings);
+    int wanted = settings.get(SHARDS) > 0 ? settings.get(SHARDS) : defaultCount(settings);
     keyspace.locks().restripe(Math.min(wanted, keyspace.shardCount()));
   }
 }

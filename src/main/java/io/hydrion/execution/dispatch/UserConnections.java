@@ -37,14 +37,14 @@ public final class UserConnections implements Users.Clients {
           }
           boolean seesEvents =
               session.isLimited() && session.subscriptions().eventSubscriptions() > 0;
-          if (seesEvents || (channels != null && isBeyond(session, channels))) {
+          if (seesEvents || (channels != null && hasForbiddenSubscription(session, channels))) {
             close(session);
           }
         });
   }
 
   /** Whether a client is subscribed to any channel outside the allowed list. */
-  private static boolean isBeyond(Session session, List<String> channels) {
+  private static boolean hasForbiddenSubscription(Session session, List<String> channels) {
     for (PubSub.Kind kind : PubSub.Kind.values()) {
       boolean isPattern = kind == PubSub.Kind.PATTERN;
       if (PubSub.isSubscribed(

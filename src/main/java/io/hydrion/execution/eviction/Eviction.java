@@ -46,7 +46,7 @@ public final class Eviction {
    */
 
   /** The clock is read once per this many evictions. */
-  private static final int EVICTIONS_PER_LOOK = 16;
+  private static final int EVICTIONS_PER_CLOCK_CHECK = 16;
 
   /** After this many attempts that found their shards locked, a worker waits for the lock. */
   private static final int ATTEMPTS_WITHOUT_WAITING = 16;
@@ -380,7 +380,7 @@ public final class Eviction {
     for (int i = 1; freed >= 0 && (isNeeded != null || owed > 0) && goesOn.getAsBoolean(); i++) {
       freed = evictOne(worker, policy, goesOn, null);
       owed -= freed;
-      if (i % EVICTIONS_PER_LOOK == 0 && owed <= 0 && isTimeUp(began)) {
+      if (i % EVICTIONS_PER_CLOCK_CHECK == 0 && owed <= 0 && isTimeUp(began)) {
         shrinkSoon();
         break;
       }

@@ -46,7 +46,7 @@ public final class Reclaimer implements DirectReclaim {
    * The number of defragmentation steps, each followed by a pause, after which the background
    * thread yields to its other tasks.
    */
-  private static final int STEPS_PER_TURN = 16;
+  private static final int STEPS_PER_CYCLE = 16;
 
   private static final long PAUSE_NANOS = 200_000;
 
@@ -151,7 +151,7 @@ public final class Reclaimer implements DirectReclaim {
     warnIfKeysAreDisplaced();
     boolean purges = isPurgeWanted.getAndSet(false);
     isPurging |= purges;
-    defragmenter.setPatient(!isPurging && !budget.isFragmented());
+    defragmenter.setSkipsChangingValues(!isPurging && !budget.isFragmented());
     if (++ticks % TICKS_PER_RETRY == 0 || purges) {
       defragmenter.request(Effort.RETRY);
     }
@@ -187,7 +187,7 @@ public final class Reclaimer implements DirectReclaim {
   private void defragment() {
     isContinuing = false;
     Progress progress = Progress.WORKING;
-    for (int i = 0; i < STEPS_PER_TURN && progress == Progress.WORKING; i++) {
+    for (int i = 0; i < STEPS_PER_CYCLE && progress == Progress.WORKING; i++) {
       progress = defragmenter.step(Defragmenter.STEP_WORK);
       if (defragmenter.counts().hits() != hitsWhenIdle) {
         if (!isDefragmenting()) {

@@ -74,7 +74,7 @@ public final class Telemetry {
   }
 
   /** Records the lengths of a command's request and reply, in bytes. */
-  public void carried(
+  public void recordSizes(
       CommandSpec command,
       Arguments arguments,
       Session by,

@@ -347,7 +347,7 @@ public final class PubSub {
     for (Map.Entry<Session, Subscription> entry : to.entrySet()) {
       Session session = entry.getKey();
       if (audience.test(session)
-          && (message.kind == Kind.SHARD_CHANNEL || session.mayHear(message.channel))) {
+          && (message.kind == Kind.SHARD_CHANNEL || session.mayReceive(message.channel))) {
         OwnedBytes bytes = message.bytesOrClose(session, session.isResp3());
         if (bytes != null) {
           messenger.deliver(session, bytes, entry.getValue());

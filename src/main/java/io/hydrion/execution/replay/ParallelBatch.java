@@ -234,7 +234,7 @@ public final class ParallelBatch {
           refuse("a command cannot be decoded");
         }
       } finally {
-        session.totals().addCommands(worker.commandsInTurn());
+        session.totals().addCommands(worker.commandsInBatch());
         worker.end();
       }
     }

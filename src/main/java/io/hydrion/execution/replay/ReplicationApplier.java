@@ -63,7 +63,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
    * Whether the incoming replication stream is forwarded verbatim to this server's replicas, rather
    * than re-encoded from its effects.
    */
-  private final boolean passesOn;
+  private final boolean forwardsStream;
 
   /** The commands from {@link #start} on that have not run yet; created on first use. */
   private @Nullable ParallelBatch batch;
@@ -95,16 +95,16 @@ public final class ReplicationApplier implements RecordedCommands.Target {
 
   /**
    * @param session represents the primary; keeps its selected database between connections
-   * @param passesOn whether this server is a replica that forwards the stream verbatim to its own
-   *     replicas. If false, the commands become part of this server's own replication stream.
+   * @param forwardsStream whether this server is a replica that forwards the stream verbatim to its
+   *     own replicas. If false, the commands become part of this server's own replication stream.
    */
   public ReplicationApplier(
       ServerContext context,
       CommandExecutor executor,
       Transactions transactions,
       Session session,
-      boolean passesOn) {
-    this.passesOn = passesOn;
+      boolean forwardsStream) {
+    this.forwardsStream = forwardsStream;
     this.context = context;
     this.executor = executor;
     this.transactions = transactions;
@@ -234,10 +234,10 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       diverge(e.toString());
       throw e;
     } finally {
-      session.totals().commands += worker.commandsInTurn();
+      session.totals().commands += worker.commandsInBatch();
       worker.end();
     }
-    if (passesOn) { // help to defragment, as the primary's writers do
+    if (forwardsStream) { // help to defragment, as the primary's writers do
       executor.assistReclaim(worker, len);
     }
     String misuse = session.decoder().error();
@@ -254,7 +254,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
    * notifications, which need the primary's order.
    */
   private boolean mayBatch() {
-    return passesOn
+    return forwardsStream
         && !context.keyspace().slabs().isFull() // a batch could run out of memory halfway
         && context.settings().ioThreads() > 1
         && context.telemetry().monitors().isEmpty()
@@ -351,14 +351,14 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     boolean begins = request.command().name().equals("multi");
     boolean mayBePutOff =
         request.command().name().equals("replconf"); // may carry events, which a full disk defers
-    if (!begins && !mayBePutOff && passesOn) {
+    if (!begins && !mayBePutOff && forwardsStream) {
       worker.effects().setSource(buffer, start, after - start, inserts);
     }
     execute(request);
     if (session.isClosing()) { // the primary resends it after reconnecting
       throw new IOException("'" + request.command().fullName() + "' cannot be applied now");
     }
-    if (mayBePutOff && passesOn) {
+    if (mayBePutOff && forwardsStream) {
       context.journal().pass(buffer, start, after - start, inserts);
     }
     if (!begins) {

@@ -47,8 +47,8 @@ public final class AdmissionControl {
    */
   public static final String REPLICA_GREETING = "\r\n";
 
-  private static final int NODE_PLACES = 32;
-  private static final int RESERVED_PLACES = 64;
+  private static final int NODE_CONNECTIONS = 32;
+  private static final int RESERVED_CONNECTIONS = 64;
 
   private static final String PROTECTED =
       "DENIED Hydrion is running in protected mode because protected mode is enabled and no"
@@ -113,7 +113,7 @@ public final class AdmissionControl {
     } else if (excess() >= 0 && (isForbidden || !logins.closeOldest(provisional))) {
       if (isForbidden
           || beginProvisionally == null
-          || excess() + provisional.size() >= RESERVED_PLACES) {
+          || excess() + provisional.size() >= RESERVED_CONNECTIONS) {
         return refuse(address, "maxclients", TOO_MANY);
       }
       provisional.add(beginProvisionally.get());
@@ -139,7 +139,7 @@ public final class AdmissionControl {
   public synchronized boolean confirm(Session session, int firstByte) {
     boolean stays =
         firstByte == REPLICA_GREETING.charAt(0)
-            || excess() < (firstByte == NODE_GREETING.charAt(0) ? NODE_PLACES : 0);
+            || excess() < (firstByte == NODE_GREETING.charAt(0) ? NODE_CONNECTIONS : 0);
     if (stays) {
       provisional.remove(session);
     } else {

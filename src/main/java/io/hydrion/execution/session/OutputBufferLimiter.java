@@ -42,7 +42,7 @@ public final class OutputBufferLimiter {
    */
   public boolean cutsOff(long waitingBytes) {
     session.buffers().outputBytesMax = Math.max(session.buffers().outputBytesMax, waitingBytes);
-    if (!isBeyond(waitingBytes) || session.isCutOff()) {
+    if (!exceedsLimit(waitingBytes) || session.isCutOff()) {
       return false;
     }
     LOG.log(
@@ -55,7 +55,7 @@ public final class OutputBufferLimiter {
     return true;
   }
 
-  private boolean isBeyond(long bytes) {
+  private boolean exceedsLimit(long bytes) {
     OutputBufferLimits.Limit limit = limit();
     boolean beyond = reaches(bytes, limit.hardBytes());
     beyond |= bytes > UNAUTHENTICATED_MAX && !session.isAuthenticated();

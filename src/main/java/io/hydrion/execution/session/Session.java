@@ -369,9 +369,9 @@ public final class Session implements LogTags.Source {
    * Whether the client may receive messages from a channel. False for keyspace notifications of a
    * database that it may not use.
    */
-  public boolean mayHear(byte[] channel) {
+  public boolean mayReceive(byte[] channel) {
     User current = account;
-    return current == null || !isLimited() || current.mayHear(channel);
+    return current == null || !isLimited() || current.mayReceive(channel);
   }
 
   public boolean isAuthenticated() {

@@ -187,7 +187,7 @@ public final class Tiering implements AutoCloseable {
         break;
       } else if (disk.isBehind()) {
         LockSupport.parkNanos(WAIT_NANOS);
-        disk.look();
+        disk.checkDisk();
       } else {
         long freed = store.demote(target, context.clock().millis(), true);
         owed = freed == 0 ? 0 : owed - freed;

@@ -5,12 +5,12 @@ package io.hydrion.module.json;
  * two words, so most absent names cost one load.
  */
 final class NameFilter {
-  private static final int NAMES_A_WORD = 4;
+  private static final int NAMES_PER_WORD = 4;
 
   private NameFilter() {}
 
   static int words(int names) {
-    return Math.ceilDiv(names, NAMES_A_WORD);
+    return Math.ceilDiv(names, NAMES_PER_WORD);
   }
 
   static void add(long[] filter, long hash) {

@@ -63,7 +63,7 @@ public final class TDigestValue extends Sketch {
       for (; from < to; from++) {
         append(values[from], 1);
       }
-      settle();
+      compress();
     }
   }
 
@@ -81,12 +81,12 @@ public final class TDigestValue extends Sketch {
     for (int i = 0; i < other.size; i++) {
       append(other.means[i], other.weights[i]);
       if (size >= capacity() - 1) {
-        settle();
+        compress();
       }
     }
     min = Math.min(min, other.min);
     max = Math.max(max, other.max);
-    settle();
+    compress();
   }
 
   private void requireWeight(long more) {
@@ -120,7 +120,7 @@ public final class TDigestValue extends Sketch {
    * Compresses the t-digest. Adjacent centroids are merged while their combined weight, times a
    * scale factor, is at most q(1 - q) for the quantile q at each of their two ends.
    */
-  private void settle() {
+  private void compress() {
     double scale = compression / (2 * Math.PI * weight * StrictMath.log((double) weight));
     if (merged == size || 2 * scale > 0.25) { // too few values for any centroids to merge
       return;

@@ -260,14 +260,14 @@ final class Hnsw {
   /** Ensures that a path connects two graph nodes, even if both are at their link limit. */
   private void bridge(int a, int b, int layer) {
     // If connecting fails, the two nodes are identical or already linked, so a path exists anyway.
-    tryConnect(withRoom(a, layer), withRoom(b, layer), layer);
+    tryConnect(nearestWithFreeLink(a, layer), nearestWithFreeLink(b, layer), layer);
   }
 
   /**
    * Returns the node fewest hops from {@code start} that can take another link. If the search finds
    * a cycle first, it frees a link by breaking the cycle.
    */
-  private int withRoom(int start, int layer) {
+  private int nearestWithFreeLink(int start, int layer) {
     IntArrayList reached = IntArrayList.of(start);
     IntArrayList parents = IntArrayList.of(NONE);
     BitSet seen = new BitSet();

@@ -446,14 +446,14 @@ public final class AppendLog implements Closeable {
    * @param isSecond whether the once-per-second sync is also due
    */
   public void runOnce(boolean isSecond) {
-    writerTurn();
+    runWriterCycle();
     boolean isWanted = threads.takeSyncWanted();
     if (isWanted || (isSecond && policy != FsyncPolicy.NO)) {
-      syncTurn();
+      runSyncCycle();
     }
   }
 
-  void writerTurn() {
+  void runWriterCycle() {
     awaitSlowSync();
     if (writer.isRotationDue() && health.failure() == null) {
       rotate();
@@ -475,7 +475,7 @@ public final class AppendLog implements Closeable {
     }
   }
 
-  void syncTurn() {
+  void runSyncCycle() {
     if (health.failure() == null || health.isRestarting()) {
       sync();
     }

@@ -122,7 +122,7 @@ public final class Journal {
   /**
    * The offset range of the latest run of replicated commands that change no key, such as pings.
    */
-  private volatile Range told = Range.NONE;
+  private volatile Range lastNoOpRange = Range.NONE;
 
   public Journal() {
     this(RING_BYTES);
@@ -182,7 +182,7 @@ public final class Journal {
   /** The {@link #offset} after the last record that may have changed a key, or a later one. */
   public long changedOffset() {
     long end = offset();
-    Range last = told;
+    Range last = lastNoOpRange;
     return end == last.to ? last.from : end;
   }
 
@@ -281,7 +281,7 @@ public final class Journal {
       drain();
       isFollowing = true;
       offset.setRelease(at);
-      told = Range.NONE;
+      lastNoOpRange = Range.NONE;
       database = selected;
     } finally {
       lock.unlock();
@@ -328,7 +328,8 @@ public final class Journal {
     try {
       drain();
       if (!isFollowing) {
-        told = new Range(changedOffset(), offset.get() + (readers.isEmpty() ? 1 : command.length));
+        lastNoOpRange =
+            new Range(changedOffset(), offset.get() + (readers.isEmpty() ? 1 : command.length));
         notifyReaders(command, 0, command.length, Inserts.NONE, 1);
       }
     } finally {

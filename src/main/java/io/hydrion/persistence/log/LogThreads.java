@@ -71,7 +71,7 @@ final class LogThreads {
         boolean hasFailed = log.failure() != null;
         LockSupport.parkNanos(this, hasFailed ? LogHealth.HEAL_INTERVAL_NANOS : SECOND_NANOS);
       }
-      log.writerTurn();
+      log.runWriterCycle();
     }
   }
 
@@ -88,7 +88,7 @@ final class LogThreads {
         next = clock.nanos() + SECOND_NANOS;
       }
       if (isWanted || (isTick && log.policy() != FsyncPolicy.NO)) {
-        log.syncTurn();
+        log.runSyncCycle();
       }
     }
   }

@@ -35,11 +35,11 @@ final class CommandFileWriter {
 
   /** Begins a command with this many arguments, including its name; they must follow. */
   CommandFileWriter begin(String name, int argc) {
-    return head('*', argc).word(name);
+    return head('*', argc).argument(name);
   }
 
   /** Adds an ASCII argument to the command. */
-  CommandFileWriter word(String text) {
+  CommandFileWriter argument(String text) {
     byte[] a = Bytes.of(text);
     return bytes(a, 0, a.length);
   }
@@ -50,7 +50,7 @@ final class CommandFileWriter {
 
   /** Adds a stream entry ID. */
   CommandFileWriter id(long ms, long seq) {
-    return word(Long.toUnsignedString(ms) + "-" + Long.toUnsignedString(seq));
+    return argument(Long.toUnsignedString(ms) + "-" + Long.toUnsignedString(seq));
   }
 
   CommandFileWriter bytes(byte[] a) {

@@ -92,7 +92,7 @@ public final class RdbToCommands {
 
   private void function(byte[] a, int off, int len) {
     begin("FUNCTION", 3);
-    out.word("LOAD").bytes(a, off, len);
+    out.argument("LOAD").bytes(a, off, len);
   }
 
   private void begin(String name, int argc) {
@@ -145,7 +145,7 @@ public final class RdbToCommands {
       if (name.text().equals(RdbFileWriter.STORE_FIELD)) {
         List<String> words = StoreDefinition.of(text.text()).command();
         begin(words.getFirst(), words.size());
-        words.subList(1, words.size()).forEach(out::word);
+        words.subList(1, words.size()).forEach(out::argument);
       }
     }
 
@@ -238,7 +238,7 @@ public final class RdbToCommands {
       if (expires) {
         write();
         begin("HPEXPIREAT", 6);
-        out.bytes(key).number(fieldExpireAt).word("FIELDS").number(1).bytes(field);
+        out.bytes(key).number(fieldExpireAt).argument("FIELDS").number(1).bytes(field);
       }
     }
 
@@ -253,7 +253,7 @@ public final class RdbToCommands {
       write();
       if (index != 0) {
         begin("ARSEEK", 3);
-        out.bytes(key).word(Long.toUnsignedString(index));
+        out.bytes(key).argument(Long.toUnsignedString(index));
       }
     }
 
@@ -317,12 +317,12 @@ public final class RdbToCommands {
     public void stream(StreamState state) {
       if (state.length() == 0) {
         begin("XADD", 7);
-        out.bytes(key).word("MAXLEN").number(0).id(0, 1).word("x").word("y");
+        out.bytes(key).argument("MAXLEN").number(0).id(0, 1).argument("x").argument("y");
       }
       begin("XSETID", 7);
       out.bytes(key).id(state.lastMs(), state.lastSeq());
-      out.word("ENTRIESADDED").number(state.entriesAdded());
-      out.word("MAXDELETEDID").id(state.maxDeletedMs(), state.maxDeletedSeq());
+      out.argument("ENTRIESADDED").number(state.entriesAdded());
+      out.argument("MAXDELETEDID").id(state.maxDeletedMs(), state.maxDeletedSeq());
     }
 
     @Override
@@ -330,8 +330,8 @@ public final class RdbToCommands {
       endConsumer();
       group = name.copy();
       begin("XGROUP", 7);
-      out.word("CREATE").bytes(key).bytes(group).id(lastMs, lastSeq);
-      out.word("ENTRIESREAD").number(entriesRead == UNSPECIFIED ? -1 : entriesRead);
+      out.argument("CREATE").bytes(key).bytes(group).id(lastMs, lastSeq);
+      out.argument("ENTRIESREAD").number(entriesRead == UNSPECIFIED ? -1 : entriesRead);
     }
 
     @Override
@@ -346,24 +346,28 @@ public final class RdbToCommands {
       isIdle = false;
       begin("XCLAIM", 12);
       out.bytes(key).bytes(group).bytes(consumer).number(0).id(ms, seq);
-      out.word("TIME").number(deliveredAt);
-      out.word("RETRYCOUNT").number(deliveries);
-      out.word("JUSTID").word("FORCE");
+      out.argument("TIME").number(deliveredAt);
+      out.argument("RETRYCOUNT").number(deliveries);
+      out.argument("JUSTID").argument("FORCE");
     }
 
     @Override
     public void streamReleased(long ms, long seq, long deliveries) {
       endConsumer();
       begin("XNACK", 10);
-      out.bytes(key).bytes(group).word("FAIL").word("IDS").number(1).id(ms, seq);
-      out.word("RETRYCOUNT").number(deliveries).word("FORCE");
+      out.bytes(key).bytes(group).argument("FAIL").argument("IDS").number(1).id(ms, seq);
+      out.argument("RETRYCOUNT").number(deliveries).argument("FORCE");
     }
 
     @Override
     public void idempotencySettings(int seconds, int sizeMax) {
       endConsumer();
       begin("XCFGSET", 6);
-      out.bytes(key).word("IDMP-DURATION").number(seconds).word("IDMP-MAXSIZE").number(sizeMax);
+      out.bytes(key)
+          .argument("IDMP-DURATION")
+          .number(seconds)
+          .argument("IDMP-MAXSIZE")
+          .number(sizeMax);
     }
 
     @Override
@@ -385,7 +389,7 @@ public final class RdbToCommands {
       if (isIdle) {
         isIdle = false;
         begin("XGROUP", 5);
-        out.word("CREATECONSUMER").bytes(key).bytes(group).bytes(consumer);
+        out.argument("CREATECONSUMER").bytes(key).bytes(group).bytes(consumer);
       }
     }
 

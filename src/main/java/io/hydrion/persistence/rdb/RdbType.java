@@ -97,7 +97,7 @@ final class RdbType {
   static void requireKnown(int type, int version) {
     if (!isKnown(type, version)) {
       String cause =
-          RdbVersion.isNewer(version)
+          RdbVersion.mayHaveUnknownTypes(version)
               ? " (a type or opcode of RDB version " + version + " that Hydrion does not know)"
               : "";
       throw new RdbFormatException("Invalid object type: " + type + cause);

@@ -28,7 +28,7 @@ public final class RdbVersion {
   }
 
   /** Whether a version may have types and opcodes that are not known here. */
-  static boolean isNewer(int version) {
+  static boolean mayHaveUnknownTypes(int version) {
     return version > (isValkey(version) ? VALKEY : REDIS_8_10);
   }
 

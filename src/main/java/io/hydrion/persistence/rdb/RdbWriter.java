@@ -36,7 +36,7 @@ public final class RdbWriter {
    * partition's lock.
    */
   public static int versionFor(Partition partition) {
-    if (partition.newer() > 0) {
+    if (partition.redis88Values() > 0) {
       return VERSION_OF_ARRAYS;
     } else if (partition.fieldExpiring() > 0) {
       return VERSION_OF_FIELD_EXPIRIES;
@@ -161,7 +161,7 @@ public final class RdbWriter {
 
   private void stream(StreamValue stream) {
     int type = RdbType.STREAM_LISTPACKS_2;
-    if (stream.isNewer()) {
+    if (stream.requiresRedis88()) {
       type = RdbType.STREAM_LISTPACKS_5;
       version = VERSION_OF_ARRAYS;
     } else if (stream.hasConsumers()) {
@@ -169,7 +169,7 @@ public final class RdbWriter {
       version = Math.max(version, VERSION_OF_ACTIVE_TIMES);
     }
     begin(type);
-    new RdbStreamWriter(out, dialect.padsListpacks() && !stream.isNewer())
+    new RdbStreamWriter(out, dialect.padsListpacks() && !stream.requiresRedis88())
         .write(stream, type == RdbType.STREAM_LISTPACKS_5);
   }
 

@@ -61,7 +61,7 @@ final class LargeRecords {
   private final RdbKeyWriter keys;
   private final Snapshot.Pace pace = new Snapshot.Pace();
   private final Entry lookup = new Entry();
-  private final List<DeferredKey> left = new ArrayList<>();
+  private final List<DeferredKey> deferredKeys = new ArrayList<>();
   private final AtomicLong stringCopiesLeft;
 
   /**
@@ -125,7 +125,7 @@ final class LargeRecords {
         encode(database, of, partition.valueOf(of));
         return true;
       }
-      left.add(new DeferredKey(shard, partition, key, of.slot(), of.hash()));
+      deferredKeys.add(new DeferredKey(shard, partition, key, of.slot(), of.hash()));
       return false;
     }
     BeforeImage now = current;
@@ -174,7 +174,7 @@ final class LargeRecords {
   void copyTaken() {
     for (BeforeImage image; (image = taken.poll()) != null; ) {
       copied.add(image);
-      if (!image.copy(pace::keep)) {
+      if (!image.copy(pace::pauseIfDue)) {
         snapshot.fail(new NoMemoryException("the heap is too full for a copy of a large value"));
       }
     }
@@ -182,13 +182,13 @@ final class LargeRecords {
 
   /** Writes the deferred large records, after all other records have been captured. */
   void writeAll() {
-    while (!mayImage && !left.isEmpty() && !snapshot.isAborted()) {
+    while (!mayImage && !deferredKeys.isEmpty() && !snapshot.isAborted()) {
       LockSupport.parkNanos(WAIT_NANOS);
       mayImage = imaging.compareAndSet(false, true);
     }
     isLast = true;
     writeTaken();
-    for (DeferredKey record : left) {
+    for (DeferredKey record : deferredKeys) {
       wantedKey = record.key;
       capture(record);
       BeforeImage image = current;
@@ -261,7 +261,7 @@ final class LargeRecords {
       throw new CancellationException();
     }
     if (snapshot.isWalker()) {
-      pace.keep();
+      pace.pauseIfDue();
     }
   }
 }

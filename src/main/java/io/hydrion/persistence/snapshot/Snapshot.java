@@ -445,7 +445,7 @@ public final class Snapshot {
             writer.encode(cold.database, partition, record);
             taken.incrementAndGet();
             writer.delay(1);
-            pace.keep();
+            pace.pauseIfDue();
             return failure == null;
           });
       long missing = failure == null && slots == null ? cold.count - writer.walked : 0;
@@ -475,7 +475,7 @@ public final class Snapshot {
         file.append(chunk.bytes, 0, chunk.length());
         queue.recycle(chunk);
         if (queue.size() < QUEUED_BUSY) {
-          pace.keep();
+          pace.pauseIfDue();
         }
       }
     } catch (IOException | RuntimeException | Error e) {
@@ -491,7 +491,7 @@ public final class Snapshot {
      * Pauses for as long as the thread has worked since its last pause, once that reaches {@code
      * WORK_NANOS}.
      */
-    void keep() {
+    void pauseIfDue() {
       long worked = System.nanoTime() - began;
       if (worked >= WORK_NANOS) {
         LockSupport.parkNanos(Math.min(worked, REST_NANOS_MAX));
@@ -517,7 +517,7 @@ public final class Snapshot {
     private boolean ended;
 
     /** Whether large records have been skipped. */
-    private boolean hasLeft;
+    private boolean hasDeferredKeys;
 
     Part(Shard shard) {
       this.shard = shard;
@@ -533,7 +533,7 @@ public final class Snapshot {
         if (!partition.isLarge(entry)) {
           encode(database, partition, entry);
         } else if (!large.take(database, shard, partition, entry)) {
-          hasLeft = true;
+          hasDeferredKeys = true;
           return false;
         }
       }
@@ -599,7 +599,7 @@ public final class Snapshot {
           walk(partition);
         }
       }
-      if (!hasLeft) {
+      if (!hasDeferredKeys) {
         end();
       }
     }
@@ -633,7 +633,7 @@ public final class Snapshot {
         delay(walked - before);
         // Do not throttle if other threads are blocked until the whole snapshot is done.
         if (!othersWait) {
-          pace.keep();
+          pace.pauseIfDue();
         }
       }
     }

@@ -49,7 +49,7 @@ public final class CommandFlags {
    * The command takes constant time apart from copying its arguments, although it is not {@link
    * #FAST}, so it need not be timed individually. Not shown by COMMAND.
    */
-  public static final int BRIEF = 1 << 24;
+  public static final int CONSTANT_TIME = 1 << 24;
 
   /**
    * Takes the locks of the shards for the commands queued by MULTI and for the watched keys. Not

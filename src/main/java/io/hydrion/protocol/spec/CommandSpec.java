@@ -370,8 +370,8 @@ public final class CommandSpec {
   }
 
   /** Whether the command takes constant time, apart from copying its arguments. */
-  public boolean isBrief() {
-    return (flags & (CommandFlags.FAST | CommandFlags.BRIEF)) != 0;
+  public boolean isConstantTime() {
+    return (flags & (CommandFlags.FAST | CommandFlags.CONSTANT_TIME)) != 0;
   }
 
   /** Non-zero when the command needs further checks besides those for every command. */

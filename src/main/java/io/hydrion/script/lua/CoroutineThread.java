@@ -31,7 +31,7 @@ final class CoroutineThread {
   private boolean isStarted;
 
   private @Nullable Message message;
-  private volatile boolean isStrandsTurn;
+  private volatile boolean hasControl;
   private volatile boolean isAbandoned;
 
   /** The coroutine thread that resumed this one, or null if the program's original thread did. */
@@ -60,7 +60,7 @@ final class CoroutineThread {
       }
       body = null;
       transfer(last);
-      awaitTurn();
+      awaitResume();
     }
   }
 
@@ -97,7 +97,7 @@ final class CoroutineThread {
       state.depth = depth;
       state.depthLimit = depthLimit;
       message = next;
-      isStrandsTurn = true;
+      hasControl = true;
       if (isStarted) {
         LockSupport.unpark(thread);
       } else {
@@ -105,7 +105,7 @@ final class CoroutineThread {
         thread.start();
       }
       boolean interrupted = false;
-      while (isStrandsTurn) {
+      while (hasControl) {
         LockSupport.park(this);
         interrupted |= Thread.interrupted();
       }
@@ -151,7 +151,7 @@ final class CoroutineThread {
 
   private @Nullable Object exchange(Message out) {
     transfer(out);
-    awaitTurn();
+    awaitResume();
     if (isAbandoned) {
       throw new Abandoned();
     }
@@ -166,12 +166,12 @@ final class CoroutineThread {
   private void transfer(Message out) {
     message = out;
     Thread waiting = resumer;
-    isStrandsTurn = false;
+    hasControl = false;
     LockSupport.unpark(waiting);
   }
 
-  private void awaitTurn() {
-    while (!isStrandsTurn && !isAbandoned) {
+  private void awaitResume() {
+    while (!hasControl && !isAbandoned) {
       LockSupport.park(this);
     }
   }

@@ -56,7 +56,7 @@ final class MemoryAccount {
    * The sampled bytes that survived a garbage collection, but are nevertheless assumed to be
    * garbage.
    */
-  private long forgiven;
+  private long assumedGarbage;
 
   /** Detects garbage collections: the next one clears this weak reference. */
   private WeakReference<Object> sentinel = new WeakReference<>(null);
@@ -95,7 +95,7 @@ final class MemoryAccount {
       clear(); // this program's garbage must not make the next program run out of memory
     }
     futileCollections = 0;
-    forgiven = 0;
+    assumedGarbage = 0;
     claim(0);
     retained = survived;
   }
@@ -143,8 +143,8 @@ final class MemoryAccount {
     }
     claim(survived);
     futileCollections++;
-    if (!shared.canCollect() && forgiven == 0) {
-      forgiven = survived;
+    if (!shared.canCollect() && assumedGarbage == 0) {
+      assumedGarbage = survived;
     }
     throw LuaError.outOfMemory();
   }
@@ -161,8 +161,9 @@ final class MemoryAccount {
     // Only small allocations may use the guaranteed margin. Large objects bypass the young
     // generation, so several could be allocated before a garbage collection counts them.
     boolean isWithinMargin = bytes < SMALL && shared.claimed() <= WITHIN_MARGIN;
-    return survived - forgiven + bytes <= shared.limit()
-        && (isWithinMargin || (shared.available() + forgiven >= 0 && Heap.fits(shared.claimed())));
+    return survived - assumedGarbage + bytes <= shared.limit()
+        && (isWithinMargin
+            || (shared.available() + assumedGarbage >= 0 && Heap.fits(shared.claimed())));
   }
 
   private void claim(long bytes) {

@@ -57,7 +57,7 @@ public final class User {
   }
 
   /** False for the keyspace notifications of a database that the user may not use. */
-  public boolean mayHear(byte[] channel) {
+  public boolean mayReceive(byte[] channel) {
     return rules.allowMessage(channel);
   }
 

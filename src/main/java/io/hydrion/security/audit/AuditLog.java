@@ -80,7 +80,7 @@ public final class AuditLog implements AutoCloseable {
   private long written;
   private long suppressed;
   private long lost;
-  private long lostUntold;
+  private long lostUnreported;
   private boolean isWritable = true;
 
   /** Creates the log; {@link #start} must follow. */
@@ -216,7 +216,7 @@ public final class AuditLog implements AutoCloseable {
     String line = record.line();
     if (queuedBytes + line.length() > queuedMax) {
       lost++;
-      lostUntold++;
+      lostUnreported++;
       return;
     }
     tellLost();
@@ -227,10 +227,12 @@ public final class AuditLog implements AutoCloseable {
   }
 
   private synchronized void tellLost() {
-    if (lostUntold > 0) {
+    if (lostUnreported > 0) {
       enqueue(
-          new AuditRecord(clock.millis(), "records-lost").put("hydrion.count", lostUntold).line());
-      lostUntold = 0;
+          new AuditRecord(clock.millis(), "records-lost")
+              .put("hydrion.count", lostUnreported)
+              .line());
+      lostUnreported = 0;
     }
   }
 

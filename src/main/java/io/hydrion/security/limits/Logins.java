@@ -33,7 +33,7 @@ public final class Logins {
   static final int ADDRESSES_MAX = 20_000;
 
   /** An address's count of failed logins is reset this long after its last failure. */
-  static final long FORGIVE_MILLIS = 60_000;
+  static final long RESET_AFTER_MILLIS = 60_000;
 
   private static final long FIRST_DELAY_MILLIS = 10;
 
@@ -56,7 +56,7 @@ public final class Logins {
     private long lastMillis;
 
     synchronized long count(long nowMillis) {
-      return nowMillis - lastMillis < FORGIVE_MILLIS ? count : 0;
+      return nowMillis - lastMillis < RESET_AFTER_MILLIS ? count : 0;
     }
 
     /**

@@ -9,7 +9,7 @@ import java.util.concurrent.ConcurrentHashMap;
 /** The worker of each event loop, created when the loop gets its first client. Thread-safe. */
 final class LoopWorkers {
   /** How long one client's commands may run before the event loop serves its other clients. */
-  private static final long TURN_NANOS_MAX = 2_000_000;
+  private static final long TIME_SLICE_NANOS = 2_000_000;
 
   private final Backend backend;
   private final Map<EventLoop, Worker> workers = new ConcurrentHashMap<>();
@@ -24,7 +24,7 @@ final class LoopWorkers {
         loop,
         any -> {
           Worker worker = backend.newWorker();
-          worker.setTimeSliceNanos(TURN_NANOS_MAX);
+          worker.setTimeSliceNanos(TIME_SLICE_NANOS);
           return worker;
         });
   }

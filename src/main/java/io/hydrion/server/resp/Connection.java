@@ -152,8 +152,8 @@ final class Connection extends ChannelInboundHandlerAdapter {
     // Run the remaining commands, unless they come from another node and produce large replies: a
     // node closes its connection to stop such replies once its client is gone.
     boolean isNode = session.peer() == Session.Peer.NODE;
-    while (unfinished && session.halt() == Session.Halt.NONE && !(isNode && output.isTurnFull())) {
-      runTurn(); // process the input received before the disconnect
+    while (unfinished && session.halt() == Session.Halt.NONE && !(isNode && output.isBatchFull())) {
+      runBatch(); // process the input received before the disconnect
     }
     end();
   }
@@ -287,7 +287,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
   /** Runs pending commands, unless they must wait for the next event loop cycle. */
   private void runPending() {
     if (!unfinished) {
-      runTurn();
+      runBatch();
       if (unfinished) {
         continueLater();
       }
@@ -302,7 +302,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
   }
 
   /** Runs the commands left over from the previous event loop cycle. */
-  void continueTurn() {
+  void continueBatch() {
     if (!unfinished || session.isClosing() || stall()) {
       return;
     }
@@ -336,7 +336,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
     return stalled;
   }
 
-  private void runTurn() {
+  private void runBatch() {
     unfinished = false;
     if (session.halt() == Session.Halt.NONE && input.length() > 0) {
       input.consume(run(input.array(), input.from(), input.to()));
@@ -348,7 +348,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
     Worker worker = loop.worker;
     RespWriter out = worker.out();
     out.setSink(output);
-    output.beginTurn();
+    output.beginBatch();
     int consumed;
     try {
       consumed = backend.dispatcher().process(session, worker, bytes, from, to);

@@ -80,14 +80,14 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   private static final int HELD_MAX = 1024 * 1024;
 
   /** A client's batch of commands ends once it has produced this many bytes of replies. */
-  private static final int TURN_REPLIES_MAX = 1024 * 1024;
+  private static final int BATCH_REPLY_BYTES_MAX = 1024 * 1024;
 
   private final Backend backend;
   private LoopContext loop;
   private final Channel channel;
   private final Connection connection;
   private final Session session;
-  private long turnReplies;
+  private long batchReplyBytes;
   private final MessageQueue messages = new MessageQueue();
 
   private final AtomicBoolean scheduled = new AtomicBoolean();
@@ -150,14 +150,14 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   }
 
   /** Must be called before each batch of the client's commands. */
-  void beginTurn() {
-    turnReplies = 0;
+  void beginBatch() {
+    batchReplyBytes = 0;
     isReplica = session.peer() == Session.Peer.REPLICA;
   }
 
   /** Whether the last batch of commands ended because its replies reached the size limit. */
-  boolean isTurnFull() {
-    return turnReplies >= TURN_REPLIES_MAX;
+  boolean isBatchFull() {
+    return batchReplyBytes >= BATCH_REPLY_BYTES_MAX;
   }
 
   /**
@@ -233,9 +233,9 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   }
 
   private void countReplies(long bytes) {
-    turnReplies += bytes;
-    if (isTurnFull()) {
-      loop.worker.endTurn();
+    batchReplyBytes += bytes;
+    if (isBatchFull()) {
+      loop.worker.endTimeSlice();
     }
   }
 

@@ -53,7 +53,7 @@ final class LinkPool {
       long epoch,
       OwnedBytes bytes,
       int count,
-      boolean isBrief,
+      boolean isConstantTime,
       Consumer<@Nullable OwnedBytes> then) {}
 
   /**
@@ -212,7 +212,7 @@ final class LinkPool {
       Consumer<@Nullable OwnedBytes> then = next.then;
       Consumer<@Nullable OwnedBytes> answered = reply -> answer(client, batch, then, reply);
       client.unanswered++;
-      batch.credit = next.isBrief ? Math.max(0, batch.credit - 1) : 0;
+      batch.credit = next.isConstantTime ? Math.max(0, batch.credit - 1) : 0;
       if (!batch.link.trySend(next.caller, next.epoch, next.bytes, next.count, answered)) {
         loop.execute(() -> answered.accept(NOT_SENT));
       }

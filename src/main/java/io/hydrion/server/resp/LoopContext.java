@@ -24,13 +24,13 @@ import org.jspecify.annotations.Nullable;
 final class LoopContext {
 
   /** How long one client's commands may run before the event loop serves other clients. */
-  private static final long TURN_NANOS_MAX = 2_000_000;
+  private static final long TIME_SLICE_NANOS = 2_000_000;
 
   /**
    * The total time that the event loop spends on clients' leftover commands before it reads its
    * sockets again.
    */
-  private static final long TURNS_NANOS_MAX = 4_000_000;
+  private static final long CONTINUATION_NANOS_MAX = 4_000_000;
 
   final EventLoop eventLoop;
   final Worker worker;
@@ -96,7 +96,7 @@ final class LoopContext {
     this.worker = worker;
     this.clock = clock;
     this.durability = durability;
-    worker.setTimeSliceNanos(TURN_NANOS_MAX);
+    worker.setTimeSliceNanos(TIME_SLICE_NANOS);
   }
 
   /**
@@ -232,15 +232,15 @@ final class LoopContext {
   }
 
   private void scheduleNextRound(ScheduledExecutorService loop) {
-    loop.schedule(() -> continueTurns(loop), 0, TimeUnit.NANOSECONDS);
+    loop.schedule(() -> continueBatches(loop), 0, TimeUnit.NANOSECONDS);
   }
 
-  private void continueTurns(ScheduledExecutorService loop) {
+  private void continueBatches(ScheduledExecutorService loop) {
     long began = System.nanoTime();
     Connection connection;
-    while (System.nanoTime() - began < TURNS_NANOS_MAX
+    while (System.nanoTime() - began < CONTINUATION_NANOS_MAX
         && (connection = unfinished.poll()) != null) {
-      connection.continueTurn();
+      connection.continueBatch();
     }
     isContinuing = !unfinished.isEmpty();
     if (isContinuing) {

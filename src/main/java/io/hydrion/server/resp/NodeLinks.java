@@ -88,11 +88,11 @@ final class NodeLinks implements ForwardingTransport {
   }
 
   @Override
-  public Sender pooled(ForwardedClient client, Node to, boolean isBrief) {
+  public Sender pooled(ForwardedClient client, Node to, boolean isConstantTime) {
     Key key = key(client, to);
     LinkPool pool = pools.computeIfAbsent(key, this::newPool);
     return (caller, epoch, bytes, count, then) -> {
-      var commands = new LinkPool.Commands(caller, epoch, bytes, count, isBrief, then);
+      var commands = new LinkPool.Commands(caller, epoch, bytes, count, isConstantTime, then);
       if (key.loop.inEventLoop()) {
         pool.send(commands);
       } else if (!runLater(key.loop, () -> pool.send(commands))) {

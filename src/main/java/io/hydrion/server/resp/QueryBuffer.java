@@ -120,7 +120,7 @@ final class QueryBuffer {
       return null;
     }
     int at = large.offset() + large.bytes().capacity() - missingBytes;
-    int length = Math.min(missingBytes, ReadAllocator.TURN_BYTES) + LargeArgument.TAIL_BYTES;
+    int length = Math.min(missingBytes, ReadAllocator.CYCLE_BYTES_MAX) + LargeArgument.TAIL_BYTES;
     return new SpanByteBuf(large.span(), large.span().buffer().slice(at, length), () -> {}).clear();
   }
 

@@ -22,7 +22,7 @@ final class ReadAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
   private static final int HEAD_BYTES = 4096;
 
   /** The maximum number of bytes of large arguments to read before other clients are served. */
-  static final int TURN_BYTES = 1 << 20;
+  static final int CYCLE_BYTES_MAX = 1 << 20;
 
   private static final int READS_MAX = 16;
 
@@ -67,7 +67,7 @@ final class ReadAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
       @Override
       public boolean continueReading(UncheckedBooleanSupplier hasMore) {
         boolean isWithinValue = input.isInArgument() || input.awaitedLength() >= SMALL_BYTES / 2;
-        return totalBytesRead() < (isWithinValue ? TURN_BYTES : SMALL_BYTES)
+        return totalBytesRead() < (isWithinValue ? CYCLE_BYTES_MAX : SMALL_BYTES)
             && super.continueReading(hasMore);
       }
 

@@ -44,7 +44,7 @@ public final class HashValue extends CellMap {
   private static final int ROOT_BYTES = OWN_FIELDS + 20;
 
   /** After an expiry sweep, a hash is not swept again for one millisecond per this many fields. */
-  private static final int FIELDS_A_MILLI = 2500;
+  private static final int FIELDS_PER_MILLI = 2500;
 
   /** The largest hash from which all expired fields are removed just to pick a random field. */
   private static final int SWEPT_AT_ONCE = 4096;
@@ -425,7 +425,7 @@ public final class HashValue extends CellMap {
       expired += due.size();
     } while ((due.hasOverflowed() || (cursor != 0 && swept < most)) && keyEntry.hasFieldExpiry());
     if (cursor == 0 && keyEntry.hasFieldExpiry()) {
-      setSweep(Math.max(overflow.getLong(SOONEST), now + size() / FIELDS_A_MILLI));
+      setSweep(Math.max(overflow.getLong(SOONEST), now + size() / FIELDS_PER_MILLI));
     }
     return cursor == 0 ? Math.min(swept, most - 1) : swept;
   }

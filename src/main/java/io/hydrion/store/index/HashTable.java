@@ -52,9 +52,9 @@ public abstract class HashTable {
   private static final int DIRECTORY = 2;
 
   /** The type tag of a page whose cells have a fixed size, and that cell size in bytes. */
-  private static final int EVEN_PAGE = 3;
+  private static final int FIXED_CELL_PAGE = 3;
 
-  public static final int EVEN_CELL = 4;
+  public static final int FIXED_CELL_BYTES = 4;
 
   private static final int HEAD = 8;
 
@@ -137,7 +137,7 @@ public abstract class HashTable {
   public HashTable(OverflowBlocks overflow, int rootField, boolean ofAddresses) {
     this.overflowBlocks = overflow;
     this.rootField = rootField;
-    cellSize = ofAddresses ? EVEN_CELL : 0;
+    cellSize = ofAddresses ? FIXED_CELL_BYTES : 0;
   }
 
   /** Whether the key in a cell's payload equals the given key. */
@@ -279,7 +279,7 @@ public abstract class HashTable {
     int address = overflowBlocks.allocate(bytes);
     ByteBuffer a = overflowBlocks.chunk(address);
     int at = overflowBlocks.offset(address);
-    Blocks.put(a, at, (byte) (cellSize == 0 ? PAGE : EVEN_PAGE));
+    Blocks.put(a, at, (byte) (cellSize == 0 ? PAGE : FIXED_CELL_PAGE));
     Blocks.put(a, at + 1, (byte) bits);
     Blocks.put(a, at + 2, (byte) 0);
     Blocks.put(a, at + 3, (byte) slots);
@@ -498,7 +498,7 @@ public abstract class HashTable {
     }
     int cells = cells(a, at);
     int slots = slots(a, at);
-    boolean isEven = Blocks.get(a, at) == EVEN_PAGE;
+    boolean isEven = Blocks.get(a, at) == FIXED_CELL_PAGE;
     int data = HEAD + (isEven ? 1 : 3) * slots;
     long pattern = (tag & 0xff) * LOW_BITS;
     for (int i = 0; i < cells; i += 8) {
@@ -506,7 +506,7 @@ public abstract class HashTable {
       if (zeros != 0) {
         int slot = Math.min(i + (Long.numberOfTrailingZeros(zeros) >> 3), cells - 1);
         return isEven
-            ? Blocks.getInt(a, at + data + EVEN_CELL * slot)
+            ? Blocks.getInt(a, at + data + FIXED_CELL_BYTES * slot)
             : address
                 + (data + Blocks.getShort(a, at + HEAD + slots + 2 * slot)
                     >> SizeClasses.UNIT_SHIFT);
@@ -570,8 +570,8 @@ public abstract class HashTable {
     for (int i = 0; i < cells; i += 8) {
       for (long matches = matches(a, at, i, pattern); matches != 0; matches &= matches - 1) {
         int found = i + (Long.numberOfTrailingZeros(matches) >> 3);
-        if (found < cells && Blocks.getInt(a, data + EVEN_CELL * found) == block) {
-          cutEven(a, at, data, found, cells - 1);
+        if (found < cells && Blocks.getInt(a, data + FIXED_CELL_BYTES * found) == block) {
+          removeFixedCell(a, at, data, found, cells - 1);
           addSize(-1);
           // Shrink only rarely: address cells are tiny compared with the blocks they refer to.
           if (cells == 1 || cells == SLOTS_STEP) {
@@ -586,12 +586,13 @@ public abstract class HashTable {
   }
 
   /** Removes a fixed-size cell by overwriting it with the last cell of its page. */
-  private static void cutEven(ByteBuffer a, int at, int data, int slot, int last) {
+  private static void removeFixedCell(ByteBuffer a, int at, int data, int slot, int last) {
     byte tag = Blocks.get(a, at + HEAD + last);
-    Blocks.putInt(a, data + slot * EVEN_CELL, Blocks.getInt(a, data + last * EVEN_CELL));
+    Blocks.putInt(
+        a, data + slot * FIXED_CELL_BYTES, Blocks.getInt(a, data + last * FIXED_CELL_BYTES));
     Blocks.put(a, at + HEAD + slot, tag);
     Blocks.put(a, at + 2, (byte) last);
-    Blocks.putShort(a, at + 6, last * EVEN_CELL);
+    Blocks.putShort(a, at + 6, last * FIXED_CELL_BYTES);
   }
 
   /**
@@ -700,7 +701,7 @@ public abstract class HashTable {
     int slots = slots(a, base);
     int data = base + dataStart(slots);
     if (cellSize != 0) {
-      cutEven(a, base, data, slot, cells(a, base) - 1);
+      removeFixedCell(a, base, data, slot, cells(a, base) - 1);
       return;
     }
     int from = cellOffset(a, base, slots, slot);

@@ -23,22 +23,22 @@ final class AdaptivePolicy implements EvictionPolicy {
   private static final int TICK_MASK = BITS_MASK >>> COUNT_BITS;
 
   // Durations, in ticks of the policy's logical clock.
-  private static final int TURN = 256;
+  private static final int GENERATION = 256;
 
   /** A key that was used within this many ticks is evicted last, however large it is. */
   private static final int GRACE = 2;
 
   /** Repeated accesses to a key within a burst of this many ticks count as one. */
-  private static final int BURST = TURN / 32;
+  private static final int BURST = GENERATION / 32;
 
   /**
    * Accessing a key that was idle for this many ticks advances the logical clock as much as adding
    * a key.
    */
-  private static final int LONG_IDLE = TURN / 4;
+  private static final int LONG_IDLE = GENERATION / 4;
 
   /** The interval at which access frequencies are halved, in ticks. */
-  private static final int PERIOD = 16 * TURN;
+  private static final int PERIOD = 16 * GENERATION;
 
   /** This many accesses to recently used keys advance the logical clock as much as one new key. */
   private static final int USES_PER_NEW_KEY = 16;
@@ -83,7 +83,7 @@ final class AdaptivePolicy implements EvictionPolicy {
     Store of = store;
     if (of != null) {
       long keys = of.keys();
-      newKeysPerTick = Math.max(1, keys / TURN);
+      newKeysPerTick = Math.max(1, keys / GENERATION);
       int wanted = Math.clamp(Math.min(keys, of.bytes() / STORE_BYTES_PER_WORD), 1, 1 << 30);
       int words = sketch.words();
       if (wanted > words + words / 4 || wanted < words - words / 4) {

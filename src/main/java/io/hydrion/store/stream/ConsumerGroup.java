@@ -269,7 +269,7 @@ public final class ConsumerGroup {
   }
 
   /** Increments a delivery count, except for the maximum, which is permanent (XNACK's FATAL). */
-  public static long oneMore(long deliveries) {
+  public static long incrementDeliveries(long deliveries) {
     return deliveries == Long.MAX_VALUE ? deliveries : deliveries + 1;
   }
 
@@ -294,7 +294,7 @@ public final class ConsumerGroup {
       Buffers.putInt(pending.bytes(), pending.value(), 0);
     }
     setDelivery(0, deliveryCount);
-    overflow.markNewer();
+    overflow.markRequiresRedis88();
   }
 
   /** Adds a pending entry without a consumer. */
@@ -304,7 +304,7 @@ public final class ConsumerGroup {
     Buffers.putLong(pending.bytes(), pending.value() + DELIVERED, 0);
     Buffers.putLong(pending.bytes(), pending.value() + DELIVERIES, deliveryCount);
     indexTime();
-    overflow.markNewer();
+    overflow.markRequiresRedis88();
   }
 
   /** The number of pending entries without a consumer. */

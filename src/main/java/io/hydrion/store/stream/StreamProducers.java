@@ -132,7 +132,7 @@ public final class StreamProducers {
       int at = overflow.offset(made);
       Buffers.fill(a, at, at + BLOCK_BYTES, (byte) 0);
       overflow.putInt(field, made);
-      overflow.markNewer();
+      overflow.markRequiresRedis88();
     }
     int block = block();
     Buffers.putInt(overflow.chunk(block), overflow.offset(block) + DURATION, seconds);

@@ -198,7 +198,7 @@ public final class StreamValue extends AggregateValue {
       freeIn(built);
       throw full;
     }
-    overflow.markNewer();
+    overflow.markRequiresRedis88();
   }
 
   /** Deletes the entry with an ID, if it exists. */
@@ -252,8 +252,8 @@ public final class StreamValue extends AggregateValue {
    */
   public void rehome() {
     settle();
-    if (keyEntry.isNewer()) {
-      partition.setNewer(keyEntry, isNewer());
+    if (keyEntry.requiresRedis88()) {
+      partition.setRequiresRedis88(keyEntry, requiresRedis88());
     }
   }
 
@@ -266,12 +266,12 @@ public final class StreamValue extends AggregateValue {
    * Whether the stream needs Redis 8.8 or later, because it has idempotent IDs or entries released
    * by XNACK.
    */
-  public boolean isNewer() {
-    boolean isNewer = producers.exists();
-    for (int i = 0; i < groupCount() && !isNewer; i++) {
-      isNewer = groupAt(i).releasedCount() > 0;
+  public boolean requiresRedis88() {
+    boolean requiresRedis88 = producers.exists();
+    for (int i = 0; i < groupCount() && !requiresRedis88; i++) {
+      requiresRedis88 = groupAt(i).releasedCount() > 0;
     }
-    return isNewer;
+    return requiresRedis88;
   }
 
   // ---- groups
@@ -361,7 +361,7 @@ public final class StreamValue extends AggregateValue {
   }
 
   /** Whether an entry at or after an ID has been deleted. */
-  private boolean hasGapBehind(long ms, long seq) {
+  private boolean hasGapFrom(long ms, long seq) {
     return size() > 0
         && (deletedMs() | deletedSeq()) != 0
         && compareIds(ms, seq, deletedMs(), deletedSeq()) <= 0;
@@ -376,7 +376,7 @@ public final class StreamValue extends AggregateValue {
     boolean counts =
         read != ConsumerGroup.UNKNOWN
             && compareIds(group.lastMs(), group.lastSeq(), firstMs(), firstSeq()) >= 0
-            && !hasGapBehind(group.lastMs(), group.lastSeq());
+            && !hasGapFrom(group.lastMs(), group.lastSeq());
     return counts ? read + 1 : entriesReadAt(ms, seq);
   }
 
@@ -392,7 +392,7 @@ public final class StreamValue extends AggregateValue {
       return size();
     }
     long read = group.entriesRead();
-    if (read == ConsumerGroup.UNKNOWN || hasGapBehind(ms, seq)) {
+    if (read == ConsumerGroup.UNKNOWN || hasGapFrom(ms, seq)) {
       read = entriesReadAt(ms, seq);
     }
     return read == ConsumerGroup.UNKNOWN ? read : entriesAdded() - read;

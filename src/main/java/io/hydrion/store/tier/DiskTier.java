@@ -41,7 +41,7 @@ public final class DiskTier {
 
   private static final int SCAN_BATCH = 32;
   private static final int TOMBSTONE_BYTES = 96;
-  private static final int WRITES_PER_LOOK = 256 * 1024;
+  private static final int BYTES_PER_CHECK = 256 * 1024;
 
   /**
    * The disk space kept free for the append log, snapshots, and the compactions that deletions
@@ -71,7 +71,7 @@ public final class DiskTier {
   private final Set<Long> droppedIds = ConcurrentHashMap.newKeySet();
 
   private volatile View current;
-  private final AtomicInteger writtenSinceLook = new AtomicInteger();
+  private final AtomicInteger writtenSinceCheck = new AtomicInteger();
   private volatile boolean isBehind;
   private volatile boolean isFull;
   private volatile @Nullable TierException writeFailure;
@@ -87,7 +87,7 @@ public final class DiskTier {
     this.keys = keys;
     volume = Files.getFileStore(directory);
     current = new View(engine.current(), tombstones, false);
-    look();
+    checkDisk();
   }
 
   /** Allocates an id for a partition. All of that partition's keys on disk are prefixed with it. */
@@ -254,8 +254,8 @@ public final class DiskTier {
       tombstones.add(new ByteKey(key));
       throw failed(e);
     }
-    if (writtenSinceLook.addAndGet(length) >= WRITES_PER_LOOK) {
-      look();
+    if (writtenSinceCheck.addAndGet(length) >= BYTES_PER_CHECK) {
+      checkDisk();
     }
   }
 
@@ -298,8 +298,8 @@ public final class DiskTier {
   }
 
   /** Checks whether the disk is falling behind on writes or is nearly full. */
-  public void look() {
-    writtenSinceLook.set(0);
+  public void checkDisk() {
+    writtenSinceCheck.set(0);
     isBehind = writeFailure == null && engine.isBehind();
     try {
       long total = volume.getTotalSpace();
@@ -341,7 +341,7 @@ public final class DiskTier {
     } catch (IOException e) {
       failed(e);
     }
-    look();
+    checkDisk();
   }
 
   /**

@@ -135,7 +135,7 @@ final class LinkedMembers {
       throw full;
     }
     try {
-      table.insert(hash(a, off, len), HashTable.EVEN_CELL);
+      table.insert(hash(a, off, len), HashTable.FIXED_CELL_BYTES);
     } catch (NoMemoryException full) {
       tree.remove(block);
       tree.freeMember(block);
@@ -320,7 +320,7 @@ final class LinkedMembers {
         int length = source.length();
         block = newBlock(a, member, length, source.score());
         builder.append(block);
-        table.insert(hash(a, member, length), HashTable.EVEN_CELL);
+        table.insert(hash(a, member, length), HashTable.FIXED_CELL_BYTES);
         table.setCell(block);
         block = 0;
       }

@@ -21,7 +21,7 @@ public final class ScoredList implements ScoredSource {
    */
   private static final int FIRST_TEXT = 1024;
   private static final int FIRST_MEMBERS = 64;
-  private static final int BYTES_A_MEMBER = 40;
+  private static final int BYTES_PER_MEMBER = 40;
 
   private final long seed;
   private final LongConsumer memory;
@@ -131,9 +131,9 @@ public final class ScoredList implements ScoredSource {
   private void growMembers() {
     int n = size * 2;
     if (n < 0) {
-      throw NoMemoryException.forWork(2L * size * BYTES_A_MEMBER);
+      throw NoMemoryException.forWork(2L * size * BYTES_PER_MEMBER);
     }
-    memory.accept((long) size * BYTES_A_MEMBER);
+    memory.accept((long) size * BYTES_PER_MEMBER);
     starts = Arrays.copyOf(starts, n + 1);
     scores = Arrays.copyOf(scores, n);
     hashes = Arrays.copyOf(hashes, n);

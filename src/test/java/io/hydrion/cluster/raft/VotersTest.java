@@ -105,7 +105,7 @@ class VotersTest {
     first.start(CLUSTER.toString(), Voter.Start.FOUND);
     Voter voter = requireNonNull(first.voter());
     await().atMost(PATIENCE).until(voter::isLeader);
-    first.ballots(voter).begin("b").join();
+    first.remoteVoters(voter).begin("b").join();
     voter.setVoters(Set.of("a", "b")).join();
     Controller.Rules rules =
         new Controller.Rules(PATIENCE.toNanos(), 0, false, false, true, nodes -> true);
@@ -118,7 +118,7 @@ class VotersTest {
               () -> Topology.EMPTY,
               () -> rules,
               () -> 1000,
-              first.ballots(voter),
+              first.remoteVoters(voter),
               clock,
               loop);
 
@@ -152,7 +152,7 @@ class VotersTest {
     Voter leader = requireNonNull(first.voter());
     await().atMost(PATIENCE).until(leader::isLeader);
     long epoch = leader.propose(share("early", "kept")).join().epoch();
-    first.ballots(leader).begin("b").join();
+    first.remoteVoters(leader).begin("b").join();
     leader.setVoters(Set.of("a", "b")).join();
 
     Path obstacle = obstruct("b", "raft-meta.tmp");
@@ -168,7 +168,7 @@ class VotersTest {
     checkUntil(() -> second.problem() != null);
     // Its restart has failed, and a late ballot must not take the log of the closed voter.
     assertThat(second.problem()).contains("raft-meta.tmp");
-    assertThatThrownBy(() -> first.ballots(leader).begin("b").join())
+    assertThatThrownBy(() -> first.remoteVoters(leader).begin("b").join())
         .isInstanceOf(CompletionException.class);
     assertThat(holding("b", "kept")).isNotEmpty();
 
@@ -185,7 +185,7 @@ class VotersTest {
     Voter leader = requireNonNull(first.voter());
     await().atMost(PATIENCE).until(leader::isLeader);
     long epoch = leader.propose(share("early", "kept")).join().epoch();
-    first.ballots(leader).begin("b").join();
+    first.remoteVoters(leader).begin("b").join();
     leader.setVoters(Set.of("a", "b")).join();
     leader.propose(share("late", "kept")).join();
     second.close();
@@ -335,8 +335,8 @@ class VotersTest {
     for (int i = 0; i < 1100; i++) {
       leader.propose(share("early", "hidden" + i + "x".repeat(2000))).join();
     }
-    first.ballots(leader).begin("b").join();
-    first.ballots(leader).begin("c").join();
+    first.remoteVoters(leader).begin("b").join();
+    first.remoteVoters(leader).begin("c").join();
     leader.setVoters(Set.of("a", "b", "c")).join();
     leader.propose(share("late", "hidden")).join();
     await()
@@ -385,7 +385,7 @@ class VotersTest {
     Voter leader = requireNonNull(first.voter());
     await().atMost(PATIENCE).until(leader::isLeader);
     long term = leader.term();
-    first.ballots(leader).begin("b").join();
+    first.remoteVoters(leader).begin("b").join();
     leader.setVoters(Set.of("a", "b")).join();
 
     buses.get("a").reachOnly(address -> false);

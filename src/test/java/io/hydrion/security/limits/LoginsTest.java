@@ -43,7 +43,7 @@ class LoginsTest extends LimitedServer {
     guess(ip, 100);
     assertThat(logins().delayMillis(HERE, false)).isZero();
     assertThat(logins().delayMillis(ip, true)).isZero();
-    clock.advanceMillis(Logins.FORGIVE_MILLIS - 1);
+    clock.advanceMillis(Logins.RESET_AFTER_MILLIS - 1);
     assertThat(logins().delayMillis(ip, false)).isEqualTo(1000);
     clock.advanceMillis(1);
     guess(ip, 1);

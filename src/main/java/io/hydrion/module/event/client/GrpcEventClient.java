@@ -41,7 +41,7 @@ final class GrpcEventClient extends EventClient {
   /** The gRPC clients, each with one connection. Requests use them round-robin. */
   private final GrpcClient[] connections;
 
-  private final AtomicInteger turn = new AtomicInteger();
+  private final AtomicInteger nextConnection = new AtomicInteger();
 
   private final AppendStream appends;
   private final HttpClientOptions tls;
@@ -132,7 +132,8 @@ final class GrpcEventClient extends EventClient {
 
   private <T extends Message> Future<Reply<T>> exchange(
       String name, Message message, T responseType) {
-    GrpcClient connection = connections[Math.floorMod(turn.getAndIncrement(), connections.length)];
+    GrpcClient connection =
+        connections[Math.floorMod(nextConnection.getAndIncrement(), connections.length)];
     return open(connection, name, responseType)
         .compose(request -> request.idleTimeout(TIMEOUT_MILLIS).send(message))
         .compose(

@@ -62,7 +62,7 @@ public final class EventModule implements ServerModule {
     context.addReadinessCheck(events::fault);
     context.addLivenessCheck(
         new Watchdog.Part(
-            "Its event store", events::currentTurn, () -> Watchdog.DISK_TIMEOUT_MILLIS));
+            "Its event store", events::currentBatch, () -> Watchdog.DISK_TIMEOUT_MILLIS));
     context.setExternalState(
         events.replication(),
         (cluster, migrations) -> {

@@ -55,7 +55,7 @@ final class DecompressionQueue {
     try {
       while (spentBytes < QUANTUM_BYTES && !calls.isEmpty()) {
         boolean isBehind = backlogBytes.getAsLong() > BACKLOG_BYTES_MAX;
-        spentBytes += isBehind ? QUANTUM_BYTES : calls.removeFirst().takeTurn();
+        spentBytes += isBehind ? QUANTUM_BYTES : calls.removeFirst().deliverNext();
       }
     } finally {
       isRunning = false;

@@ -156,7 +156,7 @@ final class GrpcCall {
   }
 
   /** Delivers the first waiting message; returns how many bytes of work that was. */
-  long takeTurn() {
+  long deliverNext() {
     GrpcMessage message = waiting.poll();
     long bytes = message == null ? 0 : deliver(message);
     Runnable atEnd = afterWaiting;

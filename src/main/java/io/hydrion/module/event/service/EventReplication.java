@@ -45,10 +45,10 @@ public final class EventReplication implements ReplicatedState {
 
   /** The position after the last propagated record. */
   @GuardedBy("this")
-  private long told;
+  private long propagatedEnd;
 
   /** Whether the current full sync includes the primary's events. */
-  private boolean hasNotes;
+  private boolean hasAuxFields;
 
   /** The temporary store for the events received in a full sync, or null if none have arrived. */
   private @Nullable EventStore copy;
@@ -62,7 +62,7 @@ public final class EventReplication implements ReplicatedState {
 
   /** Called with a store that has just been opened, before anybody else uses it. */
   synchronized void opened(EventStore store) {
-    told = store.end();
+    propagatedEnd = store.end();
     StoreReplication hooks = new StoreReplication(store);
     hooks.refuse(this::refusal);
     hooks.setListener(this::propagate);
@@ -118,19 +118,19 @@ public final class EventReplication implements ReplicatedState {
         command = EventCopies.newBytes(COMMAND.length + digits + 2 + size + 2);
       } catch (AppendException e) {
         LOG.warn("The heap is too full to pass events on. The replicas will ask for a full sync.");
-        told = end;
+        propagatedEnd = end;
         sendHeartbeat();
         return;
       }
       System.arraycopy(COMMAND, 0, command, 0, COMMAND.length);
       int at = Bytes.putDecimal(command, COMMAND.length, size);
       at = putLineEnd(command, at);
-      Bytes.putLong(command, at, told);
+      Bytes.putLong(command, at, propagatedEnd);
       System.arraycopy(a, off, command, at + Long.BYTES, len);
       putLineEnd(command, at + size);
       journal.notifyChange(command);
     }
-    told = end;
+    propagatedEnd = end;
   }
 
   private static int putLineEnd(byte[] a, int at) {
@@ -146,7 +146,7 @@ public final class EventReplication implements ReplicatedState {
 
   @Override
   public synchronized boolean hasReached(long position) {
-    return position <= told;
+    return position <= propagatedEnd;
   }
 
   @Override
@@ -157,7 +157,7 @@ public final class EventReplication implements ReplicatedState {
   }
 
   private synchronized void sendHeartbeat() {
-    propagate(told, Bytes.EMPTY, 0, 0);
+    propagate(propagatedEnd, Bytes.EMPTY, 0, 0);
   }
 
   @Override
@@ -222,7 +222,7 @@ public final class EventReplication implements ReplicatedState {
     if (!name.equals(AUX_FIELD)) {
       return;
     }
-    hasNotes = true;
+    hasAuxFields = true;
     if (len == 0) {
       return;
     }
@@ -242,7 +242,7 @@ public final class EventReplication implements ReplicatedState {
 
   @Override
   public @Nullable Surplus surplus(BooleanSupplier isAborted) throws IOException {
-    if (!hasNotes || !events.exists()) {
+    if (!hasAuxFields || !events.exists()) {
       return null;
     }
     EventStore own = events.store();
@@ -268,14 +268,14 @@ public final class EventReplication implements ReplicatedState {
       made.close();
       copy = null;
     }
-    if (made != null || (hasNotes && events.exists())) {
+    if (made != null || (hasAuxFields && events.exists())) {
       events.useCopy();
     }
   }
 
   @Override
   public void drop() {
-    hasNotes = false;
+    hasAuxFields = false;
     EventStore made = copy;
     if (made != null) {
       copy = null;

@@ -215,9 +215,9 @@ public final class EventService implements AutoCloseable {
    * Returns the sequence number of the batch of appends being written, or 0 if there is none. Takes
    * no lock.
    */
-  public long currentTurn() {
+  public long currentBatch() {
     EventStore open = ifOpen();
-    return open != null ? new StoreReplication(open).currentTurn() : 0;
+    return open != null ? new StoreReplication(open).currentBatch() : 0;
   }
 
   private EventStore open() throws IOException {

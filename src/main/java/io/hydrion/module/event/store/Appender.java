@@ -82,14 +82,14 @@ final class Appender {
   private final Subscriptions subscriptions;
 
   /** Held by the thread that is processing a batch of appends. */
-  private final ReentrantLock turns = new ReentrantLock();
+  private final ReentrantLock batchLock = new ReentrantLock();
 
   private final Queue<AppendRequest> queue = new ConcurrentLinkedQueue<>();
   private final AtomicLong waiting = new AtomicLong();
-  private final AtomicLong turn = new AtomicLong(1);
+  private final AtomicLong batchNumber = new AtomicLong(1);
 
   /** The number of batches whose callers have not all been notified yet. */
-  private final AtomicInteger telling = new AtomicInteger();
+  private final AtomicInteger notifyingBatches = new AtomicInteger();
 
   private volatile @Nullable Thread parked;
   private volatile StoreReplication.RecordListener listener = (end, a, off, len) -> {};
@@ -180,17 +180,17 @@ final class Appender {
   }
 
   /** Returns the sequence number of the batch in progress, or 0 if there is none. */
-  long currentTurn() {
-    return turns.isLocked() ? turn.get() : 0;
+  long currentBatch() {
+    return batchLock.isLocked() ? batchNumber.get() : 0;
   }
 
   /** Waits for the current batch to finish, and returns {@link #end}. */
   long awaitEnd() {
-    turns.lock();
+    batchLock.lock();
     try {
       return end;
     } finally {
-      turns.unlock();
+      batchLock.unlock();
     }
   }
 
@@ -232,11 +232,11 @@ final class Appender {
    * @throws AppendException for the first that can't be appended
    */
   void applyRecords(List<AppendRequest> requests) {
-    turns.lock();
+    batchLock.lock();
     try {
       finish(requests);
     } finally {
-      turns.unlock();
+      batchLock.unlock();
       LockSupport.unpark(parked); // wake the appender thread to schedule the fsync
     }
   }
@@ -248,21 +248,21 @@ final class Appender {
    * @throws AppendException for the first record that cannot be appended
    */
   void reset(List<AppendRequest> requests, Predicate<byte[]> mayReset) {
-    turns.lock();
+    batchLock.lock();
     try {
       if (!requests.stream().allMatch(request -> mayReset.test(request.streamName))) {
         throw new AppendException(Reason.BUSY, "streams are moving; try again", -1);
       }
       finish(requests);
     } finally {
-      turns.unlock();
+      batchLock.unlock();
       LockSupport.unpark(parked); // wake the appender thread to schedule the fsync
     }
   }
 
   /** Closes the active segment, so that it can be scavenged. */
   void closeSegment() throws IOException {
-    turns.lock();
+    batchLock.lock();
     try {
       writer.sync();
       reserve.lendTo(
@@ -273,7 +273,7 @@ final class Appender {
             return true;
           });
     } finally {
-      turns.unlock();
+      batchLock.unlock();
     }
   }
 
@@ -298,10 +298,10 @@ final class Appender {
   // ---- batch processing
 
   /** Writes batches until {@link #stop} is called and the queue is empty. */
-  void run(Runnable betweenTurns) {
+  void run(Runnable betweenBatches) {
     try {
       while (!isClosing || !queue.isEmpty()) {
-        betweenTurns.run();
+        betweenBatches.run();
         if (!runOnce()) {
           parked = Thread.currentThread();
           if (queue.isEmpty() && !isClosing) {
@@ -337,16 +337,16 @@ final class Appender {
 
   /** Processes pending work; returns false if nothing was submitted. */
   boolean runOnce() {
-    turns.lock();
+    batchLock.lock();
     try {
-      turn.incrementAndGet();
-      return takeTurn();
+      batchNumber.incrementAndGet();
+      return processBatch();
     } finally {
-      turns.unlock();
+      batchLock.unlock();
     }
   }
 
-  private boolean takeTurn() {
+  private boolean processBatch() {
     List<AppendRequest> taken = new ArrayList<>();
     batch = taken;
     to = SegmentWriter.HEADROOM;
@@ -773,15 +773,15 @@ final class Appender {
    * because each handoff to another thread may have to wait for a CPU.
    */
   private void notifyCallers(List<AppendRequest> done) {
-    if (queue.isEmpty() && telling.compareAndSet(0, 1)) {
+    if (queue.isEmpty() && notifyingBatches.compareAndSet(0, 1)) {
       acknowledge(done);
-      telling.decrementAndGet();
+      notifyingBatches.decrementAndGet();
     } else {
-      telling.incrementAndGet();
+      notifyingBatches.incrementAndGet();
       threads.acknowledge(
           () -> {
             acknowledge(done);
-            telling.decrementAndGet();
+            notifyingBatches.decrementAndGet();
           });
     }
   }

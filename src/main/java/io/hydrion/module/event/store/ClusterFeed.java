@@ -26,7 +26,7 @@ final class ClusterFeed implements EventFeed.Source {
   private final Reader reader;
   private Checkpoint checkpoint;
   private @Nullable Checkpoint told;
-  private int turn;
+  private int ownerIndex;
 
   /** How many nodes in a row have had no more events. */
   private int exhausted;
@@ -59,8 +59,8 @@ final class ClusterFeed implements EventFeed.Source {
       exhausted = 0;
       return held(List.of(), true);
     }
-    turn = (turn + 1) % owners.size();
-    String owner = owners.get(turn);
+    ownerIndex = (ownerIndex + 1) % owners.size();
+    String owner = owners.get(ownerIndex);
     Selection rest = which.inCluster(checkpoint.text());
     try {
       Held<Step> held = memory.read(true, reader, limit -> router.follow(owner, rest, most, limit));

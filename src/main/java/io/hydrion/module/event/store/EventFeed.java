@@ -54,7 +54,7 @@ final class EventFeed implements Flow.Subscription {
 
   private volatile boolean isOver;
   private volatile boolean isClosed;
-  private volatile boolean hasAskedWrongly;
+  private volatile boolean hasInvalidDemand;
 
   /** The next events to read; used only by the delivering thread. */
   private Selection next;
@@ -132,7 +132,7 @@ final class EventFeed implements Flow.Subscription {
   @Override
   public void request(long n) {
     if (n <= 0) {
-      hasAskedWrongly = true;
+      hasInvalidDemand = true;
     } else {
       wanted.accumulateAndGet(n, (a, b) -> a + b < 0 ? Long.MAX_VALUE : a + b);
     }
@@ -180,7 +180,7 @@ final class EventFeed implements Flow.Subscription {
 
   private void deliver() throws IOException {
     while (!isOver) {
-      if (hasAskedWrongly) {
+      if (hasInvalidDemand) {
         throw new IllegalArgumentException("a subscriber must request more than 0 events");
       }
       if (isClosed) {

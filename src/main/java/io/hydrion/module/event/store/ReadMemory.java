@@ -37,7 +37,7 @@ public final class ReadMemory {
   static final int SMALL_BYTES = 128 * 1024;
 
   /** How often a waiting read checks whether its client is still connected. */
-  private static final long LOOK_MILLIS = 250;
+  private static final long POLL_MILLIS = 250;
 
   /**
    * The client on whose behalf a read runs.
@@ -101,7 +101,7 @@ public final class ReadMemory {
           if (waiter.granted.getCount() == 0) {
             return true;
           }
-          waiter.granted.await(LOOK_MILLIS, TimeUnit.MILLISECONDS);
+          waiter.granted.await(POLL_MILLIS, TimeUnit.MILLISECONDS);
         }
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();

@@ -256,8 +256,8 @@ public final class StoreReplication {
    * Returns the number that identifies the batch of appends being written, or 0 if no write is in
    * progress. Takes no lock.
    */
-  public long currentTurn() {
-    return store.appender.currentTurn();
+  public long currentBatch() {
+    return store.appender.currentBatch();
   }
 
   /**

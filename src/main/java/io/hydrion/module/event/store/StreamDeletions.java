@@ -21,10 +21,11 @@ final class StreamDeletions implements EventFeed.Source {
   private final EventFeed.Source events;
 
   /** The version of the last deletion reported to the subscriber. */
-  private long told;
+  private long lastReportedDeletion;
 
-  StreamDeletions(EventStore store, String stream, EventFeed.Source events, long told) {
-    this.told = told;
+  StreamDeletions(
+      EventStore store, String stream, EventFeed.Source events, long lastReportedDeletion) {
+    this.lastReportedDeletion = lastReportedDeletion;
     this.store = store;
     this.stream = stream;
     this.events = events;
@@ -44,7 +45,7 @@ final class StreamDeletions implements EventFeed.Source {
             versions.next());
       }
       long first = versions.deletedBefore();
-      boolean isDue = first > told && first >= which.from();
+      boolean isDue = first > lastReportedDeletion && first >= which.from();
       return isDue ? new Held<>(upToDeletion(which, held.value(), first), held.release()) : held;
     } catch (IOException | RuntimeException e) {
       held.close();
@@ -61,7 +62,7 @@ final class StreamDeletions implements EventFeed.Source {
     if (!earlier.isEmpty()) {
       return new Page(earlier, which.after(earlier.getLast()).from(), false);
     }
-    told = first;
+    lastReportedDeletion = first;
     Event deletion = new Event(-1, stream, first, "", "", 0, Bytes.EMPTY, "", true);
     return new Page(List.of(deletion), first, false);
   }

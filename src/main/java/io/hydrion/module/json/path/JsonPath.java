@@ -95,7 +95,7 @@ public final class JsonPath {
    * Returns whether a value can be set at this path: the path either has a match, or {@link
    * #create} could add one.
    */
-  public boolean hasPlaceIn(Json document, Budget budget) {
+  public boolean canSetIn(Json document, Budget budget) {
     return find(document, budget).size() > 0
         || (isStatic()
             && steps.getLast() instanceof PathSelector.Name

@@ -202,8 +202,8 @@ public final class JsonWriteCommands {
     JsonPath path = call.path(argument);
     if (original != null
         && current != null
-        && !path.hasPlaceIn(current, call.budget)
-        && path.hasPlaceIn(original, call.budget)) {
+        && !path.canSetIn(current, call.budget)
+        && path.canSetIn(original, call.budget)) {
       call.value(argument + 1); // validate the value even though it is skipped
       return current;
     }

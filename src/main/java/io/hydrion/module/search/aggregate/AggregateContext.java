@@ -1,6 +1,6 @@
 package io.hydrion.module.search.aggregate;
 
-import static io.hydrion.module.search.aggregate.Datum.None.MISSING;
+import static io.hydrion.module.search.aggregate.SearchValue.None.MISSING;
 
 import io.hydrion.memory.Budget;
 
@@ -44,8 +44,8 @@ final class AggregateContext {
    * Creates a row in which every value is MISSING. Each row has slots for the values of all steps
    * in the pipeline.
    */
-  Datum[] newRow() {
-    Datum[] row = new Datum[width];
+  SearchValue[] newRow() {
+    SearchValue[] row = new SearchValue[width];
     for (int i = 0; i < row.length; i++) {
       row[i] = MISSING; // avoids the array store check of Arrays.fill
     }

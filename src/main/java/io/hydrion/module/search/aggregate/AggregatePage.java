@@ -1,6 +1,6 @@
 package io.hydrion.module.search.aggregate;
 
-import static io.hydrion.module.search.aggregate.Datum.None.MISSING;
+import static io.hydrion.module.search.aggregate.SearchValue.None.MISSING;
 
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
@@ -19,10 +19,10 @@ public final class AggregatePage {
   record Layout(Map<String, Integer> slots, int all) {}
 
   private final long total;
-  private final List<Datum[]> rows;
+  private final List<SearchValue[]> rows;
   private final Layout layout;
 
-  AggregatePage(long total, List<Datum[]> rows, Layout layout) {
+  AggregatePage(long total, List<SearchValue[]> rows, Layout layout) {
     this.total = total;
     this.rows = rows;
     this.layout = layout;
@@ -54,7 +54,7 @@ public final class AggregatePage {
     out.simple("STRING");
     out.simple("results");
     out.array(rows.size());
-    for (Datum[] row : rows) {
+    for (SearchValue[] row : rows) {
       out.map(2);
       out.simple("extra_attributes");
       write(row, out);
@@ -85,17 +85,17 @@ public final class AggregatePage {
     out.array(0);
   }
 
-  private void write(Datum[] row, RespWriter out) {
-    List<Datum> pairs = new ArrayList<>();
+  private void write(SearchValue[] row, RespWriter out) {
+    List<SearchValue> pairs = new ArrayList<>();
     layout.slots.forEach(
         (name, slot) -> {
           if (row[slot] != MISSING) {
-            pairs.add(Datum.of(name));
+            pairs.add(SearchValue.of(name));
             pairs.add(row[slot]);
           }
         });
-    if (layout.all != AggregateScope.UNKNOWN && row[layout.all] instanceof Datum.Items all) {
-      List<Datum> fields = all.items();
+    if (layout.all != AggregateScope.UNKNOWN && row[layout.all] instanceof SearchValue.Items all) {
+      List<SearchValue> fields = all.items();
       for (int i = 0; i + 1 < fields.size(); i += 2) {
         Integer slot = layout.slots.get(Bytes.string(fields.get(i).toBytes()));
         if (slot == null || row[slot] == MISSING) {

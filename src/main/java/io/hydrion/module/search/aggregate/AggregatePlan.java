@@ -27,7 +27,7 @@ public final class AggregatePlan {
 
   /**
    * A value that the row source must load for each document. The source supplies {@link
-   * Datum.None#MISSING} if the document lacks it.
+   * SearchValue.None#MISSING} if the document lacks it.
    */
   public record Load(Kind kind, String name) {
     /**
@@ -40,8 +40,9 @@ public final class AggregatePlan {
       /**
        * The named schema attribute or, if there is none, the hash field or JSON path of that name.
        * A hash value is loaded as the stored string. A JSON path gives its first match: a string or
-       * number as such, a boolean as 1 or 0, null as {@link Datum.None#NULL}, and an array or
-       * object as its JSON text. In dialect 3, that value is wrapped in {@link Datum.Matches}.
+       * number as such, a boolean as 1 or 0, null as {@link SearchValue.None#NULL}, and an array or
+       * object as its JSON text. In dialect 3, that value is wrapped in {@link
+       * SearchValue.Matches}.
        */
       FIELD,
       /** A named score or vector distance computed by the query, as a number. */
@@ -68,12 +69,14 @@ public final class AggregatePlan {
    * A value loaded from each document, with its target slot in the row and the conversion to apply.
    */
   record Input(Load load, int slot, Attribute attribute, boolean isLowerCased) {
-    Datum convert(Datum value, AggregateContext context) {
-      if (value instanceof Datum.Text text && attribute.isNumeric()) {
+    SearchValue convert(SearchValue value, AggregateContext context) {
+      if (value instanceof SearchValue.Text text && attribute.isNumeric()) {
         double number = text.toNumber();
-        return Double.isNaN(number) ? text : Datum.of(number);
+        return Double.isNaN(number) ? text : SearchValue.of(number);
       }
-      return isLowerCased && value instanceof Datum.Text text ? text.lowerCase(context) : value;
+      return isLowerCased && value instanceof SearchValue.Text text
+          ? text.lowerCase(context)
+          : value;
     }
   }
 
@@ -154,7 +157,7 @@ public final class AggregatePlan {
   private RowSource completed(RowSource rows, DeferringSource source, AggregateContext context) {
     int referenceSlot = inputs.get(deferrable.nextSetBit(0)).slot;
     return () -> {
-      Datum[] row;
+      SearchValue[] row;
       while ((row = rows.next()) != null
           && !complete(row, source.load(row[referenceSlot]), context)) {
         context.isStale = true;
@@ -167,13 +170,14 @@ public final class AggregatePlan {
    * Fills a row's deferred values. Returns false if the document is gone, or if a value that the
    * pipeline already used has changed.
    */
-  private boolean complete(Datum[] row, Datum @Nullable [] values, AggregateContext context) {
+  private boolean complete(
+      SearchValue[] row, SearchValue @Nullable [] values, AggregateContext context) {
     if (values == null) {
       return false;
     }
     for (int i = 0; i < inputs.size(); i++) {
       Input input = inputs.get(i);
-      Datum value = input.convert(values[i], context);
+      SearchValue value = input.convert(values[i], context);
       if (deferrable.get(i)) {
         row[input.slot] = value;
       } else if (input.load.kind() == Load.Kind.FIELD && !value.equals(row[input.slot])) {

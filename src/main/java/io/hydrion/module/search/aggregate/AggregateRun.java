@@ -28,13 +28,13 @@ public final class AggregateRun implements AutoCloseable {
   public AggregatePage read(long countMax) {
     releasePage();
     context.total = 0;
-    List<Datum[]> page = new ArrayList<>();
+    List<SearchValue[]> page = new ArrayList<>();
     while (page.size() < countMax && !isDone) {
-      Datum[] row = rows.next();
+      SearchValue[] row = rows.next();
       if (row == null) {
         isDone = true;
       } else {
-        long bytes = Datum.heapBytes(row);
+        long bytes = SearchValue.heapBytes(row);
         context.hold(bytes);
         pageBytes += bytes;
         page.add(row);

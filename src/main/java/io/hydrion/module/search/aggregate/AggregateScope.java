@@ -129,12 +129,12 @@ final class AggregateScope {
   }
 
   /** Returns the row slots of the properties that an expression reads. */
-  int[] find(Formula formula) {
+  int[] find(SearchExpression formula) {
     List<String> names = formula.properties();
     int[] slots = new int[names.size()];
     for (int i = 0; i < slots.length; i++) {
       String name = names.get(i);
-      if (name.equals(Formula.TERMS)) {
+      if (name.equals(SearchExpression.TERMS)) {
         slots[i] = isGrouped ? width++ : input(Load.Kind.TERMS, name, UNTYPED, false);
       } else if ((slots[i] = find(name, false)) == UNKNOWN) {
         throw new CommandError(

@@ -25,7 +25,7 @@ public final class AggregateSteps {
 
   private static final int STEPS_MAX = 256;
   private static final int LENGTH_MAX = 256 * 1024;
-  private static final int LENGTH_PER_WORD = 8;
+  private static final int LENGTH_PER_ARGUMENT = 8;
 
   /** The estimated heap bytes that parsed steps use per byte of arguments. */
   private static final int HEAP_PER_BYTE = 32;
@@ -66,10 +66,10 @@ public final class AggregateSteps {
     } else if (in.accept("APPLY")) {
       parseApply(in);
     } else if (in.accept("FILTER")) {
-      steps.add(filter(Formula.parse(in.next("APPLY/FILTER"))));
+      steps.add(filter(SearchExpression.parse(in.next("APPLY/FILTER"))));
     }
     for (String word : words.subList(at, in.position())) {
-      length += LENGTH_PER_WORD + word.length();
+      length += LENGTH_PER_ARGUMENT + word.length();
     }
     if (steps.size() > STEPS_MAX || length > LENGTH_MAX) {
       throw new CommandError("Too many steps: the limits are 256 steps and 256 KB");
@@ -136,16 +136,16 @@ public final class AggregateSteps {
     if (isNamed && !in.hasNext()) {
       throw new CommandError("AS needs argument");
     }
-    steps.add(apply(Formula.parse(text), isNamed ? in.next("AS") : text));
+    steps.add(apply(SearchExpression.parse(text), isNamed ? in.next("AS") : text));
   }
 
-  private static AggregateStep apply(Formula formula, String name) {
+  private static AggregateStep apply(SearchExpression formula, String name) {
     return scope -> {
       int[] slots = scope.find(formula);
       int result = scope.define(name);
       return (input, context, random) ->
           () -> {
-            Datum[] row = input.next();
+            SearchValue[] row = input.next();
             if (row != null) {
               row[result] = formula.evaluate(row, slots, context);
             }
@@ -154,7 +154,7 @@ public final class AggregateSteps {
     };
   }
 
-  private AggregateStep filter(Formula formula) {
+  private AggregateStep filter(SearchExpression formula) {
     return scope -> {
       int[] slots = scope.find(formula);
       return (input, context, random) ->
@@ -162,8 +162,8 @@ public final class AggregateSteps {
             private long passed;
 
             @Override
-            public Datum @Nullable [] next() {
-              Datum[] row;
+            public SearchValue @Nullable [] next() {
+              SearchValue[] row;
               while ((row = input.next()) != null
                   && !formula.evaluate(row, slots, context).isTrue()) {
                 context.total--;
@@ -200,8 +200,8 @@ public final class AggregateSteps {
    * step.
    *
    * @param yields the names given by YIELD_SCORE_AS in SEARCH and VSIM. The source supplies {@link
-   *     Datum.None#MISSING} for a document that the respective query did not find. The fused score
-   *     is always requested as {@link #SCORE}, even if COMBINE renames it.
+   *     SearchValue.None#MISSING} for a document that the respective query did not find. The fused
+   *     score is always requested as {@link #SCORE}, even if COMBINE renames it.
    */
   public AggregatePlan planHybrid(
       Function<String, @Nullable Attribute> schema, List<String> yields, RankFusion fusion) {

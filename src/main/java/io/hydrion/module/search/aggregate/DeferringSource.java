@@ -9,5 +9,5 @@ import org.jspecify.annotations.Nullable;
  */
 public interface DeferringSource extends RowSource {
   /** All current values of a document; null if it no longer matches. */
-  Datum @Nullable [] load(Datum reference);
+  SearchValue @Nullable [] load(SearchValue reference);
 }

@@ -19,15 +19,15 @@ final class DocumentRows implements RowSource {
   }
 
   @Override
-  public Datum @Nullable [] next() {
+  public SearchValue @Nullable [] next() {
     context.beginRow();
-    Datum[] values = source.next();
+    SearchValue[] values = source.next();
     context.total += values == null ? source.skipped() : 1;
     return values == null ? null : toSlots(values);
   }
 
-  private Datum[] toSlots(Datum[] values) {
-    Datum[] row = context.newRow();
+  private SearchValue[] toSlots(SearchValue[] values) {
+    SearchValue[] row = context.newRow();
     for (int i = 0; i < inputs.length; i++) {
       row[inputs[i].slot()] = inputs[i].convert(values[i], context);
     }
@@ -68,14 +68,14 @@ final class DocumentRows implements RowSource {
       }
 
       @Override
-      public Datum decode(int column, long cell) {
+      public SearchValue decode(int column, long cell) {
         return inputs[column].convert(batches.decode(column, cell), context);
       }
 
       @Override
-      public Datum @Nullable [] row(int row) {
+      public SearchValue @Nullable [] row(int row) {
         context.beginRow();
-        Datum[] values = batches.row(row);
+        SearchValue[] values = batches.row(row);
         return values != null ? toSlots(values) : null;
       }
     };

@@ -1,6 +1,6 @@
 package io.hydrion.module.search.aggregate;
 
-import static io.hydrion.module.search.aggregate.Datum.None.NULL;
+import static io.hydrion.module.search.aggregate.SearchValue.None.NULL;
 import static io.hydrion.module.search.aggregate.StepArguments.bad;
 import static io.hydrion.module.search.aggregate.StepArguments.quote;
 
@@ -87,7 +87,7 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
   private record Slots(int[] keys, String[] separators, int[][] arguments, int[] results) {}
 
   /** The values that the rows of a group have in common. */
-  private record Key(Datum[] values) {
+  private record Key(SearchValue[] values) {
     @Override
     public boolean equals(Object other) {
       if (!(other instanceof Key that)) {
@@ -104,7 +104,7 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
     @Override
     public int hashCode() {
       int hash = 0;
-      for (Datum value : values) {
+      for (SearchValue value : values) {
         hash = HashCommon.murmurHash3(hash) + value.hashCode(); // the values' hashes are seeded
       }
       return hash;
@@ -158,8 +158,8 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
     }
 
     private long addDecoded(int row, Reducer.State state) {
-      Datum value = batches.decode(arguments[0], cells[0][row]);
-      Datum by = arguments.length > 1 ? batches.decode(arguments[1], cells[1][row]) : NULL;
+      SearchValue value = batches.decode(arguments[0], cells[0][row]);
+      SearchValue by = arguments.length > 1 ? batches.decode(arguments[1], cells[1][row]) : NULL;
       context.work(value.heapBytes() + by.heapBytes());
       long before = context.held();
       state.add(value, by);
@@ -195,18 +195,18 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
       this.reducers = reducers;
       this.context = context;
       this.random = random;
-      probe = new Key(new Datum[slots.keys.length]);
+      probe = new Key(new SearchValue[slots.keys.length]);
     }
 
     @Override
-    public Datum @Nullable [] next() {
+    public SearchValue @Nullable [] next() {
       if (!hasRead) {
         hasRead = true;
         RowBatches batches = input.batches();
         if (batches != null) {
           addAll(batches);
         } else {
-          for (Datum[] row; (row = input.next()) != null; ) {
+          for (SearchValue[] row; (row = input.next()) != null; ) {
             add(row);
           }
         }
@@ -217,9 +217,9 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
       if (first == null) {
         return null;
       }
-      Datum[] row = context.newRow();
+      SearchValue[] row = context.newRow();
       int at = 0;
-      for (Datum key : first.getKey().values) {
+      for (SearchValue key : first.getKey().values) {
         row[slots.results[at++]] = key;
       }
       for (Reducer.State state : first.getValue().states) {
@@ -255,7 +255,7 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
             cached.bytes += feeds[i].add(row, cached.states[i]);
           }
         } else {
-          Datum[] values = batches.row(row);
+          SearchValue[] values = batches.row(row);
           if (values != null) {
             Group group = add(values);
             if (group != null && hasCells) {
@@ -270,11 +270,11 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
      * Adds a row to its group and returns the group. Returns null if a group key is a list, since
      * the row may then belong to several groups.
      */
-    private @Nullable Group add(Datum[] row) {
+    private @Nullable Group add(SearchValue[] row) {
       boolean hasList = false;
       for (int i = 0; i < probe.values.length; i++) {
         probe.values[i] = keyOf(row, i);
-        hasList |= probe.values[i] instanceof Datum.Items;
+        hasList |= probe.values[i] instanceof SearchValue.Items;
       }
       if (hasList) {
         addToEachGroup(row);
@@ -287,18 +287,20 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
      * Adds a row whose group keys include lists to one group for each combination of the lists'
      * items.
      */
-    private void addToEachGroup(Datum[] row) {
-      Datum[] values = probe.values.clone();
+    private void addToEachGroup(SearchValue[] row) {
+      SearchValue[] values = probe.values.clone();
       int[] choices = new int[values.length];
       int changed;
       do {
         for (int i = 0; i < values.length; i++) {
           probe.values[i] =
-              values[i] instanceof Datum.Items list ? list.items().get(choices[i]) : values[i];
+              values[i] instanceof SearchValue.Items list
+                  ? list.items().get(choices[i])
+                  : values[i];
         }
         addToProbedGroup(row);
         for (changed = values.length - 1; changed >= 0; changed--) {
-          if (values[changed] instanceof Datum.Items list
+          if (values[changed] instanceof SearchValue.Items list
               && ++choices[changed] < list.items().size()) {
             break;
           }
@@ -307,17 +309,17 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
       } while (changed >= 0);
     }
 
-    private Datum keyOf(Datum[] row, int i) {
-      Datum value = row[slots.keys[i]];
-      if (value instanceof Datum.Text text && !slots.separators[i].isEmpty()) {
-        value = FormulaFunctions.split(text.bytes(), slots.separators[i], " ", context);
+    private SearchValue keyOf(SearchValue[] row, int i) {
+      SearchValue value = row[slots.keys[i]];
+      if (value instanceof SearchValue.Text text && !slots.separators[i].isEmpty()) {
+        value = SearchExpressionFunctions.split(text.bytes(), slots.separators[i], " ", context);
       }
-      boolean isEmpty = value instanceof Datum.Items && !value.isTrue();
-      return isEmpty || value instanceof Datum.None ? NULL : value;
+      boolean isEmpty = value instanceof SearchValue.Items && !value.isTrue();
+      return isEmpty || value instanceof SearchValue.None ? NULL : value;
     }
 
-    private Group addToProbedGroup(Datum[] row) {
-      long keyBytes = Datum.heapBytes(probe.values);
+    private Group addToProbedGroup(SearchValue[] row) {
+      long keyBytes = SearchValue.heapBytes(probe.values);
       context.work(keyBytes);
       long before = context.held();
       Group group = groups.get(probe);
@@ -329,8 +331,8 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
       }
       for (int i = 0; i < group.states.length; i++) {
         int[] arguments = slots.arguments[i];
-        Datum value = arguments.length > 0 ? row[arguments[0]].operand() : NULL;
-        Datum by = arguments.length > 1 ? row[arguments[1]].operand() : NULL;
+        SearchValue value = arguments.length > 0 ? row[arguments[0]].operand() : NULL;
+        SearchValue by = arguments.length > 1 ? row[arguments[1]].operand() : NULL;
         context.work(value.heapBytes() + by.heapBytes());
         group.states[i].add(value, by);
       }

@@ -1,6 +1,6 @@
 package io.hydrion.module.search.aggregate;
 
-import static io.hydrion.module.search.aggregate.Datum.None.NULL;
+import static io.hydrion.module.search.aggregate.SearchValue.None.NULL;
 import static java.time.ZoneOffset.UTC;
 
 import java.time.LocalDate;
@@ -54,7 +54,7 @@ final class PosixTimeText {
    * Formats a time like strftime. Returns NULL if the result would be empty or too long. Unknown
    * conversions are copied literally.
    */
-  static Datum format(LocalDateTime time, String format) {
+  static SearchValue format(LocalDateTime time, String format) {
     if (format.length() > LENGTH_MAX) {
       return NULL;
     }
@@ -67,7 +67,7 @@ final class PosixTimeText {
         out.append(simple.charAt(i));
       }
     }
-    return out.isEmpty() || out.length() > LENGTH_MAX ? NULL : Datum.of(out.toString());
+    return out.isEmpty() || out.length() > LENGTH_MAX ? NULL : SearchValue.of(out.toString());
   }
 
   private static String convert(LocalDateTime time, char conversion) {
@@ -118,7 +118,7 @@ final class PosixTimeText {
    * text does not match the format. Fields absent from the format default to those of the epoch.
    * Week numbers are parsed but ignored.
    */
-  static Datum parse(String text, String format) {
+  static SearchValue parse(String text, String format) {
     if (format.length() > LENGTH_MAX) {
       return NULL;
     }
@@ -133,7 +133,7 @@ final class PosixTimeText {
         in.isValid = in.accept(simple.charAt(i));
       }
     }
-    return in.isValid ? Datum.of(in.seconds()) : NULL;
+    return in.isValid ? SearchValue.of(in.seconds()) : NULL;
   }
 
   private static final class Reader {

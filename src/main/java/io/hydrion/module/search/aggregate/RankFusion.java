@@ -1,6 +1,6 @@
 package io.hydrion.module.search.aggregate;
 
-import static io.hydrion.module.search.aggregate.Datum.None.MISSING;
+import static io.hydrion.module.search.aggregate.SearchValue.None.MISSING;
 import static io.hydrion.module.search.aggregate.StepArguments.bad;
 import static io.hydrion.module.search.aggregate.StepArguments.quote;
 
@@ -37,8 +37,12 @@ public record RankFusion(
    */
   public record Hit<D>(D document, double score) {}
 
-  /** A document with its fused score, and its score in each list or {@link Datum.None#MISSING}. */
-  public record Fused<D>(D document, double score, Datum textScore, Datum vectorScore) {}
+  /**
+   * A document with its fused score, and its score in each list or {@link
+   * SearchValue.None#MISSING}.
+   */
+  public record Fused<D>(
+      D document, double score, SearchValue textScore, SearchValue vectorScore) {}
 
   /** A parsed COMBINE clause, and the index of the argument that follows it. */
   public record Parsed(RankFusion fusion, int end) {}
@@ -113,13 +117,13 @@ public record RankFusion(
       Hit<D> hit = text.get(i);
       byDocument.put(
           hit.document,
-          new Fused<>(hit.document, share(hit, i, alpha), Datum.of(hit.score), MISSING));
+          new Fused<>(hit.document, share(hit, i, alpha), SearchValue.of(hit.score), MISSING));
     }
     for (int i = 0; i < Math.min(window, vector.size()); i++) {
       Hit<D> hit = vector.get(i);
       byDocument.merge(
           hit.document,
-          new Fused<>(hit.document, share(hit, i, beta), MISSING, Datum.of(hit.score)),
+          new Fused<>(hit.document, share(hit, i, beta), MISSING, SearchValue.of(hit.score)),
           (a, b) -> new Fused<>(a.document, a.score + b.score, a.textScore, b.vectorScore));
     }
     List<Fused<D>> fused = new ArrayList<>(byDocument.values());

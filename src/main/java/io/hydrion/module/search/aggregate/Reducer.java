@@ -1,7 +1,7 @@
 package io.hydrion.module.search.aggregate;
 
-import static io.hydrion.module.search.aggregate.Datum.None.MISSING;
-import static io.hydrion.module.search.aggregate.Datum.None.NULL;
+import static io.hydrion.module.search.aggregate.SearchValue.None.MISSING;
+import static io.hydrion.module.search.aggregate.SearchValue.None.NULL;
 import static java.util.stream.Collectors.joining;
 
 import io.hydrion.protocol.CommandError;
@@ -37,14 +37,14 @@ record Reducer(String name, List<String> properties, Factory factory) {
    * aggregation's context.
    */
   interface State {
-    void add(Datum value, Datum by);
+    void add(SearchValue value, SearchValue by);
 
     /** Adds a number that is not NaN, for a reducer with one argument. */
     default void addNumber(double number) {
-      add(Datum.of(number), Datum.None.NULL);
+      add(SearchValue.of(number), SearchValue.None.NULL);
     }
 
-    Datum result();
+    SearchValue result();
   }
 
   @FunctionalInterface
@@ -133,13 +133,13 @@ record Reducer(String name, List<String> properties, Factory factory) {
     private long count;
 
     @Override
-    public void add(Datum value, Datum by) {
+    public void add(SearchValue value, SearchValue by) {
       count++;
     }
 
     @Override
-    public Datum result() {
-      return Datum.of(count);
+    public SearchValue result() {
+      return SearchValue.of(count);
     }
   }
 
@@ -148,11 +148,11 @@ record Reducer(String name, List<String> properties, Factory factory) {
     public abstract void addNumber(double number);
 
     @Override
-    public final void add(Datum value, Datum by) {
+    public final void add(SearchValue value, SearchValue by) {
       double number = value.toNumber();
       if (!Double.isNaN(number)) {
         addNumber(number);
-      } else if (value instanceof Datum.Items list) {
+      } else if (value instanceof SearchValue.Items list) {
         list.items().forEach(item -> add(item, by));
       }
     }
@@ -186,8 +186,8 @@ record Reducer(String name, List<String> properties, Factory factory) {
     }
 
     @Override
-    public Datum result() {
-      return Datum.of(result.applyAsDouble(this));
+    public SearchValue result() {
+      return SearchValue.of(result.applyAsDouble(this));
     }
   }
 
@@ -216,11 +216,11 @@ record Reducer(String name, List<String> properties, Factory factory) {
     }
 
     @Override
-    public Datum result() {
+    public SearchValue result() {
       Arrays.sort(numbers, 0, count);
       context.work((long) Double.BYTES * count);
       int rank = Math.max(1, (int) Math.ceil(fraction * count));
-      return Datum.of(count == 0 ? Double.NaN : numbers[rank - 1]);
+      return SearchValue.of(count == 0 ? Double.NaN : numbers[rank - 1]);
     }
   }
 
@@ -232,7 +232,7 @@ record Reducer(String name, List<String> properties, Factory factory) {
     private static final long ENTRY_BYTES = 56;
     private static final long TABLE_BYTES = 80;
 
-    private final Set<Datum> values = new LinkedHashSet<>();
+    private final Set<SearchValue> values = new LinkedHashSet<>();
     private final boolean isList;
     private final AggregateContext context;
 
@@ -242,17 +242,17 @@ record Reducer(String name, List<String> properties, Factory factory) {
     }
 
     @Override
-    public void add(Datum value, Datum by) {
-      if (isList && value instanceof Datum.Items list) {
+    public void add(SearchValue value, SearchValue by) {
+      if (isList && value instanceof SearchValue.Items list) {
         list.items().forEach(item -> add(item, by));
-      } else if (!(value instanceof Datum.None) && values.add(value)) {
+      } else if (!(value instanceof SearchValue.None) && values.add(value)) {
         context.hold(ENTRY_BYTES + value.heapBytes() + (values.size() == 1 ? TABLE_BYTES : 0));
       }
     }
 
     @Override
-    public Datum result() {
-      return isList ? new Datum.Items(List.copyOf(values)) : Datum.of(values.size());
+    public SearchValue result() {
+      return isList ? new SearchValue.Items(List.copyOf(values)) : SearchValue.of(values.size());
     }
   }
 
@@ -273,11 +273,11 @@ record Reducer(String name, List<String> properties, Factory factory) {
     }
 
     @Override
-    public void add(Datum value, Datum by) {
-      if (value instanceof Datum.None) {
+    public void add(SearchValue value, SearchValue by) {
+      if (value instanceof SearchValue.None) {
         return;
       }
-      byte[] bytes = RowCodec.encode(new Datum[] {value});
+      byte[] bytes = RowCodec.encode(new SearchValue[] {value});
       long hash = HyperLogLog.hash(ByteBuffer.wrap(bytes), 0, bytes.length);
       if (registers != null) {
         raise(registers, hash);
@@ -299,8 +299,8 @@ record Reducer(String name, List<String> properties, Factory factory) {
     }
 
     @Override
-    public Datum result() {
-      return Datum.of(registers == null ? hashes.size() : HyperLogLog.estimate(registers));
+    public SearchValue result() {
+      return SearchValue.of(registers == null ? hashes.size() : HyperLogLog.estimate(registers));
     }
   }
 
@@ -311,8 +311,8 @@ record Reducer(String name, List<String> properties, Factory factory) {
   private static final class First implements State {
     private final boolean isDescending;
     private final AggregateContext context;
-    private Datum first = MISSING;
-    private Datum firstBy = MISSING;
+    private SearchValue first = MISSING;
+    private SearchValue firstBy = MISSING;
     private long bytes;
 
     First(boolean isDescending, AggregateContext context) {
@@ -321,7 +321,7 @@ record Reducer(String name, List<String> properties, Factory factory) {
     }
 
     @Override
-    public void add(Datum value, Datum by) {
+    public void add(SearchValue value, SearchValue by) {
       if (first == MISSING || SortStep.compare(by, firstBy, isDescending) < 0) {
         context.drop(bytes);
         bytes = value.heapBytes() + by.heapBytes();
@@ -332,14 +332,14 @@ record Reducer(String name, List<String> properties, Factory factory) {
     }
 
     @Override
-    public Datum result() {
+    public SearchValue result() {
       return first;
     }
   }
 
   /** Reservoir sampling: algorithm R in Vitter, ACM TOMS 11(1), 1985. */
   private static final class Sample implements State {
-    private final List<Datum> sample = new ArrayList<>();
+    private final List<SearchValue> sample = new ArrayList<>();
     private final long size;
     private final AggregateContext context;
     private final RandomGenerator random;
@@ -352,7 +352,7 @@ record Reducer(String name, List<String> properties, Factory factory) {
     }
 
     @Override
-    public void add(Datum value, Datum by) {
+    public void add(SearchValue value, SearchValue by) {
       if (value == MISSING) {
         return;
       }
@@ -368,8 +368,8 @@ record Reducer(String name, List<String> properties, Factory factory) {
     }
 
     @Override
-    public Datum result() {
-      return new Datum.Items(sample);
+    public SearchValue result() {
+      return new SearchValue.Items(sample);
     }
   }
 }

@@ -29,11 +29,11 @@ public interface RowBatches {
   boolean hasCells(int row);
 
   /** Decodes an entry of a column's array into its value. */
-  Datum decode(int column, long cell);
+  SearchValue decode(int column, long cell);
 
   /**
    * Returns all values of a row in the current batch, or null if the row should be skipped. Rows
    * must be requested in ascending order.
    */
-  Datum @Nullable [] row(int row);
+  SearchValue @Nullable [] row(int row);
 }

@@ -1,7 +1,7 @@
 package io.hydrion.module.search.aggregate;
 
-import static io.hydrion.module.search.aggregate.Datum.None.MISSING;
-import static io.hydrion.module.search.aggregate.Datum.None.NULL;
+import static io.hydrion.module.search.aggregate.SearchValue.None.MISSING;
+import static io.hydrion.module.search.aggregate.SearchValue.None.NULL;
 
 import io.hydrion.protocol.CommandError;
 import io.hydrion.util.Varint;
@@ -28,59 +28,59 @@ public final class RowCodec {
   private RowCodec() {}
 
   /**
-   * Serializes a row. The result is smaller than the row's {@linkplain Datum#heapBytes(List) heap
-   * size}.
+   * Serializes a row. The result is smaller than the row's {@linkplain SearchValue#heapBytes(List)
+   * heap size}.
    */
-  public static byte[] encode(Datum[] row) {
+  public static byte[] encode(SearchValue[] row) {
     long length = 0;
-    for (Datum value : row) {
+    for (SearchValue value : row) {
       length += length(value);
     }
     if (length > Integer.MAX_VALUE - 8) {
       throw new CommandError("ERR a row is larger than 2 GB");
     }
     ByteBuffer out = ByteBuffer.allocate((int) length);
-    for (Datum value : row) {
+    for (SearchValue value : row) {
       write(value, out);
     }
     return out.array();
   }
 
-  private static long header(Datum value) {
+  private static long header(SearchValue value) {
     return switch (value) {
-      case Datum.None none -> NONE | (none == NULL ? 1 : 0) << KIND_BITS;
-      case Datum.Real real -> {
+      case SearchValue.None none -> NONE | (none == NULL ? 1 : 0) << KIND_BITS;
+      case SearchValue.Real real -> {
         long whole = (int) real.value();
         yield whole >= 0 && whole == real.value() ? INTEGER | whole << KIND_BITS : DOUBLE;
       }
-      case Datum.Text text -> TEXT | (long) text.bytes().length << KIND_BITS;
-      case Datum.Items list -> ITEMS | (long) list.items().size() << KIND_BITS;
-      case Datum.Matches matches -> MATCHES | (long) matches.json().length << KIND_BITS;
+      case SearchValue.Text text -> TEXT | (long) text.bytes().length << KIND_BITS;
+      case SearchValue.Items list -> ITEMS | (long) list.items().size() << KIND_BITS;
+      case SearchValue.Matches matches -> MATCHES | (long) matches.json().length << KIND_BITS;
     };
   }
 
-  private static long length(Datum value) {
+  private static long length(SearchValue value) {
     long header = header(value);
     return Varint.size(header)
         + switch (value) {
-          case Datum.None none -> 0L;
-          case Datum.Real real -> header == DOUBLE ? Double.BYTES : 0L;
-          case Datum.Text text -> text.bytes().length;
-          case Datum.Items list -> list.items().stream().mapToLong(RowCodec::length).sum();
-          case Datum.Matches matches -> matches.json().length + length(matches.first());
+          case SearchValue.None none -> 0L;
+          case SearchValue.Real real -> header == DOUBLE ? Double.BYTES : 0L;
+          case SearchValue.Text text -> text.bytes().length;
+          case SearchValue.Items list -> list.items().stream().mapToLong(RowCodec::length).sum();
+          case SearchValue.Matches matches -> matches.json().length + length(matches.first());
         };
   }
 
-  private static void write(Datum value, ByteBuffer out) {
+  private static void write(SearchValue value, ByteBuffer out) {
     long header = header(value);
     out.position(Varint.put(out, out.position(), header));
     if (header == DOUBLE) {
       out.putDouble(value.toNumber());
-    } else if (value instanceof Datum.Text text) {
+    } else if (value instanceof SearchValue.Text text) {
       out.put(text.bytes());
-    } else if (value instanceof Datum.Items list) {
+    } else if (value instanceof SearchValue.Items list) {
       list.items().forEach(item -> write(item, out));
-    } else if (value instanceof Datum.Matches matches) {
+    } else if (value instanceof SearchValue.Matches matches) {
       write(matches.first(), out.put(matches.json()));
     }
   }
@@ -91,19 +91,19 @@ public final class RowCodec {
    * @param width the number of values per row; a row without values takes no bytes
    * @throws CommandError when the bytes are not a row, or nest lists more than eight deep
    */
-  public static Datum[] decode(ByteBuffer in, int width) {
+  public static SearchValue[] decode(ByteBuffer in, int width) {
     try {
-      return read(in, width, 0).toArray(Datum[]::new);
+      return read(in, width, 0).toArray(SearchValue[]::new);
     } catch (BufferUnderflowException | IndexOutOfBoundsException e) {
       throw malformed();
     }
   }
 
-  private static List<Datum> read(ByteBuffer in, long count, int depth) {
+  private static List<SearchValue> read(ByteBuffer in, long count, int depth) {
     if (depth > DEPTH_MAX) {
       throw malformed();
     }
-    List<Datum> values = new ArrayList<>();
+    List<SearchValue> values = new ArrayList<>();
     while (values.size() < count) {
       long header = Varint.get(in, in.position());
       long size = header >>> KIND_BITS;
@@ -114,13 +114,13 @@ public final class RowCodec {
       values.add(
           switch ((int) header & (1 << KIND_BITS) - 1) {
             case NONE -> size == 0 ? MISSING : NULL;
-            case INTEGER -> Datum.of(size);
-            case DOUBLE -> Datum.of(in.getDouble());
-            case TEXT -> new Datum.Text(bytes(in, size));
-            case ITEMS -> new Datum.Items(read(in, size, depth + 1));
+            case INTEGER -> SearchValue.of(size);
+            case DOUBLE -> SearchValue.of(in.getDouble());
+            case TEXT -> new SearchValue.Text(bytes(in, size));
+            case ITEMS -> new SearchValue.Items(read(in, size, depth + 1));
             case MATCHES -> {
               byte[] json = bytes(in, size);
-              yield new Datum.Matches(read(in, 1, depth + 1).getFirst(), json);
+              yield new SearchValue.Matches(read(in, 1, depth + 1).getFirst(), json);
             }
             default -> throw malformed();
           });

@@ -9,7 +9,7 @@ public interface RowSource {
    * Returns the next row, which has no null elements, or null at the end. Must not be called again
    * after returning null.
    */
-  Datum @Nullable [] next();
+  SearchValue @Nullable [] next();
 
   /**
    * Returns the number of rows that this source omitted because {@link AggregatePlan#leadingSort}

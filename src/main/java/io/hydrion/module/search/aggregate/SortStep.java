@@ -114,9 +114,11 @@ final class SortStep implements AggregateStep {
   }
 
   /** Compares the operands of a sort key. Rows without a value come last in either direction. */
-  static int compare(Datum a, Datum b, boolean isDescending) {
-    int order = Datum.compare(a, b);
-    return isDescending || a instanceof Datum.None || b instanceof Datum.None ? -order : order;
+  static int compare(SearchValue a, SearchValue b, boolean isDescending) {
+    int order = SearchValue.compare(a, b);
+    return isDescending || a instanceof SearchValue.None || b instanceof SearchValue.None
+        ? -order
+        : order;
   }
 
   private static final class Range implements RowSource {
@@ -132,9 +134,9 @@ final class SortStep implements AggregateStep {
     }
 
     @Override
-    public Datum @Nullable [] next() {
+    public SearchValue @Nullable [] next() {
       while (end == 0 || position < end) { // LIMIT 0 0 still reads the input, to count it
-        Datum[] row = input.next();
+        SearchValue[] row = input.next();
         if (row == null || position++ >= start) {
           return row;
         }
@@ -143,7 +145,7 @@ final class SortStep implements AggregateStep {
     }
   }
 
-  private record Entry(Datum[] row, long sequence, long bytes) {}
+  private record Entry(SearchValue[] row, long sequence, long bytes) {}
 
   private final class Sorted implements RowSource {
     private final RowSource input;
@@ -160,7 +162,7 @@ final class SortStep implements AggregateStep {
     }
 
     @Override
-    public Datum @Nullable [] next() {
+    public SearchValue @Nullable [] next() {
       if (sorted == null) {
         sorted = sort();
       }
@@ -177,8 +179,8 @@ final class SortStep implements AggregateStep {
       Comparator<Entry> order = this::order;
       PriorityQueue<Entry> worstFirst = new PriorityQueue<>(order.reversed());
       long sequence = 0;
-      for (Datum[] row; (row = input.next()) != null; ) {
-        Entry entry = new Entry(row, sequence++, ENTRY_BYTES + Datum.heapBytes(row));
+      for (SearchValue[] row; (row = input.next()) != null; ) {
+        Entry entry = new Entry(row, sequence++, ENTRY_BYTES + SearchValue.heapBytes(row));
         if (worstFirst.size() == capacity) {
           if (capacity == 0 || order(entry, worstFirst.element()) > 0) {
             continue;

@@ -77,7 +77,7 @@ public final class StepArguments {
 
   /** Parses the next argument as a finite number. */
   public double number(String keyword) {
-    double number = Datum.of(next(keyword)).toNumber();
+    double number = SearchValue.of(next(keyword)).toNumber();
     if (!Double.isFinite(number)) {
       throw bad(keyword, NOT_CONVERTIBLE);
     }

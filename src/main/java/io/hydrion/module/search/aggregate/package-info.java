@@ -17,8 +17,8 @@
  *
  * <p>FT.HYBRID first merges its two result lists with {@link RankFusion}, and then uses {@link
  * AggregateSteps#planHybrid} and {@link AggregatePage#writeHybridTo}. FT.CREATE's FILTER is a
- * {@link Formula}. In a cluster, each node makes the same plan from the same arguments, and sends
- * its source rows through {@link RowCodec}; all steps run on the node that was asked.
+ * {@link SearchExpression}. In a cluster, each node makes the same plan from the same arguments,
+ * and sends its source rows through {@link RowCodec}; all steps run on the node that was asked.
  *
  * <p>Arguments and names are strings with one character per byte, as {@code Bytes.string} makes
  * them. Errors are {@code CommandError}s with the text of the reply. Plans, expressions, fusions

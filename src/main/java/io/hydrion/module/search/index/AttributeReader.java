@@ -1,8 +1,8 @@
 package io.hydrion.module.search.index;
 
 import io.hydrion.memory.Budget;
-import io.hydrion.module.search.aggregate.Datum;
 import io.hydrion.module.search.aggregate.RowBatches;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.schema.IndexField;
 import it.unimi.dsi.fastutil.objects.Object2IntOpenHashMap;
 import java.util.ArrayList;
@@ -36,9 +36,9 @@ public final class AttributeReader {
   private final Budget budget;
 
   /** The decoded strings that rows share, indexed by dictionary code. */
-  private final List<Datum> shared = new ArrayList<>(List.of(Datum.None.MISSING));
+  private final List<SearchValue> shared = new ArrayList<>(List.of(SearchValue.None.MISSING));
 
-  private final Object2IntOpenHashMap<Datum> codesByText = new Object2IntOpenHashMap<>(0);
+  private final Object2IntOpenHashMap<SearchValue> codesByText = new Object2IntOpenHashMap<>(0);
   private long bytesLeft;
   private long unsharedReads;
 
@@ -65,22 +65,25 @@ public final class AttributeReader {
    * Returns one document's value of a field, or null if the index does not store the value and it
    * must be read from the key.
    */
-  public static @Nullable Datum valueOf(IndexSegment segment, IndexField field, int document) {
+  public static @Nullable SearchValue valueOf(
+      IndexSegment segment, IndexField field, int document) {
     DictionaryColumn texts = segment.sortKeys(field.column());
     if (texts != null && texts.code(document) != DictionaryColumn.MISSING) {
       return copy(texts, texts.code(document));
     }
     return field.type() == IndexField.Type.NUMERIC
         ? number(segment.number(field.column(), document))
-        : Datum.None.MISSING;
+        : SearchValue.None.MISSING;
   }
 
-  private static @Nullable Datum copy(DictionaryColumn texts, int code) {
-    return code == DictionaryColumn.OMITTED ? null : new Datum.Text(texts.values().copy(code));
+  private static @Nullable SearchValue copy(DictionaryColumn texts, int code) {
+    return code == DictionaryColumn.OMITTED
+        ? null
+        : new SearchValue.Text(texts.values().copy(code));
   }
 
-  private static Datum number(double number) {
-    return Double.isNaN(number) ? Datum.None.MISSING : Datum.of(number);
+  private static SearchValue number(double number) {
+    return Double.isNaN(number) ? SearchValue.None.MISSING : SearchValue.of(number);
   }
 
   /** Moves to the start of a segment. */
@@ -102,7 +105,7 @@ public final class AttributeReader {
    * Returns a document's attribute value, or null if the index does not store the value and it must
    * be read from the key.
    */
-  public @Nullable Datum read(int document) {
+  public @Nullable SearchValue read(int document) {
     DictionaryColumn from = texts;
     if (from != null) {
       int own = from.code(document);
@@ -112,7 +115,7 @@ public final class AttributeReader {
       }
     }
     if (numbers == null) {
-      return Datum.None.MISSING;
+      return SearchValue.None.MISSING;
     }
     position = numbers.seek(document, position);
     return number(numbers.first(document, position));
@@ -144,7 +147,7 @@ public final class AttributeReader {
     }
   }
 
-  public Datum decode(long cell) {
+  public SearchValue decode(long cell) {
     return isNumeric ? number(Double.longBitsToDouble(cell)) : shared.get((int) cell);
   }
 
@@ -171,10 +174,10 @@ public final class AttributeReader {
       }
       sharedCodes = new int[values.size()];
     }
-    if (values.length(own) > DictionaryColumn.KNOWN_LENGTH_MAX) {
+    if (values.length(own) > DictionaryColumn.DEDUPLICATED_LENGTH_MAX) {
       return NONE;
     }
-    Datum text = Datum.Text.shared(values.copy(own));
+    SearchValue text = SearchValue.Text.shared(values.copy(own));
     int code = codesByText.getOrDefault(text, NONE);
     if (code == NONE && tryReserve(ENTRY_BYTES + 2 * text.heapBytes())) {
       code = shared.size();

@@ -25,7 +25,7 @@ public final class DictionaryColumn {
    * The maximum length of strings that are deduplicated. Longer strings are stored separately for
    * each document.
    */
-  static final int KNOWN_LENGTH_MAX = 256;
+  static final int DEDUPLICATED_LENGTH_MAX = 256;
 
   private final ByteColumn values;
 
@@ -115,7 +115,7 @@ public final class DictionaryColumn {
 
     private int encode(byte[] value) {
       int next = values.size();
-      if (value.length <= KNOWN_LENGTH_MAX) {
+      if (value.length <= DEDUPLICATED_LENGTH_MAX) {
         ByteKey key = new ByteKey(value);
         Integer code = known.size() < KNOWN_MAX ? known.putIfAbsent(key, next) : known.get(key);
         if (code != null) {

@@ -20,7 +20,7 @@ public final class IndexSegment {
   private final long weight;
 
   /** For each document, the sequence number of its deletion, starting at 1, or 0 if it is live. */
-  private final int[] deletedAs;
+  private final int[] deletionSequence;
 
   private int deletions;
   private long liveWeight;
@@ -46,7 +46,7 @@ public final class IndexSegment {
     this.sortKeys = sortKeys;
     postings = lists.build();
     postingCount = lists.postings();
-    deletedAs = new int[documents.size()];
+    deletionSequence = new int[documents.size()];
     for (int document = 0; document < documents.size(); document++) {
       liveWeight += documents.weight(document);
       liveLength += documents.length(document);
@@ -57,7 +57,7 @@ public final class IndexSegment {
       columnBytes += numbers[i] != null ? numbers[i].bytes() : 0;
       columnBytes += sortKeys[i] != null ? sortKeys[i].bytes() : 0;
     }
-    long ownBytes = 10L * ByteColumn.HEADER_BYTES + (long) Integer.BYTES * deletedAs.length;
+    long ownBytes = 10L * ByteColumn.HEADER_BYTES + (long) Integer.BYTES * deletionSequence.length;
     size =
         new IndexSize(
             dictionary.bytes() + postings.bytes(),
@@ -134,7 +134,7 @@ public final class IndexSegment {
   // ---- deletions
 
   void delete(int document) {
-    deletedAs[document] = ++deletions;
+    deletionSequence[document] = ++deletions;
     liveWeight -= documents.weight(document);
     liveLength -= documents.length(document);
   }
@@ -144,12 +144,12 @@ public final class IndexSegment {
    * call from any thread.
    */
   boolean isDeleted(int document, int amongFirst) {
-    int as = deletedAs[document];
+    int as = deletionSequence[document];
     return as != 0 && as <= amongFirst;
   }
 
   boolean isDeleted(int document) {
-    return deletedAs[document] != 0;
+    return deletionSequence[document] != 0;
   }
 
   int liveCount() {

@@ -1,6 +1,6 @@
 package io.hydrion.module.search.query;
 
-import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.schema.IndexField;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.util.Bytes;
@@ -72,7 +72,7 @@ public sealed interface Clause {
      */
     public static @Nullable Bound of(String text) {
       boolean isExcluded = text.startsWith("(");
-      double value = Datum.of(text.substring(isExcluded ? 1 : 0)).toNumber();
+      double value = SearchValue.of(text.substring(isExcluded ? 1 : 0)).toNumber();
       return Double.isNaN(value) ? null : new Bound(value, isExcluded);
     }
   }
@@ -89,9 +89,9 @@ public sealed interface Clause {
      * @throws CommandError when one is invalid
      */
     public static Circle of(IndexField field, List<String> words) {
-      double longitude = Datum.of(words.get(0)).toNumber();
-      double latitude = Datum.of(words.get(1)).toNumber();
-      double radius = Datum.of(words.get(2)).toNumber();
+      double longitude = SearchValue.of(words.get(0)).toNumber();
+      double latitude = SearchValue.of(words.get(1)).toNumber();
+      double radius = SearchValue.of(words.get(2)).toNumber();
       Double unit = METERS.get(Bytes.lower(words.get(3)));
       if (unit == null) {
         throw new CommandError("Invalid GeoFilter unit");

@@ -1,7 +1,7 @@
 package io.hydrion.module.search.query;
 
 import io.hydrion.memory.Budget;
-import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.aggregate.StepArguments;
 import io.hydrion.module.search.query.Clause.Constant;
 import io.hydrion.module.search.schema.IndexDefinition;
@@ -263,7 +263,7 @@ public final class QueryParser {
   }
 
   private static double number(String name, String value, double min) {
-    double number = Datum.of(value).toNumber();
+    double number = SearchValue.of(value).toNumber();
     if (!Double.isFinite(number) || number < min) {
       throw invalid(name, value);
     }

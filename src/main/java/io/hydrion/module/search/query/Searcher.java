@@ -3,7 +3,7 @@ package io.hydrion.module.search.query;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.memory.Budget;
-import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.index.DocumentTable;
 import io.hydrion.module.search.index.IndexSegment;
 import io.hydrion.module.search.index.IndexSnapshot;
@@ -108,11 +108,11 @@ public final class Searcher {
    * Returns the distance that the named vector query found for a document, or MISSING if it found
    * none.
    */
-  public Datum distance(String name, long label) {
+  public SearchValue distance(String name, long label) {
     Long2LongOpenHashMap found = distances.get(name);
     return found != null && found.containsKey(label)
-        ? Datum.of(Double.longBitsToDouble(found.get(label)))
-        : Datum.None.MISSING;
+        ? SearchValue.of(Double.longBitsToDouble(found.get(label)))
+        : SearchValue.None.MISSING;
   }
 
   // ---- vectors

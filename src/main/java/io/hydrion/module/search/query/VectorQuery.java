@@ -2,7 +2,7 @@ package io.hydrion.module.search.query;
 
 import static java.util.Objects.requireNonNull;
 
-import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.aggregate.StepArguments;
 import io.hydrion.module.search.schema.IndexField;
 import io.hydrion.protocol.CommandError;
@@ -75,7 +75,7 @@ public final class VectorQuery {
   }
 
   private static double number(String option, String value) {
-    double number = Datum.of(value).toNumber();
+    double number = SearchValue.of(value).toNumber();
     if (!(number >= 0)) {
       throw invalid(option);
     }

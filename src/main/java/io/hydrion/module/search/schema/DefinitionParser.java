@@ -1,6 +1,6 @@
 package io.hydrion.module.search.schema;
 
-import io.hydrion.module.search.aggregate.Formula;
+import io.hydrion.module.search.aggregate.SearchExpression;
 import io.hydrion.module.search.aggregate.StepArguments;
 import io.hydrion.module.search.schema.IndexField.Flag;
 import io.hydrion.module.search.schema.IndexField.Type;
@@ -105,7 +105,7 @@ final class DefinitionParser {
         isJson,
         prefixes.isEmpty() ? List.of("") : prefixes,
         filter,
-        filter.isEmpty() ? null : Formula.parse(filter),
+        filter.isEmpty() ? null : SearchExpression.parse(filter),
         StemLanguage.of(texts.getOrDefault("LANGUAGE", "english")),
         texts.getOrDefault("LANGUAGE_FIELD", ""),
         score,

@@ -6,8 +6,8 @@ import io.hydrion.memory.Budget;
 import io.hydrion.memory.BudgetException;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
-import io.hydrion.module.search.aggregate.Datum;
-import io.hydrion.module.search.aggregate.Formula;
+import io.hydrion.module.search.aggregate.SearchExpression;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.schema.IndexField.Flag;
 import io.hydrion.module.search.schema.IndexField.Type;
 import io.hydrion.module.search.text.StemLanguage;
@@ -97,7 +97,7 @@ public final class DocumentAnalysis {
   private StemLanguage language;
 
   /** The raw values of each field, kept until they have been analyzed. */
-  private List<List<Datum>> values = new ArrayList<>();
+  private List<List<SearchValue>> values = new ArrayList<>();
 
   private final List<String> terms = new ArrayList<>();
 
@@ -141,7 +141,7 @@ public final class DocumentAnalysis {
 
     DocumentAnalysis document = new DocumentAnalysis(definition, key, indexCount);
     document.take(key.length);
-    Formula filter = definition.options().filter();
+    SearchExpression filter = definition.options().filter();
     if (filter != null && !document.passes(filter, content)) {
       return null;
     }
@@ -187,15 +187,15 @@ public final class DocumentAnalysis {
     }
   }
 
-  private boolean passes(Formula filter, DocumentContent content) {
-    Datum[] operands =
+  private boolean passes(SearchExpression filter, DocumentContent content) {
+    SearchValue[] operands =
         filter.properties().stream()
             .map(
                 name ->
                     name.equals("__key")
-                        ? new Datum.Text(key)
+                        ? new SearchValue.Text(key)
                         : content.load(definition.pathOf(name), false, this::take))
-            .toArray(Datum[]::new);
+            .toArray(SearchValue[]::new);
     Budget budget = new Budget(BYTES_MAX - readBytes);
     budget.limitSteps(FILTER_STEPS + readBytes);
     try {
@@ -206,19 +206,19 @@ public final class DocumentAnalysis {
   }
 
   private void read(IndexField field, DocumentContent content) {
-    List<Datum> found = content.values(field.path(), this::take);
+    List<SearchValue> found = content.values(field.path(), this::take);
     values.add(found);
     // So FT.ALTER need not reindex documents without the field.
     if (!found.isEmpty() || field.has(Flag.INDEXMISSING)) {
       mix(field.number());
-      mix(new Datum.Items(found));
+      mix(new SearchValue.Items(found));
     }
     if (field.has(Flag.SORTABLE) && field.type() != Type.NUMERIC && !found.isEmpty()) {
-      Datum shown =
-          found.getFirst() instanceof Datum.Text text
+      SearchValue shown =
+          found.getFirst() instanceof SearchValue.Text text
               ? text
               : content.load(field.path(), false, this::take);
-      sortKeys[field.column()] = shown instanceof Datum.None ? null : shown.toBytes();
+      sortKeys[field.column()] = shown instanceof SearchValue.None ? null : shown.toBytes();
     } else if (!field.has(Flag.SORTABLE) && !found.isEmpty()) {
       readUnsortable(field, found.getFirst(), content);
     }
@@ -228,15 +228,15 @@ public final class DocumentAnalysis {
    * Stores the value of a non-SORTABLE field in an index column, provided that the column can
    * reproduce exactly what a query would load from the key.
    */
-  private void readUnsortable(IndexField field, Datum first, DocumentContent content) {
+  private void readUnsortable(IndexField field, SearchValue first, DocumentContent content) {
     boolean isJson = definition.options().isJson();
     if (field.type() == Type.NUMERIC) {
-      omitted.set(field.column(), isJson && !(first instanceof Datum.Real));
+      omitted.set(field.column(), isJson && !(first instanceof SearchValue.Real));
     } else if (field.type() == Type.TAG) {
       // In JSON, an array is shown as its text, and a boolean as a number.
       boolean mayFit = first.heapBytes() <= 16L * COLUMN_LENGTH_MAX;
-      Datum shown = isJson && mayFit ? content.load(field.path(), false, this::take) : first;
-      if (shown instanceof Datum.Text text && text.bytes().length <= COLUMN_LENGTH_MAX) {
+      SearchValue shown = isJson && mayFit ? content.load(field.path(), false, this::take) : first;
+      if (shown instanceof SearchValue.Text text && text.bytes().length <= COLUMN_LENGTH_MAX) {
         sortKeys[field.column()] = text.bytes();
         mix(text);
       } else {
@@ -247,7 +247,7 @@ public final class DocumentAnalysis {
 
   private void readOptions(DocumentContent content) {
     IndexOptions options = definition.options();
-    if (option(options.languageField(), content) instanceof Datum.Text name) {
+    if (option(options.languageField(), content) instanceof SearchValue.Text name) {
       StemLanguage own = StemLanguage.find(name.toString());
       if (own != null) {
         language = own;
@@ -257,7 +257,7 @@ public final class DocumentAnalysis {
     if (Double.isFinite(score)) {
       numbers[SCORE_COLUMN] = new double[] {score};
     }
-    if (option(options.payloadField(), content) instanceof Datum.Text payload) {
+    if (option(options.payloadField(), content) instanceof SearchValue.Text payload) {
       sortKeys[PAYLOAD_COLUMN] = payload.bytes();
     }
     if (content.expiresAt() != DocumentContent.NEVER) {
@@ -266,25 +266,25 @@ public final class DocumentAnalysis {
     }
   }
 
-  private Datum option(String path, DocumentContent content) {
+  private SearchValue option(String path, DocumentContent content) {
     if (path.isEmpty()) {
-      return Datum.None.MISSING;
+      return SearchValue.None.MISSING;
     }
-    Datum value = content.load(path, false, this::take);
+    SearchValue value = content.load(path, false, this::take);
     mix(value);
     return value;
   }
 
-  private void mix(Datum value) {
+  private void mix(SearchValue value) {
     switch (value) {
-      case Datum.Text text -> mix(SeededHash.of(text.bytes()));
-      case Datum.Real real -> mix(Double.doubleToLongBits(real.value()));
-      case Datum.Items list -> {
+      case SearchValue.Text text -> mix(SeededHash.of(text.bytes()));
+      case SearchValue.Real real -> mix(Double.doubleToLongBits(real.value()));
+      case SearchValue.Items list -> {
         mix(list.items().size());
         list.items().forEach(this::mix);
       }
-      case Datum.None none -> mix(none == Datum.None.NULL ? -1 : -2);
-      case Datum.Matches matches -> mix(matches.first());
+      case SearchValue.None none -> mix(none == SearchValue.None.NULL ? -1 : -2);
+      case SearchValue.Matches matches -> mix(matches.first());
     }
   }
 
@@ -302,8 +302,8 @@ public final class DocumentAnalysis {
    */
   public void analyze() {
     for (IndexField field : definition.fields()) {
-      List<Datum> all = new ArrayList<>();
-      for (Datum value : values.get(field.number())) {
+      List<SearchValue> all = new ArrayList<>();
+      for (SearchValue value : values.get(field.number())) {
         flatten(value, field.type() == Type.VECTOR, all);
       }
       vectors.add(
@@ -330,13 +330,13 @@ public final class DocumentAnalysis {
    * Adds a value to the list, flattening an array into its items and skipping nulls. An array that
    * represents one vector is not flattened.
    */
-  private static void flatten(Datum value, boolean isVector, List<Datum> to) {
-    if (value instanceof Datum.Items list
+  private static void flatten(SearchValue value, boolean isVector, List<SearchValue> to) {
+    if (value instanceof SearchValue.Items list
         && (!isVector
             || list.items().isEmpty()
-            || list.items().getFirst() instanceof Datum.Items)) {
-      list.items().stream().filter(item -> item != Datum.None.NULL).forEach(to::add);
-    } else if (value != Datum.None.NULL) {
+            || list.items().getFirst() instanceof SearchValue.Items)) {
+      list.items().stream().filter(item -> item != SearchValue.None.NULL).forEach(to::add);
+    } else if (value != SearchValue.None.NULL) {
       to.add(value);
     }
   }
@@ -346,8 +346,8 @@ public final class DocumentAnalysis {
         "Invalid value for the %s field `%s`: %s".formatted(field.type(), field.name(), reason));
   }
 
-  private static String text(IndexField field, Datum value) {
-    if (value instanceof Datum.Text text) {
+  private static String text(IndexField field, SearchValue value) {
+    if (value instanceof SearchValue.Text text) {
       return Bytes.string(text.bytes());
     }
     throw invalid(field, "it is not a string");
@@ -402,16 +402,16 @@ public final class DocumentAnalysis {
     }
   }
 
-  private void addNumbers(IndexField field, List<Datum> all) {
+  private void addNumbers(IndexField field, List<SearchValue> all) {
     double[] column = new double[all.size()];
     for (int i = 0; i < column.length; i++) {
-      Datum value = all.get(i);
+      SearchValue value = all.get(i);
       if (field.type() == Type.GEO) {
         column[i] = (double) place(field, text(field, value));
       } else {
         column[i] = value.toNumber() + 0.0; // adding 0.0 turns -0.0 into 0.0
         if (Double.isNaN(column[i])
-            || (definition.options().isJson() && value instanceof Datum.Text)) {
+            || (definition.options().isJson() && value instanceof SearchValue.Text)) {
           throw invalid(field, "it is not a number");
         }
       }
@@ -424,23 +424,24 @@ public final class DocumentAnalysis {
   private static long place(IndexField field, String written) {
     String text = written.trim();
     int between = text.indexOf(',') >= 0 ? text.indexOf(',') : text.indexOf(' ');
-    double longitude = Datum.of(text.substring(0, Math.max(0, between)).trim()).toNumber();
-    double latitude = Datum.of(text.substring(between + 1).trim()).toNumber();
+    double longitude = SearchValue.of(text.substring(0, Math.max(0, between)).trim()).toNumber();
+    double latitude = SearchValue.of(text.substring(between + 1).trim()).toNumber();
     if (Double.isNaN(longitude + latitude) || !GeoHash.isValidPosition(longitude, latitude)) {
       throw invalid(field, "it is not a longitude and a latitude");
     }
     return GeoHash.encode(longitude, latitude);
   }
 
-  private byte[] vector(IndexField field, Datum value) {
+  private byte[] vector(IndexField field, SearchValue value) {
     VectorSpace space = requireNonNull(field.vector()).space();
     try {
-      if (value instanceof Datum.Items list) {
+      if (value instanceof SearchValue.Items list) {
         return space.fromNumbers(
             list.items().stream()
-                .mapToDouble(item -> item instanceof Datum.Real real ? real.value() : Double.NaN)
+                .mapToDouble(
+                    item -> item instanceof SearchValue.Real real ? real.value() : Double.NaN)
                 .toArray());
-      } else if (value instanceof Datum.Text blob && !definition.options().isJson()) {
+      } else if (value instanceof SearchValue.Text blob && !definition.options().isJson()) {
         return space.fromBlob(ByteBuffer.wrap(blob.bytes()));
       }
     } catch (IllegalArgumentException e) {

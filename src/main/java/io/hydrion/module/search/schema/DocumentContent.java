@@ -1,6 +1,6 @@
 package io.hydrion.module.search.schema;
 
-import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.SearchValue;
 import java.util.List;
 import java.util.function.LongConsumer;
 
@@ -15,9 +15,9 @@ public interface DocumentContent {
   /**
    * Returns the values to index for a path: a hash field as a string, or all matches of a JSON
    * path. A JSON array becomes a list, a boolean becomes its text, and an object becomes {@link
-   * Datum.None#MISSING}.
+   * SearchValue.None#MISSING}.
    */
-  List<Datum> values(String path, LongConsumer memory);
+  List<SearchValue> values(String path, LongConsumer memory);
 
   /**
    * Loads the value of a path for a reply, as described by {@link Load.Kind#FIELD}.
@@ -25,10 +25,10 @@ public interface DocumentContent {
    * @param showsAll whether to return all matches of a JSON path, as dialect 3 does, or only the
    *     first
    */
-  Datum load(String path, boolean showsAll, LongConsumer memory);
+  SearchValue load(String path, boolean showsAll, LongConsumer memory);
 
   /** Loads the whole document for a reply, as alternating names and values. */
-  List<Datum> loadAll(boolean showsAll, LongConsumer memory);
+  List<SearchValue> loadAll(boolean showsAll, LongConsumer memory);
 
   /**
    * Returns the earliest expiry time of the key and of the fields read so far, in milliseconds

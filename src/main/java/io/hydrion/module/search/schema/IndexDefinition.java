@@ -2,7 +2,7 @@ package io.hydrion.module.search.schema;
 
 import io.hydrion.module.json.JsonException;
 import io.hydrion.module.json.path.JsonPath;
-import io.hydrion.module.search.aggregate.Formula;
+import io.hydrion.module.search.aggregate.SearchExpression;
 import io.hydrion.protocol.CommandError;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -111,7 +111,7 @@ public final class IndexDefinition {
    */
   public long parsedBytes() {
     long pathLength = paths.keySet().stream().mapToLong(String::length).sum();
-    return Formula.heapBytes(options.filterText().length()) + PATH_FACTOR * pathLength;
+    return SearchExpression.heapBytes(options.filterText().length()) + PATH_FACTOR * pathLength;
   }
 
   /**

@@ -1,6 +1,6 @@
 package io.hydrion.module.search.schema;
 
-import io.hydrion.module.search.aggregate.Formula;
+import io.hydrion.module.search.aggregate.SearchExpression;
 import io.hydrion.module.search.text.StemLanguage;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -19,7 +19,7 @@ public record IndexOptions(
     boolean isJson,
     List<String> prefixes,
     String filterText,
-    @Nullable Formula filter,
+    @Nullable SearchExpression filter,
     StemLanguage language,
     String languageField,
     double score,

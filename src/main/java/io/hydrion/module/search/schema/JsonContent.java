@@ -9,7 +9,7 @@ import io.hydrion.module.json.JsonKind;
 import io.hydrion.module.json.JsonNumbers;
 import io.hydrion.module.json.JsonStrings;
 import io.hydrion.module.json.path.JsonPath;
-import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.text.TextTokenizer;
 import io.hydrion.protocol.CommandError;
 import java.io.ByteArrayOutputStream;
@@ -39,38 +39,38 @@ public record JsonContent(Json document, long expiresAt, IndexDefinition definit
   }
 
   @Override
-  public List<Datum> values(String path, LongConsumer memory) {
-    List<Datum> values = new ArrayList<>(1);
+  public List<SearchValue> values(String path, LongConsumer memory) {
+    List<SearchValue> values = new ArrayList<>(1);
     for (Json match : matches(path, memory)) {
       values.add(indexed(match, memory));
     }
     return values;
   }
 
-  private static Datum indexed(Json value, LongConsumer memory) {
+  private static SearchValue indexed(Json value, LongConsumer memory) {
     return switch (value.kind()) {
-      case OBJECT -> Datum.None.MISSING;
+      case OBJECT -> SearchValue.None.MISSING;
       case ARRAY -> {
-        List<Datum> items = new ArrayList<>();
+        List<SearchValue> items = new ArrayList<>();
         for (JsonCursor item = new JsonCursor(value, Budget.NONE); item.next(); ) {
           memory.accept(VALUE_BYTES);
           items.add(indexed(item.value(), memory));
         }
-        yield new Datum.Items(items);
+        yield new SearchValue.Items(items);
       }
-      case BOOLEAN -> new Datum.Text(value.toBytes());
-      case INTEGER, NUMBER -> Datum.of(JsonNumbers.doubleValue(value));
+      case BOOLEAN -> new SearchValue.Text(value.toBytes());
+      case INTEGER, NUMBER -> SearchValue.of(JsonNumbers.doubleValue(value));
       case STRING, NULL -> shown(value, memory);
     };
   }
 
   @Override
-  public Datum load(String path, boolean showsAll, LongConsumer memory) {
+  public SearchValue load(String path, boolean showsAll, LongConsumer memory) {
     List<Json> matches = matches(path, memory);
     if (matches.isEmpty()) {
-      return Datum.None.MISSING;
+      return SearchValue.None.MISSING;
     }
-    Datum first = shown(matches.getFirst(), memory);
+    SearchValue first = shown(matches.getFirst(), memory);
     if (!showsAll) {
       return first;
     }
@@ -81,28 +81,29 @@ public record JsonContent(Json document, long expiresAt, IndexDefinition definit
       match.writeTo(all::write);
     }
     all.write(']');
-    return new Datum.Matches(first, all.toByteArray());
+    return new SearchValue.Matches(first, all.toByteArray());
   }
 
-  private static Datum shown(Json value, LongConsumer memory) {
+  private static SearchValue shown(Json value, LongConsumer memory) {
     memory.accept(value.length());
     return switch (value.kind()) {
-      case OBJECT, ARRAY -> new Datum.Text(value.toBytes());
-      case STRING -> new Datum.Text(JsonStrings.content(value, Budget.NONE));
-      case BOOLEAN -> Datum.of(value.length() == "true".length());
-      case NULL -> Datum.None.NULL;
+      case OBJECT, ARRAY -> new SearchValue.Text(value.toBytes());
+      case STRING -> new SearchValue.Text(JsonStrings.content(value, Budget.NONE));
+      case BOOLEAN -> SearchValue.of(value.length() == "true".length());
+      case NULL -> SearchValue.None.NULL;
       case INTEGER, NUMBER -> {
         double number = JsonNumbers.doubleValue(value);
         yield value.kind() == JsonKind.INTEGER && Math.abs(number) >= EXACT_MAX
-            ? new Datum.Text(value.toBytes())
-            : Datum.of(number);
+            ? new SearchValue.Text(value.toBytes())
+            : SearchValue.of(number);
       }
     };
   }
 
   @Override
-  public List<Datum> loadAll(boolean showsAll, LongConsumer memory) {
-    return List.of(Datum.of("$"), new Datum.Text(load("$", showsAll, memory).toBytes()));
+  public List<SearchValue> loadAll(boolean showsAll, LongConsumer memory) {
+    return List.of(
+        SearchValue.of("$"), new SearchValue.Text(load("$", showsAll, memory).toBytes()));
   }
 
   /**

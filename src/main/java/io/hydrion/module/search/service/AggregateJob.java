@@ -5,9 +5,9 @@ import io.hydrion.module.search.aggregate.AggregatePage;
 import io.hydrion.module.search.aggregate.AggregatePlan;
 import io.hydrion.module.search.aggregate.AggregateRun;
 import io.hydrion.module.search.aggregate.AggregateSteps;
-import io.hydrion.module.search.aggregate.Datum;
-import io.hydrion.module.search.aggregate.Formula;
 import io.hydrion.module.search.aggregate.RowSource;
+import io.hydrion.module.search.aggregate.SearchExpression;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.aggregate.StepArguments;
 import io.hydrion.module.search.query.QueryOptions;
 import io.hydrion.module.search.query.QueryParser;
@@ -90,7 +90,7 @@ final class AggregateJob implements QueryJob {
   static StepArguments step(AggregateSteps steps, QueryCall call, StepArguments in) {
     int start = in.position();
     if ((in.accept("APPLY") || in.accept("FILTER")) && in.hasNext()) {
-      call.budget.reserve(Formula.heapBytes(call.words.get(start + 1).length()));
+      call.budget.reserve(SearchExpression.heapBytes(call.words.get(start + 1).length()));
     }
     int end = steps.parse(call.words, start);
     if (end == start) {
@@ -136,15 +136,15 @@ final class AggregateJob implements QueryJob {
   }
 
   @Override
-  public List<Datum[]> part() {
+  public List<SearchValue[]> part() {
     if (!retrieval.canStream()) {
       return retrieval.part(0, ALL).addTo(new ArrayList<>());
     }
     RowSource matches = retrieval.stream(plan.leadingSort());
-    List<Datum[]> rows = new ArrayList<>();
-    for (Datum[] values; (values = matches.next()) != null; ) {
-      Datum[] row = retrieval.pageRow(values);
-      call.budget.reserve(ROW_BYTES + Datum.heapBytes(row));
+    List<SearchValue[]> rows = new ArrayList<>();
+    for (SearchValue[] values; (values = matches.next()) != null; ) {
+      SearchValue[] row = retrieval.pageRow(values);
+      call.budget.reserve(ROW_BYTES + SearchValue.heapBytes(row));
       rows.add(row);
     }
     return new ResultPage(rows.size() + matches.skipped(), 0, List.of(), call.isPartial(), rows)
@@ -171,13 +171,13 @@ final class AggregateJob implements QueryJob {
   }
 
   @Override
-  public Reply finish(List<List<Datum[]>> parts) {
+  public Reply finish(List<List<SearchValue[]>> parts) {
     ResultPage all = retrieval.merge(parts, 0, 0, ALL);
-    Iterator<Datum[]> rows = all.rows().iterator();
+    Iterator<SearchValue[]> rows = all.rows().iterator();
     return run(
         new RowSource() {
           @Override
-          public Datum @Nullable [] next() {
+          public SearchValue @Nullable [] next() {
             return rows.hasNext() ? retrieval.values(rows.next()) : null;
           }
 

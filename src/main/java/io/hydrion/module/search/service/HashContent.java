@@ -1,7 +1,7 @@
 package io.hydrion.module.search.service;
 
 import io.hydrion.memory.Copies;
-import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.schema.DocumentContent;
 import io.hydrion.store.Entry;
 import io.hydrion.store.hash.HashValue;
@@ -41,23 +41,23 @@ final class HashContent implements DocumentContent {
   }
 
   @Override
-  public List<Datum> values(String path, LongConsumer memory) {
-    Datum value = load(path, false, memory);
-    return value == Datum.None.MISSING ? List.of() : List.of(value);
+  public List<SearchValue> values(String path, LongConsumer memory) {
+    SearchValue value = load(path, false, memory);
+    return value == SearchValue.None.MISSING ? List.of() : List.of(value);
   }
 
   @Override
-  public Datum load(String path, boolean showsAll, LongConsumer memory) {
+  public SearchValue load(String path, boolean showsAll, LongConsumer memory) {
     if (!hash.find(ByteBuffer.wrap(Bytes.of(path)), 0, path.length()) || hash.expireAt() <= now) {
-      return Datum.None.MISSING;
+      return SearchValue.None.MISSING;
     }
     expiresAt = Math.min(expiresAt, hash.expireAt());
     return copy(hash.bytes(), hash.valueOffset(), hash.valueLength(), memory);
   }
 
   @Override
-  public List<Datum> loadAll(boolean showsAll, LongConsumer memory) {
-    List<Datum> all = new ArrayList<>();
+  public List<SearchValue> loadAll(boolean showsAll, LongConsumer memory) {
+    List<SearchValue> all = new ArrayList<>();
     hash.forEach(
         (a, field, fieldLength, value, valueLength, at) -> {
           if (at > now) {
@@ -68,9 +68,9 @@ final class HashContent implements DocumentContent {
     return all;
   }
 
-  private static Datum copy(ByteBuffer from, int offset, int length, LongConsumer memory) {
+  private static SearchValue copy(ByteBuffer from, int offset, int length, LongConsumer memory) {
     memory.accept((long) VALUE_BYTES + length);
-    return new Datum.Text(Copies.of(from, offset, length));
+    return new SearchValue.Text(Copies.of(from, offset, length));
   }
 
   @Override

@@ -6,9 +6,9 @@ import io.hydrion.module.search.aggregate.AggregatePage;
 import io.hydrion.module.search.aggregate.AggregatePlan;
 import io.hydrion.module.search.aggregate.AggregatePlan.Load;
 import io.hydrion.module.search.aggregate.AggregateSteps;
-import io.hydrion.module.search.aggregate.Datum;
 import io.hydrion.module.search.aggregate.RankFusion;
 import io.hydrion.module.search.aggregate.RowSource;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.aggregate.StepArguments;
 import io.hydrion.module.search.query.Clause;
 import io.hydrion.module.search.query.QueryOptions;
@@ -165,16 +165,16 @@ final class HybridJob implements QueryJob {
   }
 
   @Override
-  public List<Datum[]> part() {
-    List<Datum[]> part = byText.part(0, fusion.window()).addTo(new ArrayList<>());
+  public List<SearchValue[]> part() {
+    List<SearchValue[]> part = byText.part(0, fusion.window()).addTo(new ArrayList<>());
     return byVector.part(0, fusion.window()).addTo(part);
   }
 
   @Override
-  public Reply finish(List<List<Datum[]>> parts) {
+  public Reply finish(List<List<SearchValue[]>> parts) {
     boolean isL2 = requireNonNull(field.vector()).space().metric() == VectorMetric.L2;
-    Map<Datum, Datum[]> rows = new HashMap<>();
-    Iterator<RankFusion.Fused<Datum>> fused =
+    Map<SearchValue, SearchValue[]> rows = new HashMap<>();
+    Iterator<RankFusion.Fused<SearchValue>> fused =
         fusion
             .fuse(
                 hits(
@@ -191,8 +191,10 @@ final class HybridJob implements QueryJob {
     return out -> page.writeHybridTo(out, call.elapsedMillis());
   }
 
-  private List<RankFusion.Hit<Datum>> hits(
-      ResultPage page, ToDoubleFunction<Datum[]> score, Map<Datum, Datum[]> byKey) {
+  private List<RankFusion.Hit<SearchValue>> hits(
+      ResultPage page,
+      ToDoubleFunction<SearchValue[]> score,
+      Map<SearchValue, SearchValue[]> byKey) {
     call.budget.reserve((long) FUSED_BYTES * page.rows().size());
     page.rows().forEach(row -> byKey.put(row[ResultPage.KEY], row));
     return page.rows().stream()
@@ -200,16 +202,19 @@ final class HybridJob implements QueryJob {
         .toList();
   }
 
-  private Datum[] values(RankFusion.Fused<Datum> match, Map<Datum, Datum[]> byKey) {
-    Datum[] row = requireNonNull(byKey.get(match.document()));
-    Datum[] values = Arrays.copyOfRange(row, ResultPage.VALUES, row.length);
+  private SearchValue[] values(
+      RankFusion.Fused<SearchValue> match, Map<SearchValue, SearchValue[]> byKey) {
+    SearchValue[] row = requireNonNull(byKey.get(match.document()));
+    SearchValue[] values = Arrays.copyOfRange(row, ResultPage.VALUES, row.length);
     for (int i = 0; i < values.length; i++) {
       String name = loads.get(i).name();
       if (loads.get(i).kind() == Load.Kind.YIELD) {
         values[i] =
             name.equals(textScoreName)
                 ? match.textScore()
-                : name.equals(vectorScoreName) ? match.vectorScore() : Datum.of(match.score());
+                : name.equals(vectorScoreName)
+                    ? match.vectorScore()
+                    : SearchValue.of(match.score());
       }
     }
     return values;

@@ -103,7 +103,7 @@ record IndexCatalog(List<CatalogEntry> entries, int database, boolean isCopy) {
    */
   boolean has(List<String> command) {
     CatalogEntry entry = require(command.get(1));
-    return entry.commands().contains(addressed(command, entry));
+    return entry.commands().contains(withIndexName(command, entry));
   }
 
   /**
@@ -114,11 +114,11 @@ record IndexCatalog(List<CatalogEntry> entries, int database, boolean isCopy) {
     CatalogEntry entry = require(command.get(1));
     return command.getFirst().equals("FT.SYNUPDATE") && has(command)
         ? entries
-        : replace(entry, checked(with(entry, addressed(command, entry))));
+        : replace(entry, checked(with(entry, withIndexName(command, entry))));
   }
 
   /** A command with the index's own name in place of an alias. */
-  private static List<String> addressed(List<String> command, CatalogEntry entry) {
+  private static List<String> withIndexName(List<String> command, CatalogEntry entry) {
     List<String> words = new ArrayList<>(command);
     words.set(1, entry.name());
     return words;

@@ -271,21 +271,21 @@ public final class IndexCommands {
         out,
         catalog -> catalog.named(words.get(1)).isPresent(),
         catalog -> catalog.create(words));
-    scanBriefly(request, words.get(1));
+    scanInline(request, words.get(1));
   }
 
   private void extend(Request request, RespWriter out, String name) {
     List<String> words = words(request, name);
     requireAccess(request, words.get(1));
     change(request, out, catalog -> catalog.has(words), catalog -> catalog.extend(words));
-    scanBriefly(request, words.get(1));
+    scanInline(request, words.get(1));
   }
 
   /**
    * Runs the start of an index's scan synchronously, so that a small database is fully indexed
    * before the reply. The caller holds all shard locks.
    */
-  private void scanBriefly(Request request, String name) {
+  private void scanInline(Request request, String name) {
     if (context.isLoading() || request.suspension().waits()) {
       return;
     }

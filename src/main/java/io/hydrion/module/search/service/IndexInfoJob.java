@@ -1,7 +1,7 @@
 package io.hydrion.module.search.service;
 
 import io.hydrion.execution.query.Cursors;
-import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.index.IndexSegment;
 import io.hydrion.module.search.index.IndexSize;
 import io.hydrion.module.search.index.IndexSnapshot;
@@ -52,20 +52,20 @@ final class IndexInfoJob implements QueryJob {
   private final Cursors cursors;
 
   IndexInfoJob(QueryCall call, Cursors cursors) {
-    call.requireWords(2);
+    call.requireArgumentCount(2);
     this.call = call;
     this.cursors = cursors;
   }
 
   @Override
-  public List<Datum[]> part() {
+  public List<SearchValue[]> part() {
     LiveIndex live = call.live;
     double progress = live.progress(); // before the snapshot, so 100 % implies all keys
     boolean isSettled = !live.upkeep.isWritten && live.upkeep.isSettled;
     IndexSnapshot snapshot = call.snapshotSoFar();
     IndexSize size = live.index().size();
     SearchIndex.History history = live.index().history();
-    List<Datum> row = new ArrayList<>();
+    List<SearchValue> row = new ArrayList<>();
     for (Figure figure : Figure.values()) {
       double number =
           switch (figure) {
@@ -84,11 +84,11 @@ final class IndexInfoJob implements QueryJob {
             case PROGRESS -> progress;
             case UNSETTLED -> isSettled ? 0 : 1;
           };
-      row.add(Datum.of(number));
+      row.add(SearchValue.of(number));
     }
-    row.add(Datum.of(history.lastError()));
-    row.add(Datum.of(history.lastKey()));
-    return List.<Datum[]>of(row.toArray(Datum[]::new));
+    row.add(SearchValue.of(history.lastError()));
+    row.add(SearchValue.of(history.lastKey()));
+    return List.<SearchValue[]>of(row.toArray(SearchValue[]::new));
   }
 
   private static double sum(IndexSnapshot snapshot, ToLongFunction<IndexSegment> of) {
@@ -111,11 +111,11 @@ final class IndexInfoJob implements QueryJob {
   }
 
   @Override
-  public Reply finish(List<List<Datum[]>> parts) {
+  public Reply finish(List<List<SearchValue[]>> parts) {
     Map<Figure, Double> sums = new EnumMap<>(Figure.class);
     List<String> lastError = List.of("N/A", "N/A");
-    for (List<Datum[]> part : parts) {
-      Iterator<Datum> values = Arrays.asList(part.getFirst()).iterator();
+    for (List<SearchValue[]> part : parts) {
+      Iterator<SearchValue> values = Arrays.asList(part.getFirst()).iterator();
       for (Figure figure : Figure.values()) {
         sums.merge(figure, values.next().toNumber(), Double::sum);
       }

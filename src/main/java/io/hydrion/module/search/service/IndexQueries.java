@@ -11,8 +11,8 @@ import io.hydrion.execution.query.Cursors;
 import io.hydrion.execution.query.QueryRunner;
 import io.hydrion.memory.BudgetException;
 import io.hydrion.module.ModuleContext;
-import io.hydrion.module.search.aggregate.Datum;
 import io.hydrion.module.search.aggregate.RowCodec;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.service.QueryJob.Reply;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespReader;
@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 /** Passes the commands that read an index to the {@link QueryRunner}. Thread-safe. */
 final class IndexQueries {
   /** The heap overhead in bytes of holding one argument as a String. */
-  private static final int WORD_BYTES = 48;
+  private static final int ARGUMENT_BYTES = 48;
 
   /**
    * The work limit for running a query on an event loop, in budget steps: about half a millisecond.
@@ -53,7 +53,7 @@ final class IndexQueries {
    * command ends.
    */
   static List<String> words(Request request, int count) {
-    request.budget().reserve(wordBytes(request));
+    request.budget().reserve(argumentBytes(request));
     List<String> words = new ArrayList<>(count);
     for (int i = 0; i < count; i++) {
       words.add(request.text(i));
@@ -61,8 +61,8 @@ final class IndexQueries {
     return words;
   }
 
-  private static long wordBytes(Request request) {
-    return request.byteCount() + (long) WORD_BYTES * request.argc();
+  private static long argumentBytes(Request request) {
+    return request.byteCount() + (long) ARGUMENT_BYTES * request.argc();
   }
 
   /** The index that the first argument names, if the user may read it. */
@@ -88,7 +88,7 @@ final class IndexQueries {
       LiveIndex live = index(request);
       live.uses().add(request.isRetry() ? 0 : 1);
       FanOut fanOut =
-          cluster == null || part != null || FanOut.isNeedless(request, cluster)
+          cluster == null || part != null || FanOut.canRunLocally(request, cluster)
               ? null
               : new FanOut(cluster, request);
       Function<QueryCall, Reply> task =
@@ -120,7 +120,7 @@ final class IndexQueries {
       Function<QueryCall, Reply> task,
       CommandHandler again) {
     List<String> words = words(request, part == null ? request.argc() : part.argc());
-    long wordBytes = wordBytes(request);
+    long argumentBytes = argumentBytes(request);
     long now = request.now();
     context
         .queries()
@@ -131,7 +131,7 @@ final class IndexQueries {
             (query, to) -> {
               QueryCall call = new QueryCall(server, live, words, query, part, again);
               call.begin(query, request, now, again);
-              reply(() -> task.apply(call), call, wordBytes, to);
+              reply(() -> task.apply(call), call, argumentBytes, to);
             });
   }
 
@@ -178,11 +178,11 @@ final class IndexQueries {
    * Encodes this node's result rows for the coordinating node, each as its value count followed by
    * its bytes.
    */
-  private static Reply answer(List<Datum[]> rows, FanOut.Part part, QueryCall call) {
+  private static Reply answer(List<SearchValue[]> rows, FanOut.Part part, QueryCall call) {
     part.confirm();
     return out -> {
       out.array(2L * rows.size());
-      for (Datum[] row : rows) {
+      for (SearchValue[] row : rows) {
         call.budget.spend(10L * row.length);
         out.integer(row.length);
         out.bulk(RowCodec.encode(row));
@@ -190,10 +190,10 @@ final class IndexQueries {
     };
   }
 
-  private List<List<Datum[]>> gather(QueryJob job, FanOut fanOut, QueryCall call) {
+  private List<List<SearchValue[]>> gather(QueryJob job, FanOut fanOut, QueryCall call) {
     List<byte[]> command =
         Stream.concat(call.words.stream(), job.defaults().stream()).map(Bytes::of).toList();
-    List<List<Datum[]>> parts = new ArrayList<>();
+    List<List<SearchValue[]>> parts = new ArrayList<>();
     List<byte[]> replies = new ArrayList<>();
     call.prepare(() -> replies.addAll(fanOut.run(command, call.budget)));
     while (!replies.isEmpty()) {
@@ -210,14 +210,14 @@ final class IndexQueries {
    *
    * @param memory receives the heap size of each row
    */
-  static List<Datum[]> rows(byte[] reply, LongConsumer memory) {
+  static List<SearchValue[]> rows(byte[] reply, LongConsumer memory) {
     List<?> items = (List<?>) requireNonNull(new RespReader(reply, reply.length).next());
-    List<Datum[]> rows = new ArrayList<>();
+    List<SearchValue[]> rows = new ArrayList<>();
     for (int i = 0; i < items.size(); i += 2) {
       rows.add(
           RowCodec.decode(
               ByteBuffer.wrap((byte[]) items.get(i + 1)), ((Long) items.get(i)).intValue()));
-      memory.accept(Datum.heapBytes(Arrays.asList(rows.getLast())));
+      memory.accept(SearchValue.heapBytes(Arrays.asList(rows.getLast())));
     }
     return rows;
   }

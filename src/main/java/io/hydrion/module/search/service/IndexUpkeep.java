@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class IndexUpkeep {
   /** The time slice that the maintenance thread spends on one index before moving to the next. */
-  private static final long TURN_NANOS = 5_000_000;
+  private static final long TIME_SLICE_NANOS = 5_000_000;
 
   /**
    * The time without writes after which an index counts as idle, and its segments are merged more
@@ -96,7 +96,7 @@ final class IndexUpkeep {
       boolean isSettled = true;
       for (LiveIndex live : indexes.all()) {
         try {
-          hasWorked |= !isClosed && !context.isLoading() && tend(live);
+          hasWorked |= !isClosed && !context.isLoading() && maintain(live);
         } catch (RuntimeException | OutOfMemoryError e) {
           indexes.fail(live, e);
         }
@@ -116,7 +116,7 @@ final class IndexUpkeep {
   }
 
   /** Runs one time slice of maintenance on an index. Returns false if there was nothing to do. */
-  private boolean tend(LiveIndex live) {
+  private boolean maintain(LiveIndex live) {
     LiveIndex.Upkeep state = live.upkeep;
     long began = System.nanoTime();
     if (state.isWritten) {
@@ -142,7 +142,7 @@ final class IndexUpkeep {
     }
     index.limitBacklog();
     boolean hasWorked = false;
-    while (System.nanoTime() - began < TURN_NANOS && index.link()) {
+    while (System.nanoTime() - began < TIME_SLICE_NANOS && index.link()) {
       hasWorked = true;
     }
     state.isLinked = state.isLinked || index.backlog() == 0;
@@ -162,7 +162,7 @@ final class IndexUpkeep {
 
   private boolean build(LiveIndex live, IndexScan scan, long beganNanos) {
     LiveIndex.Upkeep state = live.upkeep;
-    while (scan.progress() < 1 && System.nanoTime() - beganNanos < TURN_NANOS) {
+    while (scan.progress() < 1 && System.nanoTime() - beganNanos < TIME_SLICE_NANOS) {
       if (!mayGrow(server)) {
         state.starvedNanos = state.starvedNanos == 0 ? beganNanos : state.starvedNanos;
         if (beganNanos - state.starvedNanos > STARVED_NANOS_MAX) {
@@ -187,7 +187,7 @@ final class IndexUpkeep {
     try {
       Runnable step = () -> scan.step(shard, server.clock().millis());
       // The wait is limited because a script may hold the lock for long.
-      if (server.keyspace().tryUnderLocks(1L << shard.index(), TURN_NANOS, step)
+      if (server.keyspace().tryUnderLocks(1L << shard.index(), TIME_SLICE_NANOS, step)
           && shard.isContended()) {
         LockSupport.parkNanos(HANDOVER_NANOS); // let waiting clients take the unfair lock
       }

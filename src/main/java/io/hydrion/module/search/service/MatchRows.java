@@ -2,9 +2,9 @@ package io.hydrion.module.search.service;
 
 import static java.util.Objects.requireNonNull;
 
-import io.hydrion.module.search.aggregate.Datum;
 import io.hydrion.module.search.aggregate.RowBatches;
 import io.hydrion.module.search.aggregate.RowSource;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.index.AttributeReader;
 import io.hydrion.module.search.query.Searcher;
 import io.hydrion.module.search.schema.IndexField;
@@ -64,9 +64,9 @@ final class MatchRows implements RowSource {
   }
 
   @Override
-  public Datum @Nullable [] next() {
+  public SearchValue @Nullable [] next() {
     while (advance()) {
-      Datum[] row = read(matches.document());
+      SearchValue[] row = read(matches.document());
       if (row != null) {
         return row;
       }
@@ -83,8 +83,8 @@ final class MatchRows implements RowSource {
    * Returns the row for the current match, or for a match in the current batch. Returns null if the
    * document no longer matches the query.
    */
-  Datum @Nullable [] read(int document) {
-    Datum[] values = call.isResumed() ? null : fromColumns(document);
+  SearchValue @Nullable [] read(int document) {
+    SearchValue[] values = call.isResumed() ? null : fromColumns(document);
     if (values == null) {
       values = retrieval.valuesOf(searcher, matches.segment(), document);
     }
@@ -92,26 +92,27 @@ final class MatchRows implements RowSource {
       return null;
     }
     if (retrieval.scoreLoad >= 0) {
-      values[retrieval.scoreLoad] = Datum.of(matches.score());
+      values[retrieval.scoreLoad] = SearchValue.of(matches.score());
     }
     for (int i : deferred) {
-      values[i] = Datum.of((double) ((long) matches.segmentIndex() << Integer.SIZE | document));
+      values[i] =
+          SearchValue.of((double) ((long) matches.segmentIndex() << Integer.SIZE | document));
     }
     return values;
   }
 
-  private Datum @Nullable [] fromColumns(int document) {
+  private SearchValue @Nullable [] fromColumns(int document) {
     openReaders();
-    Datum[] values = new Datum[readers.length];
+    SearchValue[] values = new SearchValue[readers.length];
     int bytes = 0;
     for (int i : immediate) {
       AttributeReader reader = readers[i];
-      Datum value =
+      SearchValue value =
           reader != null
               ? reader.read(document)
               : retrieval.indexedValue(
                   searcher, matches.segment(), document, retrieval.loads.get(i));
-      bytes += value instanceof Datum.Text text ? text.bytes().length : 0;
+      bytes += value instanceof SearchValue.Text text ? text.bytes().length : 0;
       if (value == null || bytes > UNRESERVED_BYTES_MAX) {
         return null;
       }
@@ -182,18 +183,18 @@ final class MatchRows implements RowSource {
     }
 
     @Override
-    public Datum decode(int column, long cell) {
+    public SearchValue decode(int column, long cell) {
       return reader(column).decode(cell);
     }
 
     @Override
-    public Datum @Nullable [] row(int row) {
+    public SearchValue @Nullable [] row(int row) {
       if (lacksCell[row]) {
         return read(documents[row]);
       }
-      Datum[] values = new Datum[readers.length];
+      SearchValue[] values = new SearchValue[readers.length];
       Arrays.setAll(
-          values, i -> readers[i] == null ? Datum.None.MISSING : decode(i, cells[i][row]));
+          values, i -> readers[i] == null ? SearchValue.None.MISSING : decode(i, cells[i][row]));
       return values;
     }
   }

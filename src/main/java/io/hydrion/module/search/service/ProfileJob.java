@@ -1,7 +1,7 @@
 package io.hydrion.module.search.service;
 
 import io.hydrion.execution.query.Cursors;
-import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.aggregate.StepArguments;
 import io.hydrion.protocol.CommandError;
 import java.util.ArrayList;
@@ -39,14 +39,16 @@ record ProfileJob(QueryCall call, QueryJob inner, long beganNanos) implements Qu
   }
 
   @Override
-  public List<Datum[]> part() {
-    List<Datum[]> part = new ArrayList<>(inner.part());
+  public List<SearchValue[]> part() {
+    List<SearchValue[]> part = new ArrayList<>(inner.part());
     part.add(figures());
     return part;
   }
 
-  private Datum[] figures() {
-    return new Datum[] {Datum.of(millis()), Datum.of(call.snapshot().segments().size())};
+  private SearchValue[] figures() {
+    return new SearchValue[] {
+      SearchValue.of(millis()), SearchValue.of(call.snapshot().segments().size())
+    };
   }
 
   private double millis() {
@@ -55,15 +57,15 @@ record ProfileJob(QueryCall call, QueryJob inner, long beganNanos) implements Qu
 
   @Override
   public Reply whole() {
-    return reply(inner.whole(), List.<Datum[]>of(figures()));
+    return reply(inner.whole(), List.<SearchValue[]>of(figures()));
   }
 
   @Override
-  public Reply finish(List<List<Datum[]>> parts) {
+  public Reply finish(List<List<SearchValue[]>> parts) {
     return reply(inner.finish(parts), parts.stream().map(List::getLast).toList());
   }
 
-  private Reply reply(Reply results, List<Datum[]> shards) {
+  private Reply reply(Reply results, List<SearchValue[]> shards) {
     Object profile =
         IndexInfoJob.map(
             "Shards",

@@ -139,7 +139,7 @@ final class QueryCall {
    * Throws a wrong-arity error unless the command has exactly {@code count} arguments, including
    * its name.
    */
-  void requireWords(int count) {
+  void requireArgumentCount(int count) {
     if (words.size() != count) {
       throw new CommandError(Errors.wrongArity(Bytes.lower(words.getFirst())));
     }

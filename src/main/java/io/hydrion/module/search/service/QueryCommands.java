@@ -11,7 +11,7 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.query.Cursors;
 import io.hydrion.module.ModuleContext;
-import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.aggregate.StepArguments;
 import io.hydrion.module.search.query.QueryExplainer;
 import io.hydrion.protocol.CommandError;
@@ -110,7 +110,7 @@ final class QueryCommands {
         query("FT.EXPLAIN", -3, WITH_OPTIONS)
             .complexity("O(N), N = the length of the query")
             .summary("Shows how a query is understood.")
-            .run(runner.onThisNode(call -> Datum.of(explain(call))::writeTo)),
+            .run(runner.onThisNode(call -> SearchValue.of(explain(call))::writeTo)),
         query("FT.EXPLAINCLI", -3, WITH_OPTIONS)
             .complexity("O(N), N = the length of the query")
             .summary("Shows how a query is understood, as an array of lines.")
@@ -185,8 +185,8 @@ final class QueryCommands {
           request.now(),
           content ->
               (isCovered && content != null
-                      ? new Datum.Items(content.loadAll(false, request.budget()::reserve))
-                      : Datum.None.NULL)
+                      ? new SearchValue.Items(content.loadAll(false, request.budget()::reserve))
+                      : SearchValue.None.NULL)
                   .writeTo(out));
     }
   }

@@ -1,6 +1,6 @@
 package io.hydrion.module.search.service;
 
-import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.protocol.RespWriter;
 import java.util.List;
 
@@ -16,9 +16,9 @@ interface QueryJob {
   }
 
   /** Computes this node's share of the result, as rows that may differ in length. */
-  List<Datum[]> part();
+  List<SearchValue[]> part();
 
-  Reply finish(List<List<Datum[]>> parts);
+  Reply finish(List<List<SearchValue[]>> parts);
 
   /** Computes the whole reply locally, when no other nodes are involved. */
   default Reply whole() {

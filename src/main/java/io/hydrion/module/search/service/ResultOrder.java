@@ -1,6 +1,6 @@
 package io.hydrion.module.search.service;
 
-import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.query.SearchQuery;
 import io.hydrion.module.search.query.VectorQuery;
 
@@ -34,14 +34,17 @@ record ResultOrder(Kind kind, String property, boolean isDescending) {
   }
 
   /** Compares two matches by their scores and sort keys. One without a sort key comes last. */
-  int compare(double score, Datum key, double otherScore, Datum otherKey) {
+  int compare(double score, SearchValue key, double otherScore, SearchValue otherKey) {
     return switch (kind) {
       case ANY -> 0;
       case SCORE -> Double.compare(otherScore, score);
       case PROPERTY ->
-          key instanceof Datum.None || otherKey instanceof Datum.None
-              ? Boolean.compare(key instanceof Datum.None, otherKey instanceof Datum.None)
-              : isDescending ? Datum.compare(otherKey, key) : Datum.compare(key, otherKey);
+          key instanceof SearchValue.None || otherKey instanceof SearchValue.None
+              ? Boolean.compare(
+                  key instanceof SearchValue.None, otherKey instanceof SearchValue.None)
+              : isDescending
+                  ? SearchValue.compare(otherKey, key)
+                  : SearchValue.compare(key, otherKey);
     };
   }
 }

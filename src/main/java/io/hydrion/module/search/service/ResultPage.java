@@ -1,6 +1,6 @@
 package io.hydrion.module.search.service;
 
-import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.SearchValue;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -18,7 +18,11 @@ import java.util.stream.Collectors;
  *     values
  */
 record ResultPage(
-    long total, double bestScore, List<Datum> sharedKeys, boolean isPartial, List<Datum[]> rows) {
+    long total,
+    double bestScore,
+    List<SearchValue> sharedKeys,
+    boolean isPartial,
+    List<SearchValue[]> rows) {
   static final int KEY = 0;
   static final int SCORE = 1;
 
@@ -32,29 +36,29 @@ record ResultPage(
    * Appends this page to a node's {@link QueryJob#part}, as a header row followed by the result
    * rows.
    */
-  List<Datum[]> addTo(List<Datum[]> part) {
+  List<SearchValue[]> addTo(List<SearchValue[]> part) {
     part.add(
-        new Datum[] {
-          Datum.of((double) total),
-          Datum.of(bestScore),
-          new Datum.Items(sharedKeys),
-          Datum.of(rows.size()),
-          Datum.of(isPartial)
+        new SearchValue[] {
+          SearchValue.of((double) total),
+          SearchValue.of(bestScore),
+          new SearchValue.Items(sharedKeys),
+          SearchValue.of(rows.size()),
+          SearchValue.of(isPartial)
         });
     part.addAll(rows);
     return part;
   }
 
   /** Decodes page number {@code index} from a node's result rows, as written by {@link #addTo}. */
-  static ResultPage of(List<Datum[]> part, int index) {
-    Datum[] head = part.getFirst();
+  static ResultPage of(List<SearchValue[]> part, int index) {
+    SearchValue[] head = part.getFirst();
     int end = 1 + (int) head[3].toNumber();
     return index > 0
         ? of(part.subList(end, part.size()), index - 1)
         : new ResultPage(
             (long) head[0].toNumber(),
             head[1].toNumber(),
-            ((Datum.Items) head[2]).items(),
+            ((SearchValue.Items) head[2]).items(),
             head[4].isTrue(),
             part.subList(1, end));
   }
@@ -64,15 +68,15 @@ record ResultPage(
    * wins.
    */
   static ResultPage concat(List<ResultPage> pages) {
-    Set<Datum> shared = new HashSet<>();
-    List<Datum[]> rows = new ArrayList<>();
+    Set<SearchValue> shared = new HashSet<>();
+    List<SearchValue[]> rows = new ArrayList<>();
     long total = 0;
     double bestScore = 0;
     for (ResultPage page : pages) {
-      Set<Datum> repeated =
+      Set<SearchValue> repeated =
           page.sharedKeys.stream().filter(key -> !shared.add(key)).collect(Collectors.toSet());
       if (!repeated.isEmpty()) {
-        Set<Datum> sent =
+        Set<SearchValue> sent =
             page.rows.stream()
                 .map(row -> row[KEY])
                 .filter(repeated::contains)

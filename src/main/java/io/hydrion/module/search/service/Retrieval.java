@@ -11,10 +11,10 @@ import io.hydrion.memory.Budget;
 import io.hydrion.module.search.aggregate.AggregatePlan;
 import io.hydrion.module.search.aggregate.AggregatePlan.Load;
 import io.hydrion.module.search.aggregate.AggregateSteps;
-import io.hydrion.module.search.aggregate.Datum;
 import io.hydrion.module.search.aggregate.DeferringSource;
 import io.hydrion.module.search.aggregate.RowBatches;
 import io.hydrion.module.search.aggregate.RowSource;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.index.AttributeReader;
 import io.hydrion.module.search.index.DocumentTable;
 import io.hydrion.module.search.index.IndexSegment;
@@ -84,7 +84,7 @@ final class Retrieval {
    * @param sequence the match's position in indexing order, which breaks ties
    */
   private record Hit(
-      IndexSegment segment, int document, long sequence, double score, Datum sortKey) {}
+      IndexSegment segment, int document, long sequence, double score, SearchValue sortKey) {}
 
   /**
    * Prepares a query. A requested {@link Load.Kind#YIELD} value that the query does not produce is
@@ -160,13 +160,13 @@ final class Retrieval {
    * @param index which page of each node's result to merge
    * @param offset the number of merged rows to skip
    */
-  ResultPage merge(List<List<Datum[]>> parts, int index, long offset, long count) {
+  ResultPage merge(List<List<SearchValue[]>> parts, int index, long offset, long count) {
     ResultPage all =
         ResultPage.concat(parts.stream().map(part -> ResultPage.of(part, index)).toList());
     if (all.isPartial()) {
       call.acceptPartialResult();
     }
-    List<Datum[]> rows = all.rows();
+    List<SearchValue[]> rows = all.rows();
     long total = all.total();
     VectorQuery nearest = query.nearest();
     if (nearest != null && total > nearest.k()) {
@@ -182,7 +182,7 @@ final class Retrieval {
         rows.subList(
             (int) Math.min(offset, rows.size()), (int) Math.min(offset + count, rows.size()));
     if (options.scorer() == Scorer.BM25STD_NORM && all.bestScore() > 0) {
-      rows.forEach(row -> row[SCORE] = Datum.of(row[SCORE].toNumber() / all.bestScore()));
+      rows.forEach(row -> row[SCORE] = SearchValue.of(row[SCORE].toNumber() / all.bestScore()));
     }
     return new ResultPage(total, all.bestScore(), List.of(), all.isPartial(), rows);
   }
@@ -194,10 +194,10 @@ final class Retrieval {
       Ranking ranking = new Ranking(searcher, count == 0 ? 0 : offset + count + spare);
       List<Hit> hits = ranking.sorted();
       int droppedBefore = dropped.size();
-      List<Datum[]> rows = new ArrayList<>();
+      List<SearchValue[]> rows = new ArrayList<>();
       for (long i = offset; i < hits.size() && rows.size() < count; i++) {
         Hit hit = hits.get((int) i);
-        Datum[] row = row(searcher, hit, loads, false);
+        SearchValue[] row = row(searcher, hit, loads, false);
         if (row != null) {
           rows.add(row);
         } else {
@@ -217,7 +217,7 @@ final class Retrieval {
 
   /** Collects the top N matches of a query, and counts all matches. */
   private final class Ranking {
-    final List<Datum> sharedKeys = new ArrayList<>();
+    final List<SearchValue> sharedKeys = new ArrayList<>();
     long total;
     double bestScore;
 
@@ -254,11 +254,12 @@ final class Retrieval {
         IndexSegment segment = matches.segment();
         int document = matches.document();
         double score = needsScores && count > 0 ? matches.score() : 0;
-        Datum sortKey = count > 0 ? sortKey(searcher, segment, document) : Datum.None.MISSING;
+        SearchValue sortKey =
+            count > 0 ? sortKey(searcher, segment, document) : SearchValue.None.MISSING;
         if (sortKey == null) {
           continue;
         } else if (call.isShared(segment.documents(), document)) {
-          sharedKeys.add(new Datum.Text(segment.documents().keys().copy(document)));
+          sharedKeys.add(new SearchValue.Text(segment.documents().keys().copy(document)));
           budget.reserve(sharedKeys.getLast().heapBytes());
         }
         total++;
@@ -275,7 +276,7 @@ final class Retrieval {
       }
     }
 
-    private int compare(double score, Datum sortKey, long sequence, Hit other) {
+    private int compare(double score, SearchValue sortKey, long sequence, Hit other) {
       int byOrder = order.compare(score, sortKey, other.score, other.sortKey);
       return byOrder != 0
           ? byOrder
@@ -296,22 +297,23 @@ final class Retrieval {
    * Returns a match's sort key, loading it from the document's key if necessary. Returns null if
    * the loaded document no longer matches.
    */
-  private @Nullable Datum sortKey(Searcher searcher, IndexSegment segment, int document) {
-    Datum key = indexedSortKey(searcher, segment, document);
+  private @Nullable SearchValue sortKey(Searcher searcher, IndexSegment segment, int document) {
+    SearchValue key = indexedSortKey(searcher, segment, document);
     if (key != null) {
       return key;
     }
     long held = budget.bytes();
-    Datum[] row =
-        row(searcher, new Hit(segment, document, 0, 0, Datum.None.MISSING), List.of(), false);
+    SearchValue[] row =
+        row(searcher, new Hit(segment, document, 0, 0, SearchValue.None.MISSING), List.of(), false);
     budget.release(budget.bytes() - held);
     return row == null ? null : row[SORT_KEY];
   }
 
   /** Returns a match's sort key from the index, or null if the index does not store it. */
-  private @Nullable Datum indexedSortKey(Searcher searcher, IndexSegment segment, int document) {
+  private @Nullable SearchValue indexedSortKey(
+      Searcher searcher, IndexSegment segment, int document) {
     if (order.kind() != ResultOrder.Kind.PROPERTY) {
-      return Datum.None.MISSING;
+      return SearchValue.None.MISSING;
     }
     budget.spend(2);
     IndexField field = call.definition.field(order.property());
@@ -319,11 +321,11 @@ final class Retrieval {
       return searcher.distance(order.property(), segment.documents().label(document));
     } else if (field.type() == IndexField.Type.NUMERIC) {
       double number = segment.number(field.column(), document);
-      return Double.isNaN(number) ? Datum.None.MISSING : Datum.of(number);
+      return Double.isNaN(number) ? SearchValue.None.MISSING : SearchValue.of(number);
     }
-    Datum value = hasColumn(field) ? AttributeReader.valueOf(segment, field, document) : null;
-    return field.isFolded() && value instanceof Datum.Text text
-        ? Datum.of(TextTokenizer.fold(text.toString()))
+    SearchValue value = hasColumn(field) ? AttributeReader.valueOf(segment, field, document) : null;
+    return field.isFolded() && value instanceof SearchValue.Text text
+        ? SearchValue.of(TextTokenizer.fold(text.toString()))
         : value;
   }
 
@@ -398,7 +400,7 @@ final class Retrieval {
     RowSource rows = stream(searcher, plan.leadingSort(), plan::isDeferrable);
     return new DeferringSource() {
       @Override
-      public Datum @Nullable [] next() {
+      public SearchValue @Nullable [] next() {
         return rows.next();
       }
 
@@ -413,7 +415,7 @@ final class Retrieval {
       }
 
       @Override
-      public Datum @Nullable [] load(Datum reference) {
+      public SearchValue @Nullable [] load(SearchValue reference) {
         long place = (long) reference.toNumber();
         IndexSegment segment =
             call.snapshot().segments().get((int) (place >> Integer.SIZE)).segment();
@@ -423,12 +425,12 @@ final class Retrieval {
   }
 
   /** The values of a match, without its score; null if its document no longer matches. */
-  Datum @Nullable [] valuesOf(Searcher searcher, IndexSegment segment, int document) {
+  SearchValue @Nullable [] valuesOf(Searcher searcher, IndexSegment segment, int document) {
     long held = budget.bytes();
-    Datum[] row =
+    SearchValue[] row =
         row(
             searcher,
-            new Hit(segment, document, 0, 0, Datum.None.MISSING),
+            new Hit(segment, document, 0, 0, SearchValue.None.MISSING),
             loads,
             call.isResumed());
     budget.release(budget.bytes() - held);
@@ -436,8 +438,8 @@ final class Retrieval {
   }
 
   /** Extracts the values that an aggregation requested from a {@link ResultPage} row. */
-  Datum[] values(Datum[] row) {
-    Datum[] values = Arrays.copyOfRange(row, VALUES, row.length);
+  SearchValue[] values(SearchValue[] row) {
+    SearchValue[] values = Arrays.copyOfRange(row, VALUES, row.length);
     if (scoreLoad >= 0) {
       values[scoreLoad] = row[SCORE];
     }
@@ -448,9 +450,9 @@ final class Retrieval {
    * Wraps an aggregation's values in a {@link ResultPage} row without a key. This is the inverse of
    * {@link #values}.
    */
-  Datum[] pageRow(Datum[] values) {
-    Datum[] row = new Datum[VALUES + values.length];
-    Arrays.fill(row, Datum.None.MISSING);
+  SearchValue[] pageRow(SearchValue[] values) {
+    SearchValue[] row = new SearchValue[VALUES + values.length];
+    Arrays.fill(row, SearchValue.None.MISSING);
     System.arraycopy(values, 0, row, VALUES, values.length);
     if (scoreLoad >= 0) {
       row[SCORE] = values[scoreLoad];
@@ -464,8 +466,9 @@ final class Retrieval {
    * Builds the result row for a match, reading the document's key if necessary. Returns null if the
    * document no longer matches.
    */
-  private Datum @Nullable [] row(Searcher searcher, Hit hit, List<Load> wanted, boolean checksKey) {
-    @Nullable Datum[] row = fromIndex(searcher, hit.segment, hit.document, hit.score, wanted);
+  private SearchValue @Nullable [] row(
+      Searcher searcher, Hit hit, List<Load> wanted, boolean checksKey) {
+    @Nullable SearchValue[] row = fromIndex(searcher, hit.segment, hit.document, hit.score, wanted);
     boolean[] matches = {true};
     if (checksKey || Arrays.asList(row).contains(null)) {
       budget.spend(KEY_UNITS);
@@ -488,7 +491,7 @@ final class Retrieval {
     if (!matches[0]) {
       return null;
     }
-    Datum[] whole = new Datum[row.length];
+    SearchValue[] whole = new SearchValue[row.length];
     Arrays.setAll(whole, i -> requireNonNull(row[i]));
     return whole;
   }
@@ -497,21 +500,21 @@ final class Retrieval {
    * Builds a result row from the index alone, leaving null for values that must be read from the
    * document's key.
    */
-  private @Nullable Datum[] fromIndex(
+  private @Nullable SearchValue[] fromIndex(
       Searcher searcher, IndexSegment segment, int document, double score, List<Load> wanted) {
     DocumentTable documents = segment.documents();
     budget.reserve(4L * HIT_BYTES + documents.keys().length(document) + 32L * wanted.size());
-    @Nullable Datum[] row = new Datum[VALUES + wanted.size()];
-    row[KEY] = new Datum.Text(documents.keys().copy(document));
-    row[SCORE] = Datum.of(score);
+    @Nullable SearchValue[] row = new SearchValue[VALUES + wanted.size()];
+    row[KEY] = new SearchValue.Text(documents.keys().copy(document));
+    row[SCORE] = SearchValue.of(score);
     VectorQuery nearest = query.nearest();
     row[DISTANCE] =
         nearest != null
             ? searcher.distance(nearest.name(), documents.label(document))
-            : Datum.None.MISSING;
+            : SearchValue.None.MISSING;
     row[SORT_KEY] = indexedSortKey(searcher, segment, document);
     for (int i = 0; i < wanted.size(); i++) {
-      Datum value = indexedValue(searcher, segment, document, wanted.get(i));
+      SearchValue value = indexedValue(searcher, segment, document, wanted.get(i));
       row[VALUES + i] = value;
       budget.reserve(value == null ? 0 : value.heapBytes());
     }
@@ -521,9 +524,10 @@ final class Retrieval {
   /**
    * Returns a requested value from the index, or null if it must be read from the document's key.
    */
-  @Nullable Datum indexedValue(Searcher searcher, IndexSegment segment, int document, Load load) {
+  @Nullable SearchValue indexedValue(
+      Searcher searcher, IndexSegment segment, int document, Load load) {
     return switch (load.kind()) {
-      case KEY -> new Datum.Text(segment.documents().keys().copy(document));
+      case KEY -> new SearchValue.Text(segment.documents().keys().copy(document));
       case YIELD -> searcher.distance(load.name(), segment.documents().label(document));
       case FIELD -> {
         IndexField field = columnField(load);
@@ -567,7 +571,7 @@ final class Retrieval {
    * no longer matches.
    */
   private boolean complete(
-      @Nullable Datum[] row, Hit hit, List<Load> wanted, DocumentContent content) {
+      @Nullable SearchValue[] row, Hit hit, List<Load> wanted, DocumentContent content) {
     SearchIndex index = call.live.index();
     if (!index.isCurrent(hit.segment, hit.document)) {
       budget.spend(40L * KEY_UNITS);
@@ -599,12 +603,12 @@ final class Retrieval {
     return true;
   }
 
-  private Datum load(Load load, DocumentContent content) {
+  private SearchValue load(Load load, DocumentContent content) {
     budget.spend(KEY_UNITS / 5);
     return switch (load.kind()) {
       case FIELD ->
           content.load(call.definition.pathOf(load.name()), showsAllMatches(), budget::reserve);
-      case ALL -> new Datum.Items(content.loadAll(showsAllMatches(), budget::reserve));
+      case ALL -> new SearchValue.Items(content.loadAll(showsAllMatches(), budget::reserve));
       case TERMS -> matchedTerms(content);
       case KEY, YIELD -> throw new IllegalStateException("the index has " + load);
     };
@@ -618,18 +622,18 @@ final class Retrieval {
     return queryWords;
   }
 
-  private Datum matchedTerms(DocumentContent content) {
-    Set<Datum> found = new LinkedHashSet<>();
+  private SearchValue matchedTerms(DocumentContent content) {
+    Set<SearchValue> found = new LinkedHashSet<>();
     for (IndexField field : call.definition.fields()) {
       if (field.type() == IndexField.Type.TEXT) {
         String text = Bytes.string(content.load(field.path(), true, budget::reserve).toBytes());
         for (TextTokenizer words = new TextTokenizer(text); words.next(); ) {
           if (queryWords().test(words.word())) {
-            found.add(Datum.of(words.word()));
+            found.add(SearchValue.of(words.word()));
           }
         }
       }
     }
-    return new Datum.Items(List.copyOf(found));
+    return new SearchValue.Items(List.copyOf(found));
   }
 }

@@ -1,7 +1,7 @@
 package io.hydrion.module.search.service;
 
 import io.hydrion.module.search.aggregate.AggregatePlan.Load;
-import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.aggregate.StepArguments;
 import io.hydrion.module.search.query.Clause;
 import io.hydrion.module.search.query.QueryOptions;
@@ -214,7 +214,7 @@ final class SearchJob implements QueryJob {
   }
 
   @Override
-  public List<Datum[]> part() {
+  public List<SearchValue[]> part() {
     return retrieval.part(offset, count).addTo(new ArrayList<>());
   }
 
@@ -224,7 +224,7 @@ final class SearchJob implements QueryJob {
   }
 
   @Override
-  public Reply finish(List<List<Datum[]>> parts) {
+  public Reply finish(List<List<SearchValue[]>> parts) {
     return reply(retrieval.merge(parts, 0, offset, count));
   }
 
@@ -255,7 +255,7 @@ final class SearchJob implements QueryJob {
     out.simple("STRING");
     out.simple("results");
     out.array(page.rows().size());
-    for (Datum[] row : page.rows()) {
+    for (SearchValue[] row : page.rows()) {
       out.map(
           2
               + Stream.of(hasScores, hasPayloads, hasSortKeys, hasContent)
@@ -271,7 +271,7 @@ final class SearchJob implements QueryJob {
     IndexInfoJob.write(call.warnings(), out);
   }
 
-  private void write(Datum[] row, RespWriter out, Consumer<String> label) {
+  private void write(SearchValue[] row, RespWriter out, Consumer<String> label) {
     call.budget.spend(row.length);
     label.accept("id");
     row[ResultPage.KEY].writeTo(out);
@@ -281,39 +281,43 @@ final class SearchJob implements QueryJob {
     }
     if (hasPayloads) {
       label.accept("payload");
-      (definition.options().payloadField().isEmpty() ? Datum.None.MISSING : row[row.length - 1])
+      (definition.options().payloadField().isEmpty()
+              ? SearchValue.None.MISSING
+              : row[row.length - 1])
           .writeTo(out);
     }
     if (hasSortKeys) {
       label.accept("sortkey");
-      Datum key = row[ResultPage.SORT_KEY];
-      byte[] kind = Bytes.of(key instanceof Datum.Real ? "#" : "$");
-      (key instanceof Datum.None ? key : new Datum.Text(Bytes.concat(kind, key.toBytes())))
+      SearchValue key = row[ResultPage.SORT_KEY];
+      byte[] kind = Bytes.of(key instanceof SearchValue.Real ? "#" : "$");
+      (key instanceof SearchValue.None
+              ? key
+              : new SearchValue.Text(Bytes.concat(kind, key.toBytes())))
           .writeTo(out);
     }
     if (hasContent) {
       label.accept("extra_attributes");
-      List<Datum> content = content(row);
+      List<SearchValue> content = content(row);
       out.map(content.size() / 2);
       content.forEach(value -> value.writeTo(out));
     }
   }
 
   /** Returns a result row's field names and values for the reply. */
-  private List<Datum> content(Datum[] row) {
-    List<Datum> content = new ArrayList<>();
+  private List<SearchValue> content(SearchValue[] row) {
+    List<SearchValue> content = new ArrayList<>();
     Set<String> shown = new HashSet<>();
     int column = ResultPage.VALUES;
     for (String name : names) {
-      Datum value = row[column++];
-      if (value != null && value != Datum.None.MISSING) {
+      SearchValue value = row[column++];
+      if (value != null && value != SearchValue.None.MISSING) {
         shown.add(name);
-        add(Datum.of(name), normalize(name, value), content);
+        add(SearchValue.of(name), normalize(name, value), content);
       }
     }
     if (hasContent
         && returned == null
-        && row[ResultPage.VALUES + names.size()] instanceof Datum.Items all) {
+        && row[ResultPage.VALUES + names.size()] instanceof SearchValue.Items all) {
       String payload = definition.options().payloadField();
       for (int i = 0; i < all.items().size(); i += 2) {
         String name = all.items().get(i).toString();
@@ -329,19 +333,19 @@ final class SearchJob implements QueryJob {
    * RETURN shows a NUMERIC attribute as a number, such as 1.5 for "1.50", unless that would lose
    * digits.
    */
-  private Datum normalize(String name, Datum value) {
+  private SearchValue normalize(String name, SearchValue value) {
     IndexField field =
         returned != null ? definition.field(returned.getOrDefault(name, name)) : null;
     if (field != null && field.type() == IndexField.Type.NUMERIC) {
       double number = value.toNumber();
-      Datum shown = new Datum.Text(Datum.of(number).toBytes());
+      SearchValue shown = new SearchValue.Text(SearchValue.of(number).toBytes());
       return Math.abs(number) < 0x1p53 && shown.toNumber() == number ? shown : value;
     }
     return value;
   }
 
-  private void add(Datum name, Datum value, List<Datum> content) {
-    if (value != Datum.None.MISSING) {
+  private void add(SearchValue name, SearchValue value, List<SearchValue> content) {
+    if (value != SearchValue.None.MISSING) {
       content.add(name);
       content.add(
           markup.isUsed()

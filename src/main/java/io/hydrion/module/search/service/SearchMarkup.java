@@ -1,6 +1,6 @@
 package io.hydrion.module.search.service;
 
-import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.aggregate.StepArguments;
 import io.hydrion.module.search.schema.IndexDefinition;
 import io.hydrion.module.search.schema.IndexField;
@@ -65,7 +65,7 @@ final class SearchMarkup {
   }
 
   /** Applies HIGHLIGHT and SUMMARIZE to a field's value, if they cover that field. */
-  Datum apply(String name, Datum value, Predicate<String> matches, QueryCall call) {
+  SearchValue apply(String name, SearchValue value, Predicate<String> matches, QueryCall call) {
     boolean isText =
         call.definition.fields().stream()
             .anyMatch(
@@ -74,7 +74,7 @@ final class SearchMarkup {
                         && (field.name().equals(name) || field.path().equals(name)));
     boolean highlights = covers(highlighted, name, isText);
     boolean summarizes = covers(summarized, name, isText);
-    if (!(value instanceof Datum.Text) || !(highlights || summarizes)) {
+    if (!(value instanceof SearchValue.Text) || !(highlights || summarizes)) {
       return value;
     }
     Highlighter text =
@@ -83,7 +83,7 @@ final class SearchMarkup {
             matches,
             highlights ? tags : Highlighter.Tags.NONE,
             call.budget::reserve);
-    return Datum.of(
+    return SearchValue.of(
         summarizes
             ? text.summarize(new Highlighter.Summary(passages, words, separator))
             : text.highlight());

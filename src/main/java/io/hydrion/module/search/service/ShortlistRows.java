@@ -1,8 +1,8 @@
 package io.hydrion.module.search.service;
 
 import io.hydrion.module.search.aggregate.AggregatePlan;
-import io.hydrion.module.search.aggregate.Datum;
 import io.hydrion.module.search.aggregate.RowSource;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.query.Searcher;
 import io.hydrion.module.search.query.Shortlist;
 import java.util.function.Function;
@@ -43,14 +43,14 @@ final class ShortlistRows implements RowSource {
   }
 
   @Override
-  public Datum @Nullable [] next() {
+  public SearchValue @Nullable [] next() {
     while (best.advance()) {
       if (hasEnough()
           && !sort.hasMoreKeys()
           && list.isLast(matches.segment(), matches.document())) {
         skipped++; // the earlier rows win a tie
       } else {
-        Datum[] row = best.read(matches.document());
+        SearchValue[] row = best.read(matches.document());
         if (row != null) {
           admitted += list.admits(row[sort.load()].toNumber()) ? 1 : 0;
           return row;

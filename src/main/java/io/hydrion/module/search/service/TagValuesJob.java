@@ -1,6 +1,6 @@
 package io.hydrion.module.search.service;
 
-import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.SearchValue;
 import io.hydrion.module.search.index.ByteColumn;
 import io.hydrion.module.search.index.Postings;
 import io.hydrion.module.search.index.SegmentView;
@@ -18,7 +18,7 @@ import java.util.function.IntPredicate;
 /** FT.TAGVALS: the tags that at least one document has, in ascending order. */
 record TagValuesJob(QueryCall call, IndexField field) implements QueryJob {
   static TagValuesJob parse(QueryCall call) {
-    call.requireWords(3);
+    call.requireArgumentCount(3);
     IndexField field = call.definition.field(call.words.get(2));
     if (field == null || field.type() != IndexField.Type.TAG) {
       throw new CommandError(field == null ? "No such field" : "Not a tag field");
@@ -28,15 +28,16 @@ record TagValuesJob(QueryCall call, IndexField field) implements QueryJob {
   }
 
   @Override
-  public List<Datum[]> part() {
+  public List<SearchValue[]> part() {
     byte[] prefix = Bytes.of(IndexTerms.tags(field));
-    Set<Datum> tags = new HashSet<>();
+    Set<SearchValue> tags = new HashSet<>();
     for (SegmentView view : call.snapshot().segments()) {
       ByteColumn terms = view.segment().dictionary().terms();
       IntPredicate adder =
           i -> {
-            Datum tag =
-                new Datum.Text(Arrays.copyOfRange(terms.copy(i), prefix.length, terms.length(i)));
+            SearchValue tag =
+                new SearchValue.Text(
+                    Arrays.copyOfRange(terms.copy(i), prefix.length, terms.length(i)));
             if (isUsed(view, i) && tags.add(tag)) {
               call.budget.reserve(3 * tag.heapBytes());
             }
@@ -44,7 +45,7 @@ record TagValuesJob(QueryCall call, IndexField field) implements QueryJob {
           };
       view.segment().dictionary().forEachWithPrefix(prefix, adder);
     }
-    return tags.stream().map(tag -> new Datum[] {tag}).toList();
+    return tags.stream().map(tag -> new SearchValue[] {tag}).toList();
   }
 
   private boolean isUsed(SegmentView view, int term) {
@@ -59,10 +60,10 @@ record TagValuesJob(QueryCall call, IndexField field) implements QueryJob {
   }
 
   @Override
-  public Reply finish(List<List<Datum[]>> parts) {
-    Set<Datum> tags = new TreeSet<>(Datum::compare);
-    for (List<Datum[]> part : parts) {
-      for (Datum[] row : part) {
+  public Reply finish(List<List<SearchValue[]>> parts) {
+    Set<SearchValue> tags = new TreeSet<>(SearchValue::compare);
+    for (List<SearchValue[]> part : parts) {
+      for (SearchValue[] row : part) {
         call.budget.spend(30);
         tags.add(row[0]);
       }

@@ -82,7 +82,7 @@ final class SuggestionSearch {
    */
   private void visit(
       @Nullable SuggestionTree tree, String prefix, double factor, @Nullable Suggestion before) {
-    if (tree == null || isHopeless(bound(tree, factor), before)) {
+    if (tree == null || canPrune(bound(tree, factor), before)) {
       return;
     }
     spend(1);
@@ -115,7 +115,7 @@ final class SuggestionSearch {
     }
   }
 
-  private boolean isHopeless(float bound, @Nullable Suggestion before) {
+  private boolean canPrune(float bound, @Nullable Suggestion before) {
     if (best.size() < max) {
       return false;
     }

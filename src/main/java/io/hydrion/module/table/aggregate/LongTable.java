@@ -248,14 +248,14 @@ public final class LongTable {
     if (low >= base && high - base < direct.length) {
       return;
     }
-    reach(range);
+    growDirect(range);
   }
 
   /**
    * Grows the direct-indexed array with spare capacity on both sides, so that sequential keys
    * rarely force it to grow again.
    */
-  private void reach(long range) {
+  private void growDirect(long range) {
     long length = Math.min(2 * range, DIRECT_MAX);
     long first = low - (length - range) / 2;
     first = first > low ? Long.MIN_VALUE : first;
@@ -313,7 +313,7 @@ public final class LongTable {
     if (range > 0) {
       isDirect = true;
       slots = new long[0];
-      reach(range);
+      growDirect(range);
       for (int i = 0; i < old.length; i += 2) {
         if (old[i + 1] != 0) {
           direct[(int) (old[i] - base)] = (int) old[i + 1];

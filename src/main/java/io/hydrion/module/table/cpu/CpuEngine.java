@@ -34,13 +34,13 @@ import org.jspecify.annotations.Nullable;
 /** Executes query plans on the CPU. */
 public final class CpuEngine {
   /** Fewer groups than this are merged by a single thread. */
-  private static final int MERGED_ALONE = 1 << 14;
+  private static final int PARALLEL_MERGE_MIN = 1 << 14;
 
   /**
    * A query that reads at most this many rows runs directly on the calling thread, even if that
    * thread also serves other clients.
    */
-  private static final int FEW = 256;
+  private static final int INLINE_ROWS_MAX = 256;
 
   private final Query query;
   private final Estimates estimates = new Estimates();
@@ -72,10 +72,10 @@ public final class CpuEngine {
     while (below.inputs().size() == 1) {
       below = below.inputs().getFirst();
     }
-    if (!(below instanceof Scan scan) || rowsToScan(scan) > FEW) {
+    if (!(below instanceof Scan scan) || rowsToScan(scan) > INLINE_ROWS_MAX) {
       return null;
     }
-    query.limitBatches(FEW);
+    query.limitBatches(INLINE_ROWS_MAX);
     return new CpuEngine(query).collect(optimized).result();
   }
 
@@ -244,7 +244,7 @@ public final class CpuEngine {
     for (Groups groups : all) {
       total += groups.size();
     }
-    int parts = total < MERGED_ALONE ? 1 : query.threads();
+    int parts = total < PARALLEL_MERGE_MIN ? 1 : query.threads();
     Groups[] merged = new Groups[parts];
     PipelineSource source =
         new PipelineSource() {

@@ -91,7 +91,7 @@ final class MorselScheduler {
       for (; morsel >= 0; morsel = take()) {
         worker.morsel = morsel;
         source.run(morsel, worker, stage);
-        offerCore();
+        yieldCpu();
       }
     } catch (RuntimeException | Error e) {
       synchronized (this) {
@@ -106,7 +106,7 @@ final class MorselScheduler {
    * a whole OS time slice.
    */
   // Thread.yield() affects only latency, not correctness; see decision 57.
-  private void offerCore() {
+  private void yieldCpu() {
     if (query.threads() > 1) {
       Thread.yield();
     }

@@ -116,7 +116,7 @@ public final class Rewriter {
     return rewrite(
         e,
         original -> {
-          Expression part = bare(original);
+          Expression part = normalizeComparison(original);
           boolean constant =
               (part instanceof Call call
                       && call.arguments().stream().allMatch(a -> a instanceof Literal))
@@ -142,9 +142,9 @@ public final class Rewriter {
    * Normalizes a comparison: moves the constant to the right, and removes a cast on the left by
    * converting the constant to the original type.
    */
-  private static Expression bare(Expression e) {
+  private static Expression normalizeComparison(Expression e) {
     if (e instanceof Compare c && c.left() instanceof Literal && !(c.right() instanceof Literal)) {
-      return bare(new Compare(c.comparison().mirrored(), c.right(), c.left()));
+      return normalizeComparison(new Compare(c.comparison().mirrored(), c.right(), c.left()));
     }
     if (e instanceof Compare c
         && c.left() instanceof Cast cast

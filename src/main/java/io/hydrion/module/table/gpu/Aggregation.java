@@ -38,7 +38,7 @@ final class Aggregation {
 
   private static final int GROWTH = 8;
 
-  private static final int SLOTS_OF_A_COPY = 1 << 14;
+  private static final int SLOTS_PER_COPY = 1 << 14;
 
   /** Writes an aggregate's result for the group whose accumulators begin at offset {@code at}. */
   private interface Finish {
@@ -283,9 +283,9 @@ final class Aggregation {
       throws DeviceException, UnsupportedException {
     ResultTableBuilder to = new ResultTableBuilder(plan.fields(), query.budget());
     int width = cells.size();
-    for (long from = 0; from < groups.slots(); from += SLOTS_OF_A_COPY) {
+    for (long from = 0; from < groups.slots(); from += SLOTS_PER_COPY) {
       query.check();
-      int n = (int) Math.min(SLOTS_OF_A_COPY, groups.slots() - from);
+      int n = (int) Math.min(SLOTS_PER_COPY, groups.slots() - from);
       long[] all = new long[n * width];
       device.download(groups.cells() + 8 * from * width, all);
       long[] keys = new long[groups.keys() == 0 ? 0 : n];

@@ -12,7 +12,7 @@ interface Device extends AutoCloseable {
   /** The number of threads per block, which all kernels assume. */
   int BLOCK = 256;
 
-  int BLOCKS_OF_A_PROCESSOR = 4;
+  int BLOCKS_PER_PROCESSOR = 4;
 
   /** The maximum size in bytes of one copy between host and GPU. */
   int BATCH_BYTES = 4 << 20;
@@ -41,7 +41,7 @@ interface Device extends AutoCloseable {
    * tile of {@link Scratch#ROWS} rows.
    */
   default int blocks(long rows) {
-    return Math.clamp(Math.ceilDiv(rows, Scratch.ROWS), 1, BLOCKS_OF_A_PROCESSOR * processors());
+    return Math.clamp(Math.ceilDiv(rows, Scratch.ROWS), 1, BLOCKS_PER_PROCESSOR * processors());
   }
 
   /**

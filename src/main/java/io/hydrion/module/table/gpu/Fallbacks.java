@@ -17,7 +17,7 @@ import org.apache.logging.log4j.Logger;
  * once a minute, and the next message reports how many were suppressed. Thread-safe.
  */
 final class Fallbacks {
-  static final int LINES_OF_A_MINUTE = 10;
+  static final int LINES_PER_MINUTE = 10;
 
   private static final Logger LOG = LogManager.getLogger(Fallbacks.class);
   private static final long MINUTE_MILLIS = 60_000;
@@ -50,7 +50,7 @@ final class Fallbacks {
       minuteMillis = now;
       logged.clear();
     }
-    if (logged.size() == LINES_OF_A_MINUTE || !logged.add(why.getMessage())) {
+    if (logged.size() == LINES_PER_MINUTE || !logged.add(why.getMessage())) {
       unlogged++;
       return;
     }

@@ -51,7 +51,7 @@ record Lookup(
    */
   static final int TEXTS_MAX = 1 << 16;
 
-  private static final int ROWS_OF_A_TEXT = 16;
+  private static final int ROWS_PER_TEXT = 16;
 
   /**
    * Precomputes an expression for every possible value of a column.
@@ -62,7 +62,7 @@ record Lookup(
       throws UnsupportedException {
     long range = source.high() - source.low();
     if (source.isText()
-        ? source.texts() > Math.max(TEXTS_MAX, rows / ROWS_OF_A_TEXT)
+        ? source.texts() > Math.max(TEXTS_MAX, rows / ROWS_PER_TEXT)
         : source.type().isFloat()
             || (source.low() <= source.high() && (range < 0 || range >= RANGE_MAX))) {
       throw new UnsupportedException("a function of a column with too many different values");

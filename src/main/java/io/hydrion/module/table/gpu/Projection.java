@@ -22,7 +22,7 @@ final class Projection {
    */
   private static final int COLUMNS_MAX = Long.SIZE - 1;
 
-  private static final int CELLS_OF_A_PAGE = 1 << 16;
+  private static final int CELLS_PER_PAGE = 1 << 16;
 
   private final Plan plan;
   private final Pipeline pipeline;
@@ -56,7 +56,7 @@ final class Projection {
     if (size > 0) {
       query.check();
       long address = pass.gather(pass.emit(size, width), width, rowNumbers - 1);
-      int step = CELLS_OF_A_PAGE / width;
+      int step = CELLS_PER_PAGE / width;
       for (long from = 0; from < size; from += step) {
         query.check();
         long[] cells = new long[(int) Math.min(step, size - from) * width];

@@ -50,7 +50,7 @@ public final class SelfTest {
    */
   private static final int PROCESSORS_MAX = 8;
 
-  private static final int TILES_OF_A_BLOCK = 2;
+  private static final int TILES_PER_BLOCK = 2;
   private static final int WORDS = 50;
 
   /** The schema of the test table, whose columns together cover every encoding. */
@@ -99,7 +99,7 @@ public final class SelfTest {
     memory = new DeviceMemory(device);
     query = new Query(Runnable::run, 1, heap.child(), Clock.system());
     // Subtract a few rows, so that the last batch is only partly filled.
-    rows = TILES_OF_A_BLOCK * device.blocks(Integer.MAX_VALUE) * Scratch.ROWS - 77;
+    rows = TILES_PER_BLOCK * device.blocks(Integer.MAX_VALUE) * Scratch.ROWS - 77;
   }
 
   /**

@@ -113,12 +113,12 @@ final class SharedDevice implements AutoCloseable {
       LOG.info("The GPU ({}) has passed its self-test", name);
     } catch (DeviceException e) {
       if (e.kind() == Kind.MEMORY) {
-        putOff(e.getMessage());
+        postponeSelfTest(e.getMessage());
       } else {
-        lose(e);
+        disable(e);
       }
     } catch (NoMemoryException | BudgetException e) { // waiting for memory can time out too
-      putOff("the self-test lacks memory");
+      postponeSelfTest("the self-test lacks memory");
     } finally {
       heap.releaseAll();
       if (state() != State.READY) {
@@ -128,7 +128,7 @@ final class SharedDevice implements AutoCloseable {
   }
 
   @GuardedBy("lock")
-  private void putOff(String reason) {
+  private void postponeSelfTest(String reason) {
     health = new Health(State.UNTESTED, reason);
     retryMillis = clock.monotonicMillis() + RETRY_MILLIS;
   }
@@ -146,7 +146,7 @@ final class SharedDevice implements AutoCloseable {
       if (e.kind() == Kind.MEMORY) {
         throw new UnsupportedException(Cause.MEMORY, e.getMessage());
       }
-      lose(e);
+      disable(e);
       throw refusal();
     } finally {
       lock.unlock();
@@ -190,7 +190,7 @@ final class SharedDevice implements AutoCloseable {
    * errors.
    */
   @GuardedBy("lock")
-  private void lose(DeviceException e) {
+  private void disable(DeviceException e) {
     if (e.kind() == Kind.ABSENT) {
       health = new Health(State.ABSENT, e.getMessage());
       LOG.info("Queries run on the CPU. There is no GPU: {}", e.getMessage());

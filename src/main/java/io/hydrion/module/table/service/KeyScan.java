@@ -71,7 +71,7 @@ final class KeyScan {
    */
   record Page(long cursor, List<List<byte[]>> rows) {}
 
-  private static final int WORK_A_PAGE = 16 * KeyWalk.STEP;
+  private static final int WORK_PER_PAGE = 16 * KeyWalk.STEP;
 
   /** The heap overhead in bytes per value in a page of rows. */
   private static final int VALUE_BYTES = 32;
@@ -110,7 +110,7 @@ final class KeyScan {
   /** Reads the page of rows that starts at a cursor; see {@link KeyWalk#read}. */
   Page read(long cursor, Budget memory) {
     RowReader reader = new RowReader(memory);
-    return new Page(walk.read(cursor, WORK_A_PAGE, reader), reader.rows);
+    return new Page(walk.read(cursor, WORK_PER_PAGE, reader), reader.rows);
   }
 
   /** Collects the rows of one page. Each field counts as one unit of work. */
@@ -205,7 +205,7 @@ final class KeyScan {
     private byte[] text(Json value) {
       boolean isString = value.kind() == JsonKind.STRING;
       int length = isString ? value.size(Budget.NONE) : value.length();
-      addWork(1 + length / KeyWalk.BYTES_A_UNIT);
+      addWork(1 + length / KeyWalk.BYTES_PER_UNIT);
       memory.reserve((long) VALUE_BYTES + length);
       ByteBuffer text = Heap.allocate(length, () -> ByteBuffer.allocate(length));
       if (isString) {
@@ -217,7 +217,7 @@ final class KeyScan {
     }
 
     private byte[] copy(ByteBuffer a, int off, int len) {
-      addWork(1 + len / KeyWalk.BYTES_A_UNIT);
+      addWork(1 + len / KeyWalk.BYTES_PER_UNIT);
       memory.reserve((long) VALUE_BYTES + len);
       return Heap.allocate(len, () -> Buffers.copy(a, off, len));
     }

@@ -49,7 +49,7 @@ public final class TableCommands {
    * The flags of commands that wait for a background thread, and so cannot run in a transaction or
    * script.
    */
-  private static final int ALONE = NOSCRIPT | NO_MULTI;
+  private static final int TOP_LEVEL_ONLY = NOSCRIPT | NO_MULTI;
 
   private static final String KEYS = "numkeys [key [key ...]]";
 
@@ -83,7 +83,7 @@ public final class TableCommands {
    * The memory limit for a query that runs inline on the event loop. A query that needs more runs
    * in the background, however few rows it has.
    */
-  private static final long AT_ONCE_BYTES_MAX = 256 * 1024;
+  private static final long INLINE_BYTES_MAX = 256 * 1024;
 
   private final TableService tables;
   private final TableChanges changes;
@@ -102,7 +102,7 @@ public final class TableCommands {
   /** Returns the definitions of the TABLE.* commands. */
   public List<CommandDefinition> table() {
     return List.of(
-        row("TABLE.ALTER", -4, "table", SINCE, WRITE | DENYOOM | ALONE)
+        row("TABLE.ALTER", -4, "table", SINCE, WRITE | DENYOOM | TOP_LEVEL_ONLY)
             .syntax(
                 "key <<ADD column type [NULL] [DEFAULT value]> | DROP column | <RENAME column name>"
                     + " | <RETYPE column type>>")
@@ -111,7 +111,7 @@ public final class TableCommands {
             .summary("Adds, drops, renames or converts a column of a table.")
             .event("table.alter")
             // DROP skips DENYOOM.
-            .flagsBy(call -> (call.argc() == 4 ? WRITE : WRITE | DENYOOM) | ALONE)
+            .flagsBy(call -> (call.argc() == 4 ? WRITE : WRITE | DENYOOM) | TOP_LEVEL_ONLY)
             .run(refusing(changes::alter)),
         row("TABLE.APPLY", 4, "table", SINCE, WRITE | DENYOOM)
             .syntax("key <NEW | REPLACE | APPEND> change")
@@ -130,13 +130,13 @@ public final class TableCommands {
             .event("table.create")
             .run(refusing(TableChanges::create)),
         cursor(),
-        row("TABLE.DELETE", 4, "table", SINCE, WRITE | ALONE, "key WHERE condition")
+        row("TABLE.DELETE", 4, "table", SINCE, WRITE | TOP_LEVEL_ONLY, "key WHERE condition")
             .keys(1, 1, 1, "RW ACCESS DELETE")
             .complexity("O(N), N = rows; with an index, N = rows that have the value")
             .summary("Deletes the rows of a table for which a condition is true.")
             .event("table.delete")
             .run(refusing(changes::delete)),
-        row("TABLE.EXPLAIN", -3, "table", SINCE, READONLY | ALONE)
+        row("TABLE.EXPLAIN", -3, "table", SINCE, READONLY | TOP_LEVEL_ONLY)
             .syntax(KEYS + STAGES + " [DEVICE <AUTO | GPU | CPU>]")
             .keys(KeySpec.keyNum(1, "RO ACCESS"))
             .complexity("O(N), N = stages")
@@ -149,7 +149,7 @@ public final class TableCommands {
             .event("table.index")
             .flagsBy(call -> call.argc() == 4 ? WRITE : WRITE | DENYOOM)
             .run(refusing(TableChanges::index)),
-        row("TABLE.INFO", 2, "table", SINCE, READONLY | ALONE, "key")
+        row("TABLE.INFO", 2, "table", SINCE, READONLY | TOP_LEVEL_ONLY, "key")
             .keys(1, 1, 1, "RO ACCESS")
             .complexity("O(N), N = columns")
             .summary("Returns the size and the columns of a table.")
@@ -165,7 +165,7 @@ public final class TableCommands {
             .complexity("O(1)")
             .summary("Cancels a query.")
             .run(running::kill),
-        row("TABLE.LOAD", -3, "table", SINCE, WRITE | DENYOOM | ALONE)
+        row("TABLE.LOAD", -3, "table", SINCE, WRITE | DENYOOM | TOP_LEVEL_ONLY)
             .syntax(
                 "key <<[FORMAT <ARROW | CSV | PARQUET>] data> | <FROM <HASHES | JSON | KEYS>"
                     + " pattern> | <FROM SERIES condition [condition ...]>> [APPEND | REPLACE]"
@@ -176,7 +176,7 @@ public final class TableCommands {
                 "Adds the rows of a file, keys or samples to a table, or puts them in its place.")
             .event("table.load")
             .run(refusing(this::load)),
-        row("TABLE.OPTIMIZE", 2, "table", SINCE, WRITE | ALONE, "key")
+        row("TABLE.OPTIMIZE", 2, "table", SINCE, WRITE | TOP_LEVEL_ONLY, "key")
             .keys(1, 1, 1, "RW UPDATE")
             .complexity("O(N), N = rows")
             .summary("Writes a table anew, so that it takes as little memory as it can.")
@@ -198,13 +198,19 @@ public final class TableCommands {
             .complexity("by its stages")
             .summary("Computes rows from those of tables.")
             .run(refusing((request, out) -> query(request, out, TableStages::parse))),
-        row("TABLE.QUERY_RO", -3, "table", SINCE, READONLY | ALONE, KEYS + STAGES + OPTIONS)
+        row(
+                "TABLE.QUERY_RO",
+                -3,
+                "table",
+                SINCE,
+                READONLY | TOP_LEVEL_ONLY,
+                KEYS + STAGES + OPTIONS)
             .keys(KeySpec.keyNum(1, "RO ACCESS"))
             .complexity("by its stages")
             .trait(CommandTrait.HAS_SIDE_EFFECTS)
             .summary("Read-only variant of TABLE.QUERY.")
             .run(refusing((request, out) -> select(request, out, TableStages::parse))),
-        row("TABLE.SCAN", -4, "table", SINCE, READONLY | ALONE)
+        row("TABLE.SCAN", -4, "table", SINCE, READONLY | TOP_LEVEL_ONLY)
             .syntax("cursor <HASHES | JSON | KEYS> pattern [field [field ...]]")
             .complexity("O(1) a call, O(N) for a whole walk, N = keys")
             .syscmd()
@@ -217,13 +223,13 @@ public final class TableCommands {
             .keysBy(KeyFinders::sql)
             .flagsBy(TableCommands::flagsOfSql)
             .run(refusing(this::sql)),
-        row("TABLE.SQL_RO", -3, "table", SINCE, READONLY | ALONE, KEYS + SQL + OPTIONS)
+        row("TABLE.SQL_RO", -3, "table", SINCE, READONLY | TOP_LEVEL_ONLY, KEYS + SQL + OPTIONS)
             .keys(KeySpec.keyNum(1, "RO ACCESS"))
             .complexity("by its statement")
             .trait(CommandTrait.HAS_SIDE_EFFECTS)
             .summary("Read-only variant of TABLE.SQL.")
             .run(refusing((request, out) -> select(request, out, TableStages::parseSql))),
-        row("TABLE.UPDATE", -6, "table", SINCE, WRITE | DENYOOM | ALONE)
+        row("TABLE.UPDATE", -6, "table", SINCE, WRITE | DENYOOM | TOP_LEVEL_ONLY)
             .syntax("key SET count column expression [column expression ...] [WHERE condition]")
             .keys(1, 1, 1, "RW ACCESS UPDATE")
             .complexity("O(N), N = rows; with an index, N = rows that have the value")
@@ -234,7 +240,7 @@ public final class TableCommands {
 
   /** Starts the definition of a query command, which is read-only unless it has an INTO clause. */
   private static CommandDefinition.Builder querying(String name, int arity, String syntax) {
-    return row(name, arity, "table", SINCE, WRITE | DENYOOM | ALONE)
+    return row(name, arity, "table", SINCE, WRITE | DENYOOM | TOP_LEVEL_ONLY)
         .syntax(KEYS + " [INTO destination]" + syntax + OPTIONS)
         .keys(KeySpec.keyNum(1, "RO ACCESS"))
         .keys(KeySpec.unknown("OW UPDATE"))
@@ -244,14 +250,14 @@ public final class TableCommands {
   }
 
   private static int flagsOfQuery(Arguments call) {
-    return (KeyFinders.hasInto(call) ? WRITE | DENYOOM : READONLY) | MOVABLEKEYS | ALONE;
+    return (KeyFinders.hasInto(call) ? WRITE | DENYOOM : READONLY) | MOVABLEKEYS | TOP_LEVEL_ONLY;
   }
 
   private static int flagsOfSql(Arguments call) {
     return switch (KeyFinders.sqlChange(call)) {
       case "" -> flagsOfQuery(call);
-      case "delete", "drop" -> WRITE | MOVABLEKEYS | ALONE;
-      default -> WRITE | DENYOOM | MOVABLEKEYS | ALONE;
+      case "delete", "drop" -> WRITE | MOVABLEKEYS | TOP_LEVEL_ONLY;
+      default -> WRITE | DENYOOM | MOVABLEKEYS | TOP_LEVEL_ONLY;
     };
   }
 
@@ -262,13 +268,13 @@ public final class TableCommands {
             .summary("Reads results of queries bit by bit.")
             .container();
     container
-        .sub("DEL", 4, SINCE, READONLY | ALONE, "key cursor")
+        .sub("DEL", 4, SINCE, READONLY | TOP_LEVEL_ONLY, "key cursor")
         .keys(2, 2, 1, "RO ACCESS")
         .complexity("O(1)")
         .summary("Closes a cursor.")
         .run(refusing(this::deleteCursor));
     container
-        .sub("READ", -4, SINCE, READONLY | ALONE, "key cursor [COUNT rows]")
+        .sub("READ", -4, SINCE, READONLY | TOP_LEVEL_ONLY, "key cursor [COUNT rows]")
         .keys(2, 2, 1, "RO ACCESS")
         .complexity("O(N), N = rows returned")
         .summary("Returns the next rows of a query's result.")
@@ -345,7 +351,7 @@ public final class TableCommands {
     if (keys == 0 && stages.cursorRows() > 0) {
       throw TableException.invalid("a cursor belongs to a key: name any table, or use INTO");
     }
-    if (isAnsweredAtOnce(inputs, stages, out)) {
+    if (tryAnswerInline(inputs, stages, out)) {
       return;
     }
     DatabaseKey owner = TableAccess.name(request, 2);
@@ -373,11 +379,11 @@ public final class TableCommands {
    * Answers a query on the calling thread if it takes only microseconds, as when an index finds a
    * few rows. Waking another thread would take longer. Returns false if the query does not qualify.
    */
-  private boolean isAnsweredAtOnce(Inputs inputs, TableStages stages, RespWriter out) {
+  private boolean tryAnswerInline(Inputs inputs, TableStages stages, RespWriter out) {
     if (stages.device() == GpuEngine.Choice.GPU || stages.cursorRows() > 0) {
       return false;
     }
-    Query query = tables.smallQuery(stages.timeoutMillis(), AT_ONCE_BYTES_MAX);
+    Query query = tables.smallQuery(stages.timeoutMillis(), INLINE_BYTES_MAX);
     try {
       Map<String, Plan> scans = inputs.scans();
       Plan plan = stages.planIfShort(scans, query);

@@ -298,12 +298,12 @@ final class Scalars {
       return equal;
     }
     return Expressions.and(
-        Expressions.equal(known(equal.left()), known(equal.right())),
+        Expressions.equal(withoutNull(equal.left()), withoutNull(equal.right())),
         Expressions.equal(Expressions.isNull(a.get(0)), Expressions.isNull(a.get(1))));
   }
 
   /** Wraps an expression so that NULL is replaced by an arbitrary constant of its type. */
-  private static Expression known(Expression value) {
+  private static Expression withoutNull(Expression value) {
     Type type = value.type();
     Object some =
         switch (type.storage()) {

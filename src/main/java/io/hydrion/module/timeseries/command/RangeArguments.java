@@ -171,7 +171,8 @@ final class RangeArguments {
     filter = filter(request, at + 1, end);
     if (end < argc) {
       requireArity(request, end + 4 == argc && is(end + 2, "reduce"));
-      Aggregator reducer = Aggregator.named(request.text(end + 3, SeriesArguments.WORD_MAX));
+      Aggregator reducer =
+          Aggregator.named(request.text(end + 3, SeriesArguments.ARGUMENT_LENGTH_MAX));
       if (!(reducer != null && reducer.isReducer())) {
         throw error("Invalid reducer type");
       }
@@ -225,7 +226,7 @@ final class RangeArguments {
     long offset = 0;
     if (is(next, "buckettimestamp")) {
       offset =
-          switch (Bytes.lower(request.text(next + 1, SeriesArguments.WORD_MAX))) {
+          switch (Bytes.lower(request.text(next + 1, SeriesArguments.ARGUMENT_LENGTH_MAX))) {
             case "-", "start" -> 0;
             case "~", "mid" -> duration / 2;
             case "+", "end" -> duration;

@@ -29,7 +29,7 @@ final class SeriesArguments {
   static final String LABELS = " [<LABELS label value [label value ...]>]";
 
   /** The maximum length in bytes of an argument that is parsed as a keyword or number. */
-  static final int WORD_MAX = 1024;
+  static final int ARGUMENT_LENGTH_MAX = 1024;
 
   private static final int AGGREGATORS_MAX = 16;
 
@@ -81,7 +81,7 @@ final class SeriesArguments {
    * is missing or invalid.
    */
   static double real(Request request, int i, String error) {
-    require(i < request.argc() && request.length(i) <= WORD_MAX, error);
+    require(i < request.argc() && request.length(i) <= ARGUMENT_LENGTH_MAX, error);
     double value = DoubleText.parse(request.bytes(i), request.offset(i), request.length(i));
     require(!Double.isNaN(value), error);
     return value;
@@ -90,7 +90,7 @@ final class SeriesArguments {
   /** Returns argument {@code i} as a string. Fails with the given error if it is missing. */
   static String word(Request request, int i, String error) {
     require(i < request.argc(), error);
-    return request.text(i, WORD_MAX);
+    return request.text(i, ARGUMENT_LENGTH_MAX);
   }
 
   /** Parses a sample's value, which is a {@link #number} or NaN. */
@@ -167,7 +167,7 @@ final class SeriesArguments {
   static List<Aggregator> aggregators(Request request, int i) {
     long duration = integer(request, i + 1, "Couldn't parse AGGREGATION");
     List<Aggregator> aggregators = new ArrayList<>();
-    for (String name : request.text(i, WORD_MAX).split(",", -1)) {
+    for (String name : request.text(i, ARGUMENT_LENGTH_MAX).split(",", -1)) {
       require(aggregators.size() < AGGREGATORS_MAX, "Too many aggregation types");
       Aggregator aggregator = Aggregator.named(name);
       if (aggregator == null) {

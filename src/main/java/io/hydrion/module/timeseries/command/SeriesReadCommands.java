@@ -29,7 +29,7 @@ final class SeriesReadCommands {
    * The maximum number of samples that a range query reads on the event loop, which takes up to
    * about a millisecond. Larger ranges are read on a background thread.
    */
-  private static final int AT_ONCE_MAX = 8192;
+  private static final int INLINE_SAMPLES_MAX = 8192;
 
   private final ModuleContext context;
 
@@ -176,7 +176,7 @@ final class SeriesReadCommands {
         .reply(
             request,
             out,
-            query.isWithin(view, AT_ONCE_MAX) ? Long.MAX_VALUE : 0,
+            query.isWithin(view, INLINE_SAMPLES_MAX) ? Long.MAX_VALUE : 0,
             (running, to) ->
                 SeriesReplies.samples(query.run(view, running.budget()), query.width(), to));
   }

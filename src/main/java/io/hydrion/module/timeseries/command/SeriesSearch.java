@@ -121,7 +121,7 @@ public final class SeriesSearch {
     this.permission = permission;
     Cluster cluster = index.context.cluster();
     fanOut =
-        part == null && cluster != null && !FanOut.isNeedless(request, cluster)
+        part == null && cluster != null && !FanOut.canRunLocally(request, cluster)
             ? new FanOut(cluster, request)
             : null;
     this.command = fanOut == null ? List.of() : command.get();
@@ -243,7 +243,7 @@ public final class SeriesSearch {
     for (long shards = 1L << shard.index(); ; ) {
       Step step = new Step(shards);
       keyspace.underLocks(
-          shards, () -> keys.forEach(key -> lend(key, series -> step.read(key, series))));
+          shards, () -> keys.forEach(key -> withSeries(key, series -> step.read(key, series))));
       if (step.missing == 0) {
         return step.captured;
       }
@@ -255,7 +255,7 @@ public final class SeriesSearch {
    * Passes a key's time series to the consumer, if it exists, has not expired and is in a slot that
    * this search covers. The caller holds the key's shard lock.
    */
-  private void lend(ByteKey key, Consumer<TimeSeries> to) {
+  private void withSeries(ByteKey key, Consumer<TimeSeries> to) {
     Entry entry = new Entry().key(key.bytes(), 0, key.bytes().length, keyspace.seed());
     Partition partition =
         (part == null || part.contains(entry.slot()))
@@ -296,7 +296,7 @@ public final class SeriesSearch {
         int slot = Slots.of(name.bytes(), 0, name.bytes().length);
         missing |= (1L << keyspace.shardIndexOfSlot(slot)) & ~shards;
         if (missing == 0) {
-          lend(
+          withSeries(
               name,
               source -> {
                 CompactionRule rule = source.rule(key);

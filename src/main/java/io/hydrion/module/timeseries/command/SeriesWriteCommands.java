@@ -7,7 +7,7 @@ import static io.hydrion.module.timeseries.command.SeriesArguments.find;
 import static io.hydrion.module.timeseries.command.SeriesArguments.require;
 import static io.hydrion.module.timeseries.command.SeriesArguments.requireArity;
 import static io.hydrion.module.timeseries.command.TimeSeriesModule.row;
-import static io.hydrion.protocol.spec.CommandFlags.BRIEF;
+import static io.hydrion.protocol.spec.CommandFlags.CONSTANT_TIME;
 import static io.hydrion.protocol.spec.CommandFlags.DENYOOM;
 import static io.hydrion.protocol.spec.CommandFlags.FAST;
 import static io.hydrion.protocol.spec.CommandFlags.FOLLOWS_LINKS;
@@ -59,7 +59,7 @@ final class SeriesWriteCommands {
         row(
                 "TS.ADD",
                 -4,
-                ADDS | BRIEF,
+                ADDS | CONSTANT_TIME,
                 "key timestamp value:double" + OPTIONS + " [ON_DUPLICATE policy]" + LABELS)
             .keys(1, 1, 1, "RW ACCESS UPDATE")
             .complexity("O(N), N = rules")
@@ -113,7 +113,11 @@ final class SeriesWriteCommands {
   }
 
   private static CommandDefinition.Builder counting(String name) {
-    return row(name, -3, ADDS | BRIEF, "key value:double [TIMESTAMP timestamp]" + OPTIONS + LABELS)
+    return row(
+            name,
+            -3,
+            ADDS | CONSTANT_TIME,
+            "key value:double [TIMESTAMP timestamp]" + OPTIONS + LABELS)
         .keys(1, 1, 1, "RW ACCESS UPDATE")
         .complexity("O(N), N = rules");
   }

@@ -17,16 +17,16 @@ final class LoopNodes {
     return new StatementNode() {
       @Override
       @Nullable Object run(@Nullable Object[] slots, LuaClosure closure) {
-        int turns = 0;
+        int iterations = 0;
         while (condition.test(slots, closure)) {
           Object outcome = run(body, slots, closure);
           if (outcome != Signal.DONE) {
             return leave(outcome);
           }
           site.checkInterrupt(closure.state);
-          turns++;
+          iterations++;
         }
-        closure.prototype.countInvocations(turns);
+        closure.prototype.countInvocations(iterations);
         return Signal.DONE;
       }
     };
@@ -44,16 +44,16 @@ final class LoopNodes {
     return new StatementNode() {
       @Override
       @Nullable Object run(@Nullable Object[] slots, LuaClosure closure) {
-        int turns = 0;
+        int iterations = 0;
         do {
           Object outcome = run(body, slots, closure);
           if (outcome != Signal.DONE) {
             return leave(outcome);
           }
           site.checkInterrupt(closure.state);
-          turns++;
+          iterations++;
         } while (!condition.test(slots, closure));
-        closure.prototype.countInvocations(turns);
+        closure.prototype.countInvocations(iterations);
         return Signal.DONE;
       }
     };
@@ -77,7 +77,7 @@ final class LoopNodes {
         double increment = site.loopNumber(by, "step");
         int slot = variable.slot;
         boolean isCaptured = variable.captured;
-        int turns = 0;
+        int iterations = 0;
         for (i = i - increment + increment; increment > 0 ? i <= end : end <= i; i += increment) {
           slots[slot] = isCaptured ? new Cell(i) : (Object) i;
           Object outcome = run(body, slots, closure);
@@ -85,9 +85,9 @@ final class LoopNodes {
             return leave(outcome);
           }
           site.checkInterrupt(closure.state);
-          turns++;
+          iterations++;
         }
-        closure.prototype.countInvocations(turns);
+        closure.prototype.countInvocations(iterations);
         return Signal.DONE;
       }
     };
@@ -101,7 +101,7 @@ final class LoopNodes {
         LuaState state = closure.state;
         Iteration loop =
             new Iteration(state, site, ExpressionNode.evalList(values, slots, closure));
-        int turns = 0;
+        int iterations = 0;
         while (loop.next()) {
           declare(variables[0], loop.first, slots);
           if (variables.length > 1) {
@@ -115,9 +115,9 @@ final class LoopNodes {
             return leave(outcome);
           }
           site.checkInterrupt(state);
-          turns++;
+          iterations++;
         }
-        closure.prototype.countInvocations(turns);
+        closure.prototype.countInvocations(iterations);
         return Signal.DONE;
       }
 

@@ -61,7 +61,7 @@ public final class HyperLogLog {
   // ---- the header
 
   /** Whether a string starts with a valid header, and has the right length if it is dense. */
-  public static boolean isOne(ByteBuffer a, int off, int len) {
+  public static boolean isHyperLogLog(ByteBuffer a, int off, int len) {
     return len >= HEADER
         && Buffers.getInt(a, off) == MAGIC
         && (Buffers.get(a, off + ENCODING_AT) == SPARSE

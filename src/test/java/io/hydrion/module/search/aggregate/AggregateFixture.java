@@ -1,6 +1,6 @@
 package io.hydrion.module.search.aggregate;
 
-import static io.hydrion.module.search.aggregate.Datum.None.MISSING;
+import static io.hydrion.module.search.aggregate.SearchValue.None.MISSING;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.memory.Budget;
@@ -36,18 +36,23 @@ final class AggregateFixture {
 
   private static final Pattern WORD = Pattern.compile("`([^`]*)`|\\S+");
 
-  private final List<Map<String, Datum>> documents = new ArrayList<>();
+  private final List<Map<String, SearchValue>> documents = new ArrayList<>();
   int pulled;
   Budget budget = Budget.NONE;
   long reservedMax = 64 << 20;
   long checksMax = 100_000;
 
-  /** Adds a document, given as names and values. A value is a {@link Datum}, or becomes a text. */
+  /**
+   * Adds a document, given as names and values. A value is a {@link SearchValue}, or becomes a
+   * text.
+   */
   AggregateFixture add(Object... fields) {
-    Map<String, Datum> document = new LinkedHashMap<>();
+    Map<String, SearchValue> document = new LinkedHashMap<>();
     for (int i = 0; i < fields.length; i += 2) {
       Object value = fields[i + 1];
-      document.put((String) fields[i], value instanceof Datum datum ? datum : Datum.of("" + value));
+      document.put(
+          (String) fields[i],
+          value instanceof SearchValue datum ? datum : SearchValue.of("" + value));
     }
     documents.add(document);
     return this;
@@ -83,22 +88,23 @@ final class AggregateFixture {
           if (pulled++ == documents.size()) {
             return null;
           }
-          Datum[] row = loads.stream().map(this::load).toArray(Datum[]::new);
+          SearchValue[] row = loads.stream().map(this::load).toArray(SearchValue[]::new);
           return RowCodec.decode(ByteBuffer.wrap(RowCodec.encode(row)), row.length);
         };
     return plan.start(source, newBudget(), new SplittableRandom(TestSeed.get()));
   }
 
-  private Datum load(Load load) {
-    Map<String, Datum> document = documents.get(pulled - 1);
+  private SearchValue load(Load load) {
+    Map<String, SearchValue> document = documents.get(pulled - 1);
     return switch (load.kind()) {
-      case KEY -> Datum.of("doc" + pulled);
+      case KEY -> SearchValue.of("doc" + pulled);
       case FIELD, YIELD -> document.getOrDefault(load.name(), MISSING);
-      case TERMS -> new Datum.Items(Arrays.asList(Datum.of("red"), Datum.of("shoe")));
+      case TERMS ->
+          new SearchValue.Items(Arrays.asList(SearchValue.of("red"), SearchValue.of("shoe")));
       case ALL ->
-          new Datum.Items(
+          new SearchValue.Items(
               document.entrySet().stream()
-                  .flatMap(field -> Stream.of(Datum.of(field.getKey()), field.getValue()))
+                  .flatMap(field -> Stream.of(SearchValue.of(field.getKey()), field.getValue()))
                   .toList());
     };
   }

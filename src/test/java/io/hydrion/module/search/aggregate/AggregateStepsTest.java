@@ -1,8 +1,8 @@
 package io.hydrion.module.search.aggregate;
 
 import static io.hydrion.module.search.aggregate.AggregateFixture.reply;
-import static io.hydrion.module.search.aggregate.Datum.None.MISSING;
-import static io.hydrion.module.search.aggregate.Datum.None.NULL;
+import static io.hydrion.module.search.aggregate.SearchValue.None.MISSING;
+import static io.hydrion.module.search.aggregate.SearchValue.None.NULL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -165,8 +165,8 @@ class AggregateStepsTest {
 
   @Test
   void yieldsAndMatchesOfJson_areShownAndComputedWith() {
-    Datum matches = new Datum.Matches(Datum.of(2), Bytes.of("[2,7]"));
-    index.add("__score", Datum.of(0.2), "d", Datum.of(4), "$.a", matches);
+    SearchValue matches = new SearchValue.Matches(SearchValue.of(2), Bytes.of("[2,7]"));
+    index.add("__score", SearchValue.of(0.2), "d", SearchValue.of(4), "$.a", matches);
     assertThat(index.run("LOAD 4 d $.a AS a APPLY @__score+@d*@a AS r", "__score", "d"))
         .isEqualTo("[1, [__score, 0.2, d, 4, a, [2,7], r, 8.2]]");
   }
@@ -238,8 +238,11 @@ class AggregateStepsTest {
 
   @Test
   void codec_isCompact_andRefusesWhatIsCutShort() {
-    Datum list = new Datum.Items(List.of(Datum.of("\0\377"), Datum.of(-1.5), NULL));
-    Datum[] row = {MISSING, Datum.of(7), Datum.of(0x1p31 - 1), Datum.of(0x1p31), list};
+    SearchValue list =
+        new SearchValue.Items(List.of(SearchValue.of("\0\377"), SearchValue.of(-1.5), NULL));
+    SearchValue[] row = {
+      MISSING, SearchValue.of(7), SearchValue.of(0x1p31 - 1), SearchValue.of(0x1p31), list
+    };
     byte[] bytes = RowCodec.encode(row);
     assertThat(bytes).hasSize(1 + 1 + 5 + 9 + 1 + 3 + 9 + 1);
     assertThat(RowCodec.decode(ByteBuffer.wrap(bytes), row.length)).isEqualTo(row);

@@ -1,7 +1,7 @@
 package io.hydrion.module.search.aggregate;
 
 import static io.hydrion.module.search.aggregate.AggregateFixture.words;
-import static io.hydrion.module.search.aggregate.Datum.None.MISSING;
+import static io.hydrion.module.search.aggregate.SearchValue.None.MISSING;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -25,7 +25,7 @@ class RankFusionTest {
 
   private static List<String> fuse(RankFusion fusion) {
     return fusion.fuse(TEXT, VECTOR).stream()
-        .map(each -> each.document() + " " + Bytes.string(Datum.of(each.score()).toBytes()))
+        .map(each -> each.document() + " " + Bytes.string(SearchValue.of(each.score()).toBytes()))
         .toList();
   }
 
@@ -46,10 +46,10 @@ class RankFusionTest {
     assertThat(fusion.scoreName()).isEqualTo("s");
     assertThat(fusion.fuse(TEXT, VECTOR))
         .containsExactly(
-            new Fused<>("b", 3, Datum.of(2), Datum.of(0.5)),
-            new Fused<>("a", 2, Datum.of(4), MISSING),
-            new Fused<>("d", 1, MISSING, Datum.of(0.25)),
-            new Fused<>("c", 0.5, Datum.of(1), MISSING));
+            new Fused<>("b", 3, SearchValue.of(2), SearchValue.of(0.5)),
+            new Fused<>("a", 2, SearchValue.of(4), MISSING),
+            new Fused<>("d", 1, MISSING, SearchValue.of(0.25)),
+            new Fused<>("c", 0.5, SearchValue.of(1), MISSING));
   }
 
   @Test
@@ -62,9 +62,9 @@ class RankFusionTest {
 
   private static String run(String steps, RankFusion fusion) {
     AggregateFixture fused = new AggregateFixture();
-    fused.add("__score", Datum.of(12), "text", Datum.of(0.5), "n", 0);
+    fused.add("__score", SearchValue.of(12), "text", SearchValue.of(0.5), "n", 0);
     for (int i = 1; i < 12; i++) {
-      fused.add("__score", Datum.of(12 - i), "n", i);
+      fused.add("__score", SearchValue.of(12 - i), "n", i);
     }
     AggregatePlan plan =
         AggregateFixture.parse(words(steps))

@@ -198,7 +198,7 @@ class GpuFaultsTest {
     for (int i = 0; i < 100; i++) {
       fallbacks.add(new UnsupportedException("column 'a\n%d'", i));
     }
-    assertThat(fallbackLog.lines()).hasSize(Fallbacks.LINES_OF_A_MINUTE);
+    assertThat(fallbackLog.lines()).hasSize(Fallbacks.LINES_PER_MINUTE);
     clock.advanceMillis(60_000);
     fallbacks.add(new UnsupportedException("column 'a\n%d'", 0));
     assertThat(fallbackLog.lines().getLast()).endsWith("'a?0' (and 90 since the last such line)");

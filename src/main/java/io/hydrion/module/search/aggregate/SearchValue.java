@@ -13,9 +13,9 @@ import org.jspecify.annotations.Nullable;
  * The value of a property in an aggregation row. Hash codes are randomly seeded. The arrays and
  * lists inside a value must not be modified.
  */
-public sealed interface Datum {
+public sealed interface SearchValue {
   /** The absence of a value. */
-  enum None implements Datum {
+  enum None implements SearchValue {
     /** The document has no such field. Replies leave it out; an expression that reads it fails. */
     MISSING,
     /**
@@ -26,7 +26,7 @@ public sealed interface Datum {
   }
 
   /** A number. All NaNs are equal, and so are both zeros. */
-  record Real(double value) implements Datum {
+  record Real(double value) implements SearchValue {
     public Real {
       value += 0.0; // turns -0 into 0
     }
@@ -43,11 +43,11 @@ public sealed interface Datum {
   }
 
   /** A binary-safe string value. */
-  final class Text implements Datum {
+  final class Text implements SearchValue {
     private final byte[] bytes;
     private final boolean isShared;
     private int hash;
-    private @Nullable Datum lowerCase;
+    private @Nullable SearchValue lowerCase;
 
     public Text(byte[] bytes) {
       this(bytes, false);
@@ -70,10 +70,10 @@ public sealed interface Datum {
       return bytes;
     }
 
-    Datum lowerCase(AggregateContext context) {
-      Datum lower = lowerCase;
+    SearchValue lowerCase(AggregateContext context) {
+      SearchValue lower = lowerCase;
       if (lower == null) {
-        lower = FormulaFunctions.changeCase(this, false, context);
+        lower = SearchExpressionFunctions.changeCase(this, false, context);
         lowerCase = isShared ? lower : null;
       }
       return lower;
@@ -99,7 +99,7 @@ public sealed interface Datum {
   }
 
   /** A list value. When grouping by a list, GROUPBY adds the row to one group per item. */
-  record Items(List<Datum> items) implements Datum {
+  record Items(List<SearchValue> items) implements SearchValue {
     @Override
     public boolean equals(Object other) {
       return other instanceof Items that && items.equals(that.items);
@@ -108,7 +108,7 @@ public sealed interface Datum {
     @Override
     public int hashCode() {
       long hash = 0;
-      for (Datum item : items) {
+      for (SearchValue item : items) {
         hash = SeededHash.of(hash + item.hashCode());
       }
       return (int) hash;
@@ -122,7 +122,7 @@ public sealed interface Datum {
    * @param first the first match, which the steps compute with
    * @param json all matches as a JSON array, which replies show
    */
-  record Matches(Datum first, byte[] json) implements Datum {
+  record Matches(SearchValue first, byte[] json) implements SearchValue {
     /** As in Redis, the first match decides which group a row belongs to. */
     @Override
     public boolean equals(Object other) {
@@ -135,16 +135,16 @@ public sealed interface Datum {
     }
   }
 
-  static Datum of(double number) {
+  static SearchValue of(double number) {
     return new Real(number);
   }
 
-  static Datum of(boolean truth) {
+  static SearchValue of(boolean truth) {
     return new Real(truth ? 1 : 0);
   }
 
   /** Creates a string value from a Java string that holds one byte per char. */
-  static Datum of(String text) {
+  static SearchValue of(String text) {
     return new Text(Bytes.of(text));
   }
 
@@ -152,7 +152,7 @@ public sealed interface Datum {
    * Returns the value to use in computations: the first match of a JSON path result, and otherwise
    * this value.
    */
-  default Datum operand() {
+  default SearchValue operand() {
     return this instanceof Matches matches ? matches.first : this;
   }
 
@@ -162,7 +162,7 @@ public sealed interface Datum {
   }
 
   /** The value for an expression that needs a number, where an empty text counts as 0. */
-  default Datum zeroIfEmpty() {
+  default SearchValue zeroIfEmpty() {
     return this instanceof Text text && text.bytes.length == 0 ? of(0) : this;
   }
 
@@ -226,18 +226,18 @@ public sealed interface Datum {
   }
 
   /** Returns the estimated heap size of a row in bytes. */
-  static long heapBytes(Datum[] row) {
+  static long heapBytes(SearchValue[] row) {
     long sum = 16;
-    for (Datum value : row) {
+    for (SearchValue value : row) {
       sum += value.heapBytes();
     }
     return sum;
   }
 
   /** Returns the estimated heap size of a list of values in bytes. */
-  static long heapBytes(List<Datum> values) {
+  static long heapBytes(List<SearchValue> values) {
     long sum = 16;
-    for (Datum value : values) {
+    for (SearchValue value : values) {
       sum += value.heapBytes();
     }
     return sum;
@@ -259,7 +259,7 @@ public sealed interface Datum {
    * Compares values in a total order: null or missing, then numbers, then strings (bytewise), then
    * lists (by their first item).
    */
-  static int compare(Datum a, Datum b) {
+  static int compare(SearchValue a, SearchValue b) {
     if (a instanceof Real x && b instanceof Real y) {
       return Double.compare(x.value, y.value);
     } else if (a instanceof Text x && b instanceof Text y) {
@@ -272,7 +272,7 @@ public sealed interface Datum {
     return Integer.compare(rank(a), rank(b));
   }
 
-  private static int rank(Datum value) {
+  private static int rank(SearchValue value) {
     return value instanceof None ? 0 : value instanceof Real ? 1 : value instanceof Text ? 2 : 3;
   }
 }

@@ -1,6 +1,6 @@
 package io.hydrion.module.search.aggregate;
 
-import static io.hydrion.module.search.aggregate.Datum.None.MISSING;
+import static io.hydrion.module.search.aggregate.SearchValue.None.MISSING;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.memory.Budget;
@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class FormulaTest {
+class SearchExpressionTest {
   private static String evaluate(String formula) {
     String reply =
         new AggregateFixture()
@@ -113,13 +113,17 @@ class FormulaTest {
 
   @Test
   void filterOfAnIndex_isFalseForWhatIsMissingOrFails() {
-    Formula filter = Formula.parse("@age < 16 || startswith(@__key, 'kid')");
+    SearchExpression filter = SearchExpression.parse("@age < 16 || startswith(@__key, 'kid')");
     Budget budget = new Budget();
     assertThat(filter.properties()).containsExactly("age", "__key");
-    assertThat(filter.test(new Datum[] {Datum.of("9"), Datum.of("k")}, budget)).isTrue();
-    assertThat(filter.test(new Datum[] {Datum.of("19"), Datum.of("k")}, budget)).isFalse();
-    assertThat(filter.test(new Datum[] {MISSING, Datum.of("k")}, budget)).isFalse();
-    assertThat(filter.test(new Datum[] {MISSING, Datum.of("kid")}, budget)).isTrue();
-    assertThat(filter.test(new Datum[] {Datum.of("old"), Datum.of("kid")}, budget)).isFalse();
+    assertThat(filter.test(new SearchValue[] {SearchValue.of("9"), SearchValue.of("k")}, budget))
+        .isTrue();
+    assertThat(filter.test(new SearchValue[] {SearchValue.of("19"), SearchValue.of("k")}, budget))
+        .isFalse();
+    assertThat(filter.test(new SearchValue[] {MISSING, SearchValue.of("k")}, budget)).isFalse();
+    assertThat(filter.test(new SearchValue[] {MISSING, SearchValue.of("kid")}, budget)).isTrue();
+    assertThat(
+            filter.test(new SearchValue[] {SearchValue.of("old"), SearchValue.of("kid")}, budget))
+        .isFalse();
   }
 }

@@ -1,9 +1,9 @@
 package io.hydrion.module.search.aggregate;
 
-import static io.hydrion.module.search.aggregate.Datum.None.MISSING;
-import static io.hydrion.module.search.aggregate.Datum.None.NULL;
+import static io.hydrion.module.search.aggregate.SearchValue.None.MISSING;
+import static io.hydrion.module.search.aggregate.SearchValue.None.NULL;
 
-import io.hydrion.module.search.aggregate.Formula.Node;
+import io.hydrion.module.search.aggregate.SearchExpression.Node;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.util.text.Printable;
 import java.util.ArrayList;
@@ -18,23 +18,24 @@ import org.jspecify.annotations.Nullable;
  * Parses an expression by precedence climbing. A sign binds more tightly than any operator, and
  * {@code !} less tightly than a comparison. Powers group from the right; comparisons do not chain.
  */
-final class FormulaParser {
+final class SearchExpressionParser {
   private static final int LENGTH_MAX = 64 * 1024;
   private static final int DEPTH_MAX = 64;
   private static final Pattern NUMBER =
       Pattern.compile("(?:\\d++\\.?+\\d*+|\\.\\d++)(?:[eE][-+]?+\\d++)?+");
-  private static final List<FormulaOperator> OPERATORS = List.of(FormulaOperator.values());
+  private static final List<SearchExpressionOperator> OPERATORS =
+      List.of(SearchExpressionOperator.values());
 
   private final String text;
   private final Map<String, Integer> properties = new LinkedHashMap<>();
   private int at;
   private int depth;
 
-  FormulaParser(String text) {
+  SearchExpressionParser(String text) {
     this.text = text;
   }
 
-  Formula parse() {
+  SearchExpression parse() {
     if (text.length() > LENGTH_MAX) {
       throw new CommandError("Expression is longer than " + LENGTH_MAX + " bytes");
     }
@@ -42,7 +43,7 @@ final class FormulaParser {
     if (at < text.length()) {
       throw syntaxError();
     }
-    return new Formula(root, List.copyOf(properties.keySet()), text.length());
+    return new SearchExpression(root, List.copyOf(properties.keySet()), text.length());
   }
 
   /**
@@ -54,24 +55,25 @@ final class FormulaParser {
       throw new CommandError("Expression is nested more than " + DEPTH_MAX + " deep");
     }
     Node first = operand();
-    List<FormulaOperator> operators = new ArrayList<>();
+    List<SearchExpressionOperator> operators = new ArrayList<>();
     List<Node> operands = new ArrayList<>();
-    for (FormulaOperator next; (next = operator()) != null && next.precedence >= precedence; ) {
-      if (next.precedence == FormulaOperator.EQUAL.precedence
+    for (SearchExpressionOperator next;
+        (next = operator()) != null && next.precedence >= precedence; ) {
+      if (next.precedence == SearchExpressionOperator.EQUAL.precedence
           && !operators.isEmpty()
           && operators.getLast().precedence == next.precedence) {
         throw syntaxError();
       }
       at += next.symbol.length();
       operators.add(next);
-      operands.add(expression(next.precedence + (next == FormulaOperator.POWER ? 0 : 1)));
+      operands.add(expression(next.precedence + (next == SearchExpressionOperator.POWER ? 0 : 1)));
     }
     depth--;
     if (operators.isEmpty()) {
       return first;
     }
     return frame -> {
-      Datum value = first.evaluate(frame);
+      SearchValue value = first.evaluate(frame);
       for (int i = 0; i < operators.size(); i++) {
         value = operators.get(i).apply(value, operands.get(i), frame);
       }
@@ -79,9 +81,9 @@ final class FormulaParser {
     };
   }
 
-  private @Nullable FormulaOperator operator() {
+  private @Nullable SearchExpressionOperator operator() {
     skipBlanks();
-    for (FormulaOperator operator : OPERATORS) {
+    for (SearchExpressionOperator operator : OPERATORS) {
       if (text.startsWith(operator.symbol, at)) {
         return operator;
       }
@@ -95,26 +97,27 @@ final class FormulaParser {
       expect(')');
       return inner;
     } else if (accept('!')) {
-      Node negated = expression(FormulaOperator.EQUAL.precedence);
-      return frame -> Datum.of(!negated.evaluate(frame).isTrue());
+      Node negated = expression(SearchExpressionOperator.EQUAL.precedence);
+      return frame -> SearchValue.of(!negated.evaluate(frame).isTrue());
     } else if (accept('-') || accept('+')) {
       int sign = text.charAt(at - 1) == '-' ? -1 : 1;
       Node signed = expression(Integer.MAX_VALUE);
-      return frame -> Datum.of(sign * FormulaOperator.number(signed.evaluate(frame)));
+      return frame ->
+          SearchValue.of(sign * SearchExpressionOperator.number(signed.evaluate(frame)));
     } else if (accept('"') || accept('\'')) {
-      return constant(Datum.of(string(text.charAt(at - 1))));
+      return constant(SearchValue.of(string(text.charAt(at - 1))));
     } else if (accept('@')) {
       return property(name());
     }
     Matcher number = NUMBER.matcher(text).region(at, text.length());
     if (number.lookingAt()) {
       at = number.end();
-      return constant(Datum.of(Double.parseDouble(number.group())));
+      return constant(SearchValue.of(Double.parseDouble(number.group())));
     }
     return symbol(name());
   }
 
-  private static Node constant(Datum value) {
+  private static Node constant(SearchValue value) {
     return frame -> value;
   }
 
@@ -125,9 +128,9 @@ final class FormulaParser {
   private Node property(String name) {
     int index = index(name);
     return frame -> {
-      Datum value = frame.row()[frame.slots()[index]].operand();
+      SearchValue value = frame.row()[frame.slots()[index]].operand();
       frame.context().work(value.heapBytes());
-      if (value == MISSING && !frame.isLenient() && !name.equals(Formula.TERMS)) {
+      if (value == MISSING && !frame.isLenient() && !name.equals(SearchExpression.TERMS)) {
         throw new CommandError(
             "Could not find the value for a parameter name, consider using EXISTS if applicable"
                 + " for "
@@ -146,12 +149,13 @@ final class FormulaParser {
         } while (accept(','));
         expect(')');
       }
-      return FormulaFunctions.call(name, arguments, () -> property(Formula.TERMS));
+      return SearchExpressionFunctions.call(
+          name, arguments, () -> property(SearchExpression.TERMS));
     } else if (name.equals("inf")) {
-      return constant(Datum.of(Double.POSITIVE_INFINITY));
+      return constant(SearchValue.of(Double.POSITIVE_INFINITY));
     } else if (name.equals("NULL")) {
       return constant(NULL);
-    } else if (at < text.length() && isOfName(text.charAt(at))) {
+    } else if (at < text.length() && isNameCharacter(text.charAt(at))) {
       throw syntaxError();
     }
     throw new CommandError("Unknown symbol '" + Printable.abbreviate(name, 200) + "'");
@@ -159,7 +163,7 @@ final class FormulaParser {
 
   private String name() {
     StringBuilder name = new StringBuilder();
-    while (at < text.length() && (skipEscape() || isOfName(text.charAt(at)))) {
+    while (at < text.length() && (skipEscape() || isNameCharacter(text.charAt(at)))) {
       name.append(text.charAt(at++));
     }
     if (name.isEmpty()) {
@@ -182,12 +186,12 @@ final class FormulaParser {
     boolean isEscape =
         text.charAt(at) == '\\'
             && at + 1 < text.length()
-            && (text.charAt(at + 1) == '_' || !isOfName(text.charAt(at + 1)));
+            && (text.charAt(at + 1) == '_' || !isNameCharacter(text.charAt(at + 1)));
     at += isEscape ? 1 : 0;
     return isEscape;
   }
 
-  private static boolean isOfName(char c) {
+  private static boolean isNameCharacter(char c) {
     return c >= 0x80 || c == '_' || Character.isLetterOrDigit(c);
   }
 

@@ -9,14 +9,14 @@ import java.util.stream.IntStream;
  * An expression of APPLY or FILTER, of at most 64 KB and nested at most 64 deep. It can be
  * evaluated by several threads at once.
  */
-public final class Formula {
+public final class SearchExpression {
   /** The pseudo-property that {@code matched_terms()} reads. */
   public static final String TERMS = "matched_terms()";
 
   /** A node of the expression tree. It never evaluates to MISSING. */
   @FunctionalInterface
   interface Node {
-    Datum evaluate(Frame frame);
+    SearchValue evaluate(Frame frame);
   }
 
   /**
@@ -26,14 +26,14 @@ public final class Formula {
    * @param isLenient whether a missing property evaluates to NULL and makes comparisons false,
    *     instead of causing an error
    */
-  record Frame(Datum[] row, int[] slots, AggregateContext context, boolean isLenient) {}
+  record Frame(SearchValue[] row, int[] slots, AggregateContext context, boolean isLenient) {}
 
   private final Node root;
   private final List<String> properties;
   private final int[] ownSlots;
   private final int length;
 
-  Formula(Node root, List<String> properties, int length) {
+  SearchExpression(Node root, List<String> properties, int length) {
     this.root = root;
     this.properties = properties;
     this.length = length;
@@ -45,8 +45,8 @@ public final class Formula {
    *
    * @throws CommandError if it is malformed, too large, or has an invalid function call
    */
-  public static Formula parse(String text) {
-    return new FormulaParser(text).parse();
+  public static SearchExpression parse(String text) {
+    return new SearchExpressionParser(text).parse();
   }
 
   /**
@@ -74,7 +74,7 @@ public final class Formula {
    *     AggregatePlan.Load}
    * @param budget charged for the strings that functions create
    */
-  public boolean test(Datum[] values, Budget budget) {
+  public boolean test(SearchValue[] values, Budget budget) {
     AggregateContext context = new AggregateContext(budget, 0);
     try {
       return root.evaluate(new Frame(values, ownSlots, context, true)).isTrue();
@@ -85,7 +85,7 @@ public final class Formula {
     }
   }
 
-  Datum evaluate(Datum[] row, int[] slots, AggregateContext context) {
+  SearchValue evaluate(SearchValue[] row, int[] slots, AggregateContext context) {
     context.work(16L * length);
     return root.evaluate(new Frame(row, slots, context, false));
   }

@@ -1,14 +1,14 @@
 package io.hydrion.module.search.aggregate;
 
-import static io.hydrion.module.search.aggregate.Datum.None.NULL;
+import static io.hydrion.module.search.aggregate.SearchValue.None.NULL;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.time.ZoneOffset.UTC;
 import static java.time.temporal.ChronoUnit.DAYS;
 import static java.time.temporal.ChronoUnit.HOURS;
 import static java.time.temporal.ChronoUnit.MINUTES;
 
-import io.hydrion.module.search.aggregate.Formula.Frame;
-import io.hydrion.module.search.aggregate.Formula.Node;
+import io.hydrion.module.search.aggregate.SearchExpression.Frame;
+import io.hydrion.module.search.aggregate.SearchExpression.Node;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.algorithm.geo.GeoShape;
@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * are seconds since the epoch, in UTC. For an argument of the wrong type, numeric functions return
  * NaN and time functions return NULL.
  */
-final class FormulaFunctions {
+final class SearchExpressionFunctions {
   private static final int TERMS_MAX = 100;
   private static final int POSITION_LENGTH_MAX = 128;
   private static final Pattern POSITION_SEPARATOR = Pattern.compile(" *+, *+| ++");
@@ -42,10 +42,10 @@ final class FormulaFunctions {
    */
   private static final double SECONDS_MAX = 3e16;
 
-  private FormulaFunctions() {}
+  private SearchExpressionFunctions() {}
 
   /** How many arguments a function takes, and what it does with them. */
-  private record Definition(int min, int max, Function<Call, Datum> body) {}
+  private record Definition(int min, int max, Function<Call, SearchValue> body) {}
 
   /**
    * Creates the expression node for a function call.
@@ -68,11 +68,11 @@ final class FormulaFunctions {
 
   private static @Nullable Definition define(String name, Supplier<Node> terms) {
     return switch (name) {
-      case "exists" -> unary(call -> Datum.of(call.exists()));
-      case "ismissing" -> unary(call -> Datum.of(!call.exists()));
+      case "exists" -> unary(call -> SearchValue.of(call.exists()));
+      case "ismissing" -> unary(call -> SearchValue.of(!call.exists()));
       case "case" -> new Definition(3, 3, call -> call.get(call.get(0).isTrue() ? 1 : 2));
       case "log" -> numeric(Math::log);
-      case "log2" -> numeric(FormulaFunctions::log2);
+      case "log2" -> numeric(SearchExpressionFunctions::log2);
       case "exp" -> numeric(Math::exp);
       case "sqrt" -> numeric(Math::sqrt);
       case "abs" -> numeric(Math::abs);
@@ -80,20 +80,20 @@ final class FormulaFunctions {
       case "floor" -> numeric(Math::floor);
       case "upper" -> unary(call -> changeCase(call.get(0), true, call.context()));
       case "lower" -> unary(call -> changeCase(call.get(0), false, call.context()));
-      case "strlen" -> unary(call -> Datum.of(call.bytes(0).length));
-      case "startswith" -> new Definition(2, 2, FormulaFunctions::startsWith);
-      case "contains" -> new Definition(2, 2, FormulaFunctions::contains);
-      case "substr" -> new Definition(3, 3, FormulaFunctions::substring);
-      case "format" -> new Definition(1, 65_535, FormulaFunctions::format);
+      case "strlen" -> unary(call -> SearchValue.of(call.bytes(0).length));
+      case "startswith" -> new Definition(2, 2, SearchExpressionFunctions::startsWith);
+      case "contains" -> new Definition(2, 2, SearchExpressionFunctions::contains);
+      case "substr" -> new Definition(3, 3, SearchExpressionFunctions::substring);
+      case "format" -> new Definition(1, 65_535, SearchExpressionFunctions::format);
       case "split" ->
           new Definition(
               1,
               3,
               call -> split(call.bytes(0), call.text(1, ","), call.text(2, " "), call.context()));
-      case "to_number" -> unary(FormulaFunctions::toNumber);
-      case "to_str" -> unary(call -> new Datum.Text(show(call.get(0))));
+      case "to_number" -> unary(SearchExpressionFunctions::toNumber);
+      case "to_str" -> unary(call -> new SearchValue.Text(show(call.get(0))));
       case "matched_terms" -> matchedTerms(terms.get());
-      case "timefmt" -> new Definition(1, 2, FormulaFunctions::formatTime);
+      case "timefmt" -> new Definition(1, 2, SearchExpressionFunctions::formatTime);
       case "parsetime" ->
           new Definition(
               1, 2, call -> PosixTimeText.parse(call.text(0, ""), call.text(1, TIME_FORMAT)));
@@ -106,7 +106,7 @@ final class FormulaFunctions {
       case "dayofyear" -> ofTime(time -> time.getDayOfYear() - 1);
       case "monthofyear" -> ofTime(time -> time.getMonthValue() - 1);
       case "year" -> ofTime(LocalDateTime::getYear);
-      case "geodistance" -> new Definition(2, 4, FormulaFunctions::distance);
+      case "geodistance" -> new Definition(2, 4, SearchExpressionFunctions::distance);
       default -> null;
     };
   }
@@ -120,7 +120,7 @@ final class FormulaFunctions {
       return frame.context();
     }
 
-    Datum get(int i) {
+    SearchValue get(int i) {
       return arguments.get(i).evaluate(frame);
     }
 
@@ -130,8 +130,8 @@ final class FormulaFunctions {
     }
 
     byte[] bytes(int i) {
-      Datum value = get(i);
-      if (value instanceof Datum.Text text) {
+      SearchValue value = get(i);
+      if (value instanceof SearchValue.Text text) {
         return text.bytes();
       }
       throw wrongType(value, i, "VALIDATE_ARG__STRING(v, 0)");
@@ -147,28 +147,31 @@ final class FormulaFunctions {
     }
 
     int integer(int i) {
-      Datum value = get(i);
-      if (value instanceof Datum.Real real) {
+      SearchValue value = get(i);
+      if (value instanceof SearchValue.Real real) {
         return (int) real.value();
       }
       throw wrongType(value, i, "VALIDATE_ARG__TYPE(v, RSValue_Number)");
     }
 
-    private CommandError wrongType(Datum value, int i, String check) {
+    private CommandError wrongType(SearchValue value, int i, String check) {
       int type =
-          value instanceof Datum.Real ? 1 : value instanceof Datum.Text ? 3 : value == NULL ? 4 : 6;
+          value instanceof SearchValue.Real
+              ? 1
+              : value instanceof SearchValue.Text ? 3 : value == NULL ? 4 : 6;
       return new CommandError(
           "Invalid type (%s) for argument %s in function '%s'. %s was false."
               .formatted(type, i, name, check));
     }
   }
 
-  private static Definition unary(Function<Call, Datum> body) {
+  private static Definition unary(Function<Call, SearchValue> body) {
     return new Definition(1, 1, body);
   }
 
   private static Definition numeric(DoubleUnaryOperator function) {
-    return unary(call -> Datum.of(function.applyAsDouble(call.get(0).zeroIfEmpty().toNumber())));
+    return unary(
+        call -> SearchValue.of(function.applyAsDouble(call.get(0).zeroIfEmpty().toNumber())));
   }
 
   /**
@@ -180,13 +183,13 @@ final class FormulaFunctions {
     return exponent + Math.log(Math.scalb(x, -exponent)) / Math.log(2);
   }
 
-  private static Datum toNumber(Call call) {
-    Datum value = call.get(0).zeroIfEmpty();
+  private static SearchValue toNumber(Call call) {
+    SearchValue value = call.get(0).zeroIfEmpty();
     if (!value.isNumeric()) {
       String shown = Printable.abbreviate(Bytes.string(show(value)), 200);
       throw new CommandError("to_number: cannot convert string '" + shown + "'");
     }
-    return Datum.of(value.toNumber());
+    return SearchValue.of(value.toNumber());
   }
 
   private static Definition matchedTerms(Node terms) {
@@ -196,8 +199,8 @@ final class FormulaFunctions {
         call -> {
           double wanted = call.arguments.isEmpty() ? TERMS_MAX : call.get(0).toNumber();
           int max = wanted >= 1 ? (int) Math.min(wanted, TERMS_MAX) : TERMS_MAX;
-          return terms.evaluate(call.frame) instanceof Datum.Items all && all.isTrue()
-              ? new Datum.Items(all.items().stream().limit(max).toList())
+          return terms.evaluate(call.frame) instanceof SearchValue.Items all && all.isTrue()
+              ? new SearchValue.Items(all.items().stream().limit(max).toList())
               : NULL;
         });
   }
@@ -208,8 +211,8 @@ final class FormulaFunctions {
    * Converts a string to upper or lower case. In invalid UTF-8, only ASCII letters are converted.
    * Returns NULL if the value is not a string.
    */
-  static Datum changeCase(Datum value, boolean toUpper, AggregateContext context) {
-    if (!(value instanceof Datum.Text text)) {
+  static SearchValue changeCase(SearchValue value, boolean toUpper, AggregateContext context) {
+    if (!(value instanceof SearchValue.Text text)) {
       return NULL;
     }
     context.scratch(text.heapBytes());
@@ -234,20 +237,21 @@ final class FormulaFunctions {
         bytes = Bytes.utf8(mapped.toString());
       }
     }
-    return new Datum.Text(bytes);
+    return new SearchValue.Text(bytes);
   }
 
-  private static Datum startsWith(Call call) {
+  private static SearchValue startsWith(Call call) {
     byte[] text = call.bytes(0);
     byte[] prefix = call.bytes(1);
-    return Datum.of(prefix.length <= text.length && Bytes.equal(text, 0, prefix, 0, prefix.length));
+    return SearchValue.of(
+        prefix.length <= text.length && Bytes.equal(text, 0, prefix, 0, prefix.length));
   }
 
   /**
    * Implements {@code contains()}, which counts the occurrences of a substring, including
    * overlapping ones.
    */
-  private static Datum contains(Call call) {
+  private static SearchValue contains(Call call) {
     byte[] text = call.bytes(0);
     byte[] part = call.bytes(1);
     long count = 0;
@@ -257,11 +261,11 @@ final class FormulaFunctions {
         count += Bytes.equal(text, i, part, 0, part.length) ? 1 : 0;
       }
     }
-    return Datum.of(count);
+    return SearchValue.of(count);
   }
 
-  private static Datum substring(Call call) {
-    if (!(call.get(0) instanceof Datum.Text text)) {
+  private static SearchValue substring(Call call) {
+    if (!(call.get(0) instanceof SearchValue.Text text)) {
       throw new CommandError("Invalid type for substr. Expected string");
     }
     int length = text.bytes().length;
@@ -270,14 +274,14 @@ final class FormulaFunctions {
     int from = Math.clamp(offset < 0 ? length + offset : offset, 0, length);
     int to = Math.clamp(count < 0 ? length + count : from + count, from, length);
     call.context().scratch(to - from);
-    return new Datum.Text(Arrays.copyOfRange(text.bytes(), from, to));
+    return new SearchValue.Text(Arrays.copyOfRange(text.bytes(), from, to));
   }
 
-  private static byte[] show(Datum value) {
+  private static byte[] show(SearchValue value) {
     return value == NULL ? Bytes.of("(null)") : value.toBytes();
   }
 
-  private static Datum format(Call call) {
+  private static SearchValue format(Call call) {
     byte[] format = call.bytes(0);
     call.context().scratch(3L * format.length); // covers buffer doubling and the final copy
     ByteArrayOutputStream out = new ByteArrayOutputStream();
@@ -300,17 +304,18 @@ final class FormulaFunctions {
         out.writeBytes(shown);
       }
     }
-    return new Datum.Text(out.toByteArray());
+    return new SearchValue.Text(out.toByteArray());
   }
 
   /**
    * Splits a string at any of the {@code separators}, trims the {@code stripped} characters from
    * each piece, and drops empty pieces.
    */
-  static Datum split(byte[] text, String separators, String stripped, AggregateContext context) {
+  static SearchValue split(
+      byte[] text, String separators, String stripped, AggregateContext context) {
     boolean[] isSeparator = byteSet(separators);
     boolean[] isStripped = byteSet(stripped);
-    List<Datum> pieces = new ArrayList<>();
+    List<SearchValue> pieces = new ArrayList<>();
     for (int start = 0, end = 0; start < text.length; start = ++end) {
       while (end < text.length && !isSeparator[text[end] & 0xff]) {
         end++;
@@ -325,10 +330,10 @@ final class FormulaFunctions {
       }
       if (from < to) {
         context.scratch(48L + to - from);
-        pieces.add(new Datum.Text(Arrays.copyOfRange(text, from, to)));
+        pieces.add(new SearchValue.Text(Arrays.copyOfRange(text, from, to)));
       }
     }
-    return new Datum.Items(pieces);
+    return new SearchValue.Items(pieces);
   }
 
   private static boolean[] byteSet(String members) {
@@ -341,7 +346,7 @@ final class FormulaFunctions {
 
   // ---- time and geo functions
 
-  private static @Nullable LocalDateTime time(Datum value) {
+  private static @Nullable LocalDateTime time(SearchValue value) {
     double seconds = Math.floor(value.zeroIfEmpty().toNumber());
     return Math.abs(seconds) < SECONDS_MAX
         ? LocalDateTime.ofEpochSecond((long) seconds, 0, UTC)
@@ -352,13 +357,13 @@ final class FormulaFunctions {
     return unary(
         call -> {
           LocalDateTime time = time(call.get(0));
-          return time == null ? NULL : Datum.of(part.applyAsLong(time));
+          return time == null ? NULL : SearchValue.of(part.applyAsLong(time));
         });
   }
 
-  private static Datum formatTime(Call call) {
+  private static SearchValue formatTime(Call call) {
     LocalDateTime time = time(call.get(0));
-    Datum text = time == null ? NULL : PosixTimeText.format(time, call.text(1, TIME_FORMAT));
+    SearchValue text = time == null ? NULL : PosixTimeText.format(time, call.text(1, TIME_FORMAT));
     call.context().scratch(text.heapBytes());
     return text;
   }
@@ -367,25 +372,25 @@ final class FormulaFunctions {
    * Returns the distance between two positions in metres, rounded to a centimetre. Each position is
    * a "lon,lat" string or two numbers. Invalid arguments give NaN.
    */
-  private static Datum distance(Call call) {
-    List<Datum> parts = new ArrayList<>();
+  private static SearchValue distance(Call call) {
+    List<SearchValue> parts = new ArrayList<>();
     for (int i = 0; i < call.arguments.size(); i++) {
-      Datum value = call.get(i);
+      SearchValue value = call.get(i);
       if (parts.size() % 2 == 0
-          && value instanceof Datum.Text text
+          && value instanceof SearchValue.Text text
           && text.bytes().length <= POSITION_LENGTH_MAX
           && !text.isNumeric()) {
         String[] pair = POSITION_SEPARATOR.split(text.toString().trim(), 2);
-        parts.add(Datum.of(pair[0]));
-        parts.add(pair.length == 2 ? Datum.of(pair[1]) : NULL);
+        parts.add(SearchValue.of(pair[0]));
+        parts.add(pair.length == 2 ? SearchValue.of(pair[1]) : NULL);
       } else {
         parts.add(value);
       }
     }
-    double[] xy = parts.stream().mapToDouble(Datum::toNumber).toArray();
+    double[] xy = parts.stream().mapToDouble(SearchValue::toNumber).toArray();
     if (xy.length != 4 || !Arrays.stream(xy).allMatch(Double::isFinite)) {
-      return Datum.of(Double.NaN);
+      return SearchValue.of(Double.NaN);
     }
-    return Datum.of(Math.round(GeoShape.distance(xy[0], xy[1], xy[2], xy[3]) * 100) / 100.0);
+    return SearchValue.of(Math.round(GeoShape.distance(xy[0], xy[1], xy[2], xy[3]) * 100) / 100.0);
   }
 }
