@@ -49,6 +49,11 @@
       <artifactId>hydrion-server</artifactId>
       <version>${project.version}</version>
     </dependency>
+    <!-- The shaded SLF4J writes to java.util.logging. -->
+    <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-jdk14</artifactId>
+    </dependency>
   </dependencies>
 
   <build>
@@ -106,19 +111,6 @@
           <createDependencyReducedPom>false</createDependencyReducedPom>
           <shadedArtifactAttached>true</shadedArtifactAttached>
           <relocations>
-            <!-- The first that matches counts. What we call of Log4j goes to System.Logger. -->
-            <relocation>
-              <pattern>org.apache.logging.log4j.LogManager</pattern>
-              <shadedPattern>io.hydrion.util.logging.BridgeLoggers</shadedPattern>
-            </relocation>
-            <relocation>
-              <pattern>org.apache.logging.log4j.Logger</pattern>
-              <shadedPattern>io.hydrion.util.logging.BridgeLogger</shadedPattern>
-            </relocation>
-            <relocation>
-              <pattern>org.apache.logging.log4j.Level</pattern>
-              <shadedPattern>io.hydrion.util.logging.BridgeLevel</shadedPattern>
-            </relocation>
             <relocation><pattern>com.dynatrace.</pattern><shadedPattern>io.hydrion.shaded.com.dynatrace.</shadedPattern></relocation>
             <relocation><pattern>com.fasterxml.</pattern><shadedPattern>io.hydrion.shaded.com.fasterxml.</shadedPattern></relocation>
             <relocation>
@@ -194,8 +186,6 @@
                 <exclude>META-INF/versions/*/org/**</exclude>
                 <exclude>META-INF/versions/*/reactor/**</exclude>
                 <exclude>META-INF/versions/*/OSGI-INF/**</exclude>
-                <!-- With these, Vert.x would take our stand-in for the whole of Log4j. -->
-                <exclude>io/vertx/core/logging/Log4j2*</exclude>
                 <!-- Of the WebJars, only the files that ConsoleRoutes serves -->
                 <exclude>%regex[META-INF/resources/.*(?&lt;!/LICENSE|/(preact|hooks|htm).mjs|/uPlot.esm.js|/uPlot.min.css|/lib/codemirror.(js|css)|/(sql|javascript|matchbrackets|placeholder|runmode).js)]</exclude>
                 <exclude>.dontdelete</exclude>
@@ -250,6 +240,7 @@
                   <include>dev.hardwood:*</include>
                   <include>it.unimi.dsi:*</include>
                   <include>org.apache.arrow:*</include>
+                  <include>org.slf4j:*</include>
                 </includes>
               </artifactSet>
               <!-- Only the classes that we use, but all of those that reflection or a part needs. -->
@@ -263,6 +254,10 @@
                     <exclude>${messages}</exclude>
                     <exclude>${planner}</exclude>
                   </excludes>
+                </filter>
+                <filter>
+                  <artifact>org.slf4j:*</artifact>
+                  <includes><include>**</include></includes>
                 </filter>
                 <filter>
                   <artifact>io.netty:*</artifact>
@@ -346,7 +341,6 @@
                   <include>org.jooq:*</include>
                   <include>org.locationtech.*:*</include>
                   <include>org.ow2.asm:*</include>
-                  <include>org.slf4j:*</include>
                 </includes>
                 <excludes><exclude>io.hydrion:hydrion</exclude></excludes>
               </artifactSet>
@@ -356,7 +350,6 @@
                   <includes><include>${planner}</include></includes>
                 </filter>
               </filters>
-              <extraArtifacts>org.slf4j:slf4j-jdk14:2.0.18</extraArtifacts>
             </configuration>
           </execution>
           <execution>
@@ -374,11 +367,9 @@
                   <!-- ClusterJson reads @Nullable. Not relocated: tools know it on our API. -->
                   <include>org.jspecify:*</include>
                   <include>org.reactivestreams:*</include>
-                  <include>org.slf4j:*</include>
                 </includes>
                 <excludes><exclude>io.hydrion:*</exclude></excludes>
               </artifactSet>
-              <extraArtifacts>org.slf4j:slf4j-jdk14:2.0.18</extraArtifacts>
             </configuration>
           </execution>
           <execution>

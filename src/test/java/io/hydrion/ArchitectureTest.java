@@ -52,7 +52,7 @@ class ArchitectureTest {
   private static final List<String> LAYERS =
       words(
           """
-          util.logging util.time util util.io util.text memory
+          util.time util util.io util.text memory
           util.algorithm util.algorithm.geo util.algorithm.hll util.algorithm.regex
           config.value config protocol protocol.spec security.acl security.audit security.limits security.tls
           script.lua script.lua.jit script.lua.interpreter script.lua.parser script.lua.stdlib script.lua.extension
@@ -316,7 +316,7 @@ class ArchitectureTest {
   }
 
   @Test
-  void logs_goToLog4jOnly() {
+  void logs_goThroughSlf4j() {
     noClasses()
         .that()
         .doNotHaveSimpleName("ParquetChunk") // it silences a library's logger
@@ -336,27 +336,17 @@ class ArchitectureTest {
         .check(classes);
   }
 
-  /** Only a process runs these, and the library has no Log4j for them. */
-  private static final String OF_THE_PROCESS =
-      "io\\.hydrion\\.(cli\\..*|engine\\.(ServerLog|LogRotationPolicy|RepeatedFaultFilter).*)";
-
   @Test
-  void allThatTheLibraryUsesOfLog4j_hasAStandIn() {
-    Set<String> offered =
-        classes.getPackage("io.hydrion.util.logging").getClasses().stream()
-            .flatMap(type -> type.getMembers().stream())
-            .map(member -> member.getFullName().replace("io.hydrion.util.logging.Bridge", ""))
-            .collect(toSet());
-    Set<String> used =
-        classes.stream()
-            .filter(type -> !type.getName().matches(OF_THE_PROCESS))
-            .flatMap(type -> type.getAccessesFromSelf().stream())
-            .map(access -> access.getTarget().getFullName())
-            .filter(name -> name.startsWith("org.apache.logging."))
-            .map(name -> name.replace("org.apache.logging.log4j.", ""))
-            .map(name -> name.replace("LogManager", "Loggers"))
-            .collect(toSet());
-    assertThat(used).isNotEmpty().isSubsetOf(offered);
+  void log4j_isUsedOnlyToConfigureTheLogOfAServerProcess() {
+    noClasses()
+        .that()
+        .haveNameNotMatching(
+            "io\\.hydrion\\.(cli\\..*|engine\\.(ServerLog|LogRotationPolicy|RepeatedFaultFilter).*)")
+        .should()
+        .dependOnClassesThat()
+        .resideInAPackage("org.apache.logging..")
+        .because("the embedded library does not contain Log4j")
+        .check(classes);
   }
 
   @Test

@@ -30,9 +30,10 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jline.utils.Signals;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
 
 /** Runs a server until it is told to stop. */
@@ -107,10 +108,10 @@ final class Serve extends Tool {
       return 1;
     }
     ServerLog.start(settings);
-    Logger log = LogManager.getLogger(Serve.class);
+    Logger log = LoggerFactory.getLogger(Serve.class);
     long pid = ProcessHandle.current().pid();
     log.info("Hydrion {} is starting, Java {}, pid {}", Version.text(), Runtime.version(), pid);
-    config.warnings().forEach(LogManager.getLogger(Config.class)::warn);
+    config.warnings().forEach(LoggerFactory.getLogger(Config.class)::warn);
     try (Server server = Server.listen(settings)) {
       PidFile pidFile = writePid(settings, log);
       handleSignals(server, log);

@@ -66,13 +66,13 @@ import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** This server as a node of a cluster: applies each new topology. Thread-safe. */
 public final class Cluster implements AutoCloseable {
-  private static final Logger LOG = LogManager.getLogger(Cluster.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Cluster.class);
 
   /** The error reply while slots are not served or no majority of voters is reachable. */
   public static final String DOWN = "CLUSTERDOWN The cluster is down";

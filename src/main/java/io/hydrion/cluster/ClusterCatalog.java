@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Changes the cluster-wide catalog of definitions, such as search indexes, and keeps this node's
@@ -25,7 +25,7 @@ public final class ClusterCatalog {
    * replication stream. A new cluster has no catalog until the first change, so a primary that
    * loaded one from its files proposes it.
    */
-  private static final Logger LOG = LogManager.getLogger(ClusterCatalog.class);
+  private static final Logger LOG = LoggerFactory.getLogger(ClusterCatalog.class);
 
   private static final int ATTEMPTS_MAX = 20;
 

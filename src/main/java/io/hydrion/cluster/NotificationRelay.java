@@ -9,14 +9,14 @@ import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.util.Bytes;
 import java.util.List;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Gets the keyspace notifications of other nodes while clients of the proxy want them. Thread-safe.
  */
 record NotificationRelay(ServerContext context) implements Feeds.Relay {
-  private static final Logger LOG = LogManager.getLogger(NotificationRelay.class);
+  private static final Logger LOG = LoggerFactory.getLogger(NotificationRelay.class);
 
   /** The prefixes of all keyspace notification channels. */
   private static final List<String> PREFIXES = List.of("__key", "__subkey");

@@ -13,9 +13,9 @@ import io.hydrion.protocol.spec.CommandSpec;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * This server as a node of a cluster with {@code cluster-shards 1}. Its clients know nothing of
@@ -28,7 +28,7 @@ public final class ReplicationGroup {
    * meanwhile. Only then does it disconnect them. Otherwise a client could ask a Sentinel that has
    * not heard of the failover, come back here, and stay on a replica for good.
    */
-  private static final Logger LOG = LogManager.getLogger(ReplicationGroup.class);
+  private static final Logger LOG = LoggerFactory.getLogger(ReplicationGroup.class);
   private static final long CHECK_MILLIS = 100;
 
   private final Cluster cluster;

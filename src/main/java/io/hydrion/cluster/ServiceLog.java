@@ -6,13 +6,13 @@ import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.util.time.Clock;
 import java.util.List;
 import java.util.Objects;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Logs when a node stops or resumes serving, or changes its role, and why. Thread-safe. */
 final class ServiceLog {
-  private static final Logger LOG = LogManager.getLogger(ServiceLog.class);
+  private static final Logger LOG = LoggerFactory.getLogger(ServiceLog.class);
 
   /**
    * For this long after startup, it is normal that the node is not serving, so that is not logged.

@@ -12,13 +12,13 @@ import io.hydrion.util.io.AtomicFile;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.stream.Collectors;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** This node's copy of the cluster configuration file that all nodes share. Thread-safe. */
 final class SharedFile {
-  private static final Logger LOG = LogManager.getLogger(SharedFile.class);
+  private static final Logger LOG = LoggerFactory.getLogger(SharedFile.class);
 
   private final Settings settings;
   private @Nullable String written;

@@ -17,9 +17,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The users and settings that all nodes share. The topology has an entry for each one that a
@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * wait for the cluster, and return the error to reply, or null. Thread-safe.
  */
 public final class SharedState {
-  private static final Logger LOG = LogManager.getLogger(SharedState.class);
+  private static final Logger LOG = LoggerFactory.getLogger(SharedState.class);
 
   private static final String USER = "user ";
   private static final String DELETED = "deleted";

@@ -17,16 +17,16 @@ import java.io.UncheckedIOException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Rewrites the append log as a snapshot followed by new records: on request, when the log has
  * grown, and to start a log or to recover one that has failed. Thread-safe.
  */
 public final class AofRewriter {
-  private static final Logger LOG = LogManager.getLogger(AofRewriter.class);
+  private static final Logger LOG = LoggerFactory.getLogger(AofRewriter.class);
 
   /** The interval between checks of whether the append log needs a rewrite. */
   private static final long CHECK_MILLIS = 100;

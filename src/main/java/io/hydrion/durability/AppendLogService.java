@@ -40,9 +40,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Supplier;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The append log: loads it at startup, opens and closes it as the settings demand, and makes
@@ -60,7 +60,7 @@ public final class AppendLogService implements AutoCloseable {
    * `lock`, but never waits for a shard lock while holding `lock`; so a log is started under all
    * shard locks, and closed without.
    */
-  private static final Logger LOG = LogManager.getLogger(AppendLogService.class);
+  private static final Logger LOG = LoggerFactory.getLogger(AppendLogService.class);
 
   private final ServerContext context;
   private final CommandExecutor executor;

@@ -31,9 +31,9 @@ import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Coordinates loading the dataset and tracks the progress. During the load at startup, most
@@ -41,7 +41,7 @@ import org.jspecify.annotations.Nullable;
  * wait. Thread-safe.
  */
 public final class DatasetLoader {
-  private static final Logger LOG = LogManager.getLogger(DatasetLoader.class);
+  private static final Logger LOG = LoggerFactory.getLogger(DatasetLoader.class);
   private static final long REPORTED_BYTES_MIN = 1L << 30;
 
   private final ServerContext context;

@@ -11,8 +11,8 @@ import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Rewrites the RDB file and the append log and deletes older files, so that no deleted keys remain
@@ -20,7 +20,7 @@ import org.apache.logging.log4j.Logger;
  * #abort}.
  */
 public final class DatasetPurge {
-  private static final Logger LOG = LogManager.getLogger(DatasetPurge.class);
+  private static final Logger LOG = LoggerFactory.getLogger(DatasetPurge.class);
   private static final long WAIT_NANOS = 1_000_000;
 
   /**

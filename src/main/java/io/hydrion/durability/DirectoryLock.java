@@ -4,13 +4,13 @@ import io.hydrion.config.Settings;
 import io.hydrion.util.io.Disk;
 import java.io.Closeable;
 import java.io.IOException;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Keeps other servers out of the data directory. Thread-safe. */
 final class DirectoryLock implements AutoCloseable {
-  private static final Logger LOG = LogManager.getLogger(DirectoryLock.class);
+  private static final Logger LOG = LoggerFactory.getLogger(DirectoryLock.class);
 
   private final Settings settings;
   private final Disk disk;

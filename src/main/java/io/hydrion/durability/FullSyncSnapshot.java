@@ -18,9 +18,9 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * An RDB file that is sent to other servers while it is being written. Several receivers may share
@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * a small memory buffer, at the pace of the slowest receiver. Thread-safe.
  */
 final class FullSyncSnapshot {
-  private static final Logger LOG = LogManager.getLogger(FullSyncSnapshot.class);
+  private static final Logger LOG = LoggerFactory.getLogger(FullSyncSnapshot.class);
 
   private static final long WAIT_NANOS = 1_000_000;
 

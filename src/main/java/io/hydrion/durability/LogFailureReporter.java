@@ -3,16 +3,16 @@ package io.hydrion.durability;
 import io.hydrion.persistence.log.LogFailure;
 import io.hydrion.util.time.Clock;
 import java.util.concurrent.TimeUnit;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Logs, in Redis's words, that the append log cannot be written (at most every 30 seconds) and that
  * it works again. For one thread at a time.
  */
 final class LogFailureReporter {
-  private static final Logger LOG = LogManager.getLogger(LogFailureReporter.class);
+  private static final Logger LOG = LoggerFactory.getLogger(LogFailureReporter.class);
   private static final long QUIET_MILLIS = TimeUnit.SECONDS.toMillis(30);
 
   private final Clock clock;

@@ -21,8 +21,8 @@ import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.protocol.Errors;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Restores keys from an append log: loads its snapshot and replays its commands. They run as they
@@ -30,7 +30,7 @@ import org.apache.logging.log4j.Logger;
  * refused, counted, published or logged again. Not thread-safe.
  */
 final class LogReplay implements LogSink, RecordedCommands.Target {
-  private static final Logger LOG = LogManager.getLogger(LogReplay.class);
+  private static final Logger LOG = LoggerFactory.getLogger(LogReplay.class);
 
   /**
    * Records are batched up to this many bytes, so that their lookups can be prefetched together.

@@ -22,16 +22,16 @@ import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Manages quarantine files: RDB files in which a cluster node saves data that it must drop, if no
  * other node is known to have that data. Thread-safe.
  */
 public final class Quarantine {
-  private static final Logger LOG = LogManager.getLogger(Quarantine.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Quarantine.class);
 
   /** The name of the directory that holds quarantine files. */
   public static final String DIRECTORY = "quarantine";

@@ -21,8 +21,8 @@ import io.hydrion.util.Scheduler;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The RDB file: saves it, in the foreground or background, and loads it. Thread-safe. */
 public final class RdbSaver implements AutoCloseable {
@@ -30,7 +30,7 @@ public final class RdbSaver implements AutoCloseable {
    * The file is written under a temporary name, synced, and renamed, so that there is always a
    * complete one.
    */
-  private static final Logger LOG = LogManager.getLogger(RdbSaver.class);
+  private static final Logger LOG = LoggerFactory.getLogger(RdbSaver.class);
 
   /** How often to check whether a save point has been reached. */
   private static final long CHECK_MILLIS = 100;

@@ -48,9 +48,9 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Makes snapshots of the dataset. Snapshots for the RDB file or the append log run one at a time,
@@ -58,7 +58,7 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe without a lock, because some callers hold all shard locks.
  */
 public final class SnapshotService {
-  private static final Logger LOG = LogManager.getLogger(SnapshotService.class);
+  private static final Logger LOG = LoggerFactory.getLogger(SnapshotService.class);
 
   private static final long CLOSE_MILLIS_MAX = 10_000;
   private static final long WAIT_NANOS = 1_000_000;

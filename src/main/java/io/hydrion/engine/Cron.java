@@ -7,13 +7,13 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** A thread for the server's own background tasks. Thread-safe. */
 final class Cron implements Scheduler, AutoCloseable {
-  private static final Logger LOG = LogManager.getLogger(Cron.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Cron.class);
 
   /** How long {@link #close} waits for the thread. */
   private static final long CLOSE_MILLIS_MAX = 5000;

@@ -27,16 +27,16 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Sets up encryption at rest before a server starts. Checks the encryption key of every data file,
  * even those read later or never, so that a server with the wrong key cannot overwrite them.
  */
 final class DataEncryption {
-  private static final Logger LOG = LogManager.getLogger(DataEncryption.class);
+  private static final Logger LOG = LoggerFactory.getLogger(DataEncryption.class);
 
   private final Settings settings;
   private final Disk disk;

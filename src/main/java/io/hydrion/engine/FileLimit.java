@@ -5,12 +5,12 @@ import static io.hydrion.config.Directives.CLUSTER_PROXY_PORT;
 import static io.hydrion.config.Directives.MAXCLIENTS;
 
 import io.hydrion.config.Settings;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Limits {@code maxclients} so that enough file descriptors remain for the server's own use. */
 final class FileLimit {
-  private static final Logger LOG = LogManager.getLogger(FileLimit.class);
+  private static final Logger LOG = LoggerFactory.getLogger(FileLimit.class);
 
   /**
    * The minimum number of file descriptors reserved for jars, logs, snapshots, event segments, the

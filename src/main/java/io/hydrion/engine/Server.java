@@ -50,13 +50,13 @@ import java.util.UUID;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.random.RandomGenerator;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** A server from its start to its end: the engine, its ports, and its cluster. Thread-safe. */
 public final class Server implements AutoCloseable {
-  private static final Logger LOG = LogManager.getLogger(Server.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Server.class);
 
   /**
    * If loading takes longer than this, the HTTP port opens anyway, so that health probes get an

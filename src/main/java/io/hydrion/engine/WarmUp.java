@@ -17,9 +17,9 @@ import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Makes the JIT compiler compile the code for commands, connections, the append log and snapshots
@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe.
  */
 final class WarmUp implements AutoCloseable {
-  private static final Logger LOG = LogManager.getLogger(WarmUp.class);
+  private static final Logger LOG = LoggerFactory.getLogger(WarmUp.class);
 
   /**
    * The number of warm-up rounds, enough for the optimizing JIT compiler to treat each command as

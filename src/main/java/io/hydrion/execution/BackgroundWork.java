@@ -13,16 +13,16 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Runs slow work that a command needs before it can finish, without holding locks, such as
  * MIGRATE's exchange with another server. The client waits meanwhile. Thread-safe.
  */
 public final class BackgroundWork {
-  private static final Logger LOG = LogManager.getLogger(BackgroundWork.class);
+  private static final Logger LOG = LoggerFactory.getLogger(BackgroundWork.class);
 
   /*
    * Each piece of work has a virtual thread. It does the work and then finishes the client's

@@ -25,9 +25,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The one place where commands run and keys change. Thread-safe. */
 public final class CommandExecutor {
@@ -58,7 +58,7 @@ public final class CommandExecutor {
    *   replay    a command of an append log: steps 1, 3 and 5 only.
    *   begin     changes without a command: expiry, eviction, calls of the embedding application.
    */
-  private static final Logger LOG = LogManager.getLogger(CommandExecutor.class);
+  private static final Logger LOG = LoggerFactory.getLogger(CommandExecutor.class);
 
   /** The delay before retrying a command that the interceptor is holding back. */
   private static final long HELD_MILLIS = 10;

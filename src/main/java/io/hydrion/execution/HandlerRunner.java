@@ -17,15 +17,15 @@ import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.store.Stores;
 import io.hydrion.store.tier.TierException;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Runs a command's handler under its locks, then logs its effects and reports its key changes
  * (steps 3 to 5 of {@link CommandExecutor}). Thread-safe.
  */
 final class HandlerRunner {
-  private static final Logger LOG = LogManager.getLogger(CommandExecutor.class);
+  private static final Logger LOG = LoggerFactory.getLogger(CommandExecutor.class);
 
   private final ServerContext context;
   private final CommandExecutor executor;

@@ -15,8 +15,8 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.security.acl.AclLog;
 import io.hydrion.security.acl.Denial;
 import io.hydrion.store.Stores;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * MULTI, EXEC and WATCH: commands are queued and run as one unit if no watched key has changed.
@@ -29,7 +29,7 @@ public final class Transactions {
    * between their check and the end. A command that names no keys but scans many would take locks
    * itself, one after the other; if one of these is queued, EXEC takes all locks first.
    */
-  private static final Logger LOG = LogManager.getLogger(Transactions.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Transactions.class);
 
   /** Transactions smaller than this, in bytes, are queued without a check of free memory. */
   private static final int LARGE = 1024 * 1024;

@@ -17,9 +17,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The latest bytes of the replication stream, shared by all replicas. Thread-safe.
@@ -33,7 +33,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
    * thread spills the oldest blocks to disk. It also reads them back, one block for each reader
    * that needs one. The thread exits when nothing on disk is needed.
    */
-  private static final Logger LOG = LogManager.getLogger(Backlog.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Backlog.class);
 
   /** Bytes are kept in blocks of this size. */
   static final int BLOCK = 64 * 1024;

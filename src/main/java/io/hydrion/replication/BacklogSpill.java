@@ -7,15 +7,15 @@ import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.function.Supplier;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Stores the blocks of a {@link Backlog} that do not fit in memory. Each file is unlinked as soon
  * as it is open, so nothing is left behind however the server exits. Confined to one thread.
  */
 final class BacklogSpill implements AutoCloseable {
-  private static final Logger LOG = LogManager.getLogger(BacklogSpill.class);
+  private static final Logger LOG = LoggerFactory.getLogger(BacklogSpill.class);
 
   /** The number of blocks per file. Disk space is freed a whole file at a time. */
   static final int FILE_BLOCKS = 1024;

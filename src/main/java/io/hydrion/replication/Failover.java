@@ -5,16 +5,16 @@ import io.hydrion.store.Keyspace;
 import io.hydrion.util.time.Clock;
 import java.util.Optional;
 import java.util.concurrent.locks.LockSupport;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Hands this primary's role over to a replica that has all changes, and becomes the replica's
  * replica. Writes are postponed meanwhile. Thread-safe.
  */
 public final class Failover {
-  private static final Logger LOG = LogManager.getLogger(Failover.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Failover.class);
   private static final long WAIT_NANOS = 1_000_000;
 
   /** The stage of a failover. */

@@ -28,9 +28,9 @@ import java.nio.file.Path;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The connection to this server's primary. Its thread connects, receives the primary's keys or only
@@ -38,7 +38,7 @@ import org.jspecify.annotations.Nullable;
  * ends. Thread-safe.
  */
 public final class PrimaryLink implements Runnable {
-  private static final Logger LOG = LogManager.getLogger(PrimaryLink.class);
+  private static final Logger LOG = LoggerFactory.getLogger(PrimaryLink.class);
   private static final int PIECE = 256 * 1024;
 
   /** The reconnect delay; it doubles while connections make no progress. */

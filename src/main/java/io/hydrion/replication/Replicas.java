@@ -34,13 +34,13 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.ToLongFunction;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The servers that receive this one's changes. Thread-safe. */
 public final class Replicas {
-  private static final Logger LOG = LogManager.getLogger(Replicas.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Replicas.class);
   private static final byte[] PING = Bytes.of("*1\r\n$4\r\nPING\r\n");
   private static final byte[] GETACK =
       Bytes.of("*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n");

@@ -36,16 +36,16 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Manages this server's role as a primary or a replica. Thread-safe. */
 public final class Replication implements AutoCloseable {
   /** The file that keeps the backlog across a restart. */
   public static final String BACKLOG_FILE = "hydrion.backlog";
 
-  private static final Logger LOG = LogManager.getLogger(Replication.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Replication.class);
 
   private static final long CHECK_MILLIS = 1000;
   private static final long WAIT_NANOS = 1_000_000;

@@ -18,12 +18,12 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.text.ConfigText;
 import java.io.IOException;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The exchange between a replica and its primary before streaming starts. */
 final class ReplicationHandshake {
-  private static final Logger LOG = LogManager.getLogger(ReplicationHandshake.class);
+  private static final Logger LOG = LoggerFactory.getLogger(ReplicationHandshake.class);
   private static final int ID_LENGTH = 40;
 
   private final RespClient client;

@@ -11,16 +11,16 @@ import io.hydrion.persistence.rdb.RdbFileWriter;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The replication stream that produced this server's dataset. A server that has the same stream up
  * to some offset only needs the rest. Thread-safe.
  */
 public final class ReplicationHistory {
-  private static final Logger LOG = LogManager.getLogger(ReplicationHistory.class);
+  private static final Logger LOG = LoggerFactory.getLogger(ReplicationHistory.class);
   static final String NO_ID = "0".repeat(40);
 
   /**

@@ -12,14 +12,14 @@ import io.hydrion.util.text.ConfigText;
 import io.hydrion.util.text.Printable;
 import java.util.List;
 import java.util.Map;
-import org.apache.logging.log4j.Level;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /** The {@code redis} table: the server's API for scripts. */
 final class RedisLibrary {
-  private static final Logger LOG = LogManager.getLogger(RedisLibrary.class);
+  private static final Logger LOG = LoggerFactory.getLogger(RedisLibrary.class);
 
   /** The log levels for redis.log, indexed by level number from LOG_DEBUG. */
   private static final List<Level> LEVELS =
@@ -204,7 +204,8 @@ final class RedisLibrary {
         text.append(text.isEmpty() ? "" : " ").append(Bytes.string(word.bytes(), 0, length));
       }
     }
-    LOG.log(LEVELS.get(index), "{}", Printable.line(ConfigText.fromByteString(text.toString())));
+    LOG.atLevel(LEVELS.get(index))
+        .log("{}", Printable.line(ConfigText.fromByteString(text.toString())));
     return LuaFunction.NONE;
   }
 }

@@ -14,9 +14,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The scripts and functions that are running. When one runs longer than busy-reply-threshold, other
@@ -30,7 +30,7 @@ final class RunningScripts {
 
   private static final String KILLED = "ERR Script killed by user with SCRIPT KILL...";
 
-  private static final Logger LOG = LogManager.getLogger(RunningScripts.class);
+  private static final Logger LOG = LoggerFactory.getLogger(RunningScripts.class);
   private static final long CHECK_MILLIS = 20;
 
   /** How long shutdown waits for scripts that have performed writes. */

@@ -14,9 +14,9 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.ToLongFunction;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** A database with a name, settings and statistics of its own. Thread-safe. */
 public final class NamedStore implements EvictionPolicy.Store {
@@ -36,7 +36,7 @@ public final class NamedStore implements EvictionPolicy.Store {
     SETTLED
   }
 
-  private static final Logger LOG = LogManager.getLogger(NamedStore.class);
+  private static final Logger LOG = LoggerFactory.getLogger(NamedStore.class);
 
   private static final int FUTILE_DRAWS_MAX = 32;
 

@@ -63,9 +63,9 @@ import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Runs a node's cluster protocols, from its start until it stops or is reset; see {@link
@@ -74,7 +74,7 @@ import org.jspecify.annotations.Nullable;
  * topology and their leases in return. Thread-safe.
  */
 public final class ClusterAgent implements AutoCloseable {
-  private static final Logger LOG = LogManager.getLogger(ClusterAgent.class);
+  private static final Logger LOG = LoggerFactory.getLogger(ClusterAgent.class);
 
   /** The number of heartbeats sent per lease period. */
   private static final int HEARTBEATS_PER_LEASE = 10;

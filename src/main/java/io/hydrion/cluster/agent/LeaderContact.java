@@ -9,16 +9,16 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Tracks the leader's latest reply to this node's heartbeats, and logs changes. The agent's thread
  * writes it; any thread may read.
  */
 final class LeaderContact {
-  private static final Logger LOG = LogManager.getLogger(ClusterAgent.class);
+  private static final Logger LOG = LoggerFactory.getLogger(ClusterAgent.class);
 
   private static final int NAMED_MAX = 8;
 

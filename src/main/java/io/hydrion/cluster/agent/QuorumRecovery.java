@@ -31,9 +31,9 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Replaces a cluster that has lost the majority of its voters, and fences the nodes of a cluster
@@ -49,7 +49,7 @@ final class QuorumRecovery {
    * recovery begins only after ABSENCE_LEASES without a leader. So a node that has had no leader
    * for that long, or since its start, asks all nodes for their cluster before it leads.
    */
-  private static final Logger LOG = LogManager.getLogger(QuorumRecovery.class);
+  private static final Logger LOG = LoggerFactory.getLogger(QuorumRecovery.class);
 
   private static final int ABSENCE_LEASES = 2;
   private static final long ANSWER_MILLIS = 3000;

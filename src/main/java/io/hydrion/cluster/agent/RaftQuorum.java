@@ -10,9 +10,9 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The {@link MetadataQuorum} for nodes in separate processes. It delegates to a {@link
@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe.
  */
 public final class RaftQuorum implements MetadataQuorum {
-  private static final Logger LOG = LogManager.getLogger(RaftQuorum.class);
+  private static final Logger LOG = LoggerFactory.getLogger(RaftQuorum.class);
 
   /** Starts an agent from the node's directory. */
   @FunctionalInterface

@@ -6,14 +6,14 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Passes the newest topology to listeners, which may be slow, on a thread of its own. Thread-safe.
  */
 final class TopologyFeed {
-  private static final Logger LOG = LogManager.getLogger(ClusterAgent.class);
+  private static final Logger LOG = LoggerFactory.getLogger(ClusterAgent.class);
 
   private final List<Consumer<Topology>> listeners = new CopyOnWriteArrayList<>();
   private final SerialExecutor delivery = new SerialExecutor("hydrion-topology");

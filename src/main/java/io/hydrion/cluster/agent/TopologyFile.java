@@ -10,16 +10,16 @@ import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The newest topology that a node has seen. It is saved in the background, because a node that does
  * not vote has no Raft log, and may be the only survivor. Thread-safe.
  */
 final class TopologyFile {
-  private static final Logger LOG = LogManager.getLogger(TopologyFile.class);
+  private static final Logger LOG = LoggerFactory.getLogger(TopologyFile.class);
 
   private static final String NAME = "topology.json";
   private static final int BYTES_MAX = 16 << 20;

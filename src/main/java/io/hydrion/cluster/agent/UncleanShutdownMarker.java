@@ -6,9 +6,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Objects;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Detects at startup whether the node may have lost writes that it acknowledged under synchronous
@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * shutdown that saves all keys deletes the file. Thread-safe.
  */
 public final class UncleanShutdownMarker {
-  private static final Logger LOG = LogManager.getLogger(UncleanShutdownMarker.class);
+  private static final Logger LOG = LoggerFactory.getLogger(UncleanShutdownMarker.class);
 
   private static final String NAME = "running.json";
   private static final int BYTES_MAX = 4096;

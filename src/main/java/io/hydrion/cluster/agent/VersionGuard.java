@@ -5,9 +5,9 @@ import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Prevents a node from using a directory or joining a cluster whose version this build does not
@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe.
  */
 final class VersionGuard {
-  private static final Logger LOG = LogManager.getLogger(VersionGuard.class);
+  private static final Logger LOG = LoggerFactory.getLogger(VersionGuard.class);
 
   private static final String MARK = "version-";
 

@@ -7,15 +7,15 @@ import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.SequencedSet;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Limits inbound cluster bus connections: the number that are in the handshake, and the memory of
  * those that are authenticated. Confined to the bus's event loop.
  */
 final class AcceptedLinks {
-  private static final Logger LOG = LogManager.getLogger(AcceptedLinks.class);
+  private static final Logger LOG = LoggerFactory.getLogger(AcceptedLinks.class);
 
   /**
    * The maximum number of concurrent handshakes. Beyond it the oldest is closed, since a genuine

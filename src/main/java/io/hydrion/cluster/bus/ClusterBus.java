@@ -50,9 +50,9 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import javax.net.ssl.SSLException;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Carries all messages between nodes, over one port and one kind of connection. Nodes are addressed
@@ -65,7 +65,7 @@ import org.jspecify.annotations.Nullable;
  * request of an unknown kind fails, and the connection stays.
  */
 public final class ClusterBus implements AutoCloseable {
-  private static final Logger LOG = LogManager.getLogger(ClusterBus.class);
+  private static final Logger LOG = LoggerFactory.getLogger(ClusterBus.class);
 
   // Fits a page of events that ends with a maximum-size event.
   private static final int BODY_MAX = 20 << 20;

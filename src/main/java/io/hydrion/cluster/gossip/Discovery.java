@@ -16,15 +16,15 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Executor;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Finds a cluster for a node that has none, or decides to create a new cluster. Not thread-safe.
  */
 public final class Discovery {
-  private static final Logger LOG = LogManager.getLogger(Discovery.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Discovery.class);
 
   private static final long ANSWER_MILLIS = 5000;
 

@@ -23,9 +23,9 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
@@ -35,7 +35,7 @@ import reactor.core.publisher.Sinks;
  * Thread-safe.
  */
 public final class Gossip implements AutoCloseable {
-  private static final Logger LOG = LogManager.getLogger(Gossip.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Gossip.class);
 
   /** How often a node compares its whole list of members with that of another one. */
   static final int SYNC_MILLIS = 15_000;

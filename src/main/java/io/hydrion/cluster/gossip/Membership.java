@@ -12,9 +12,9 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Tracks the cluster that this node belongs to, and the former clusters that it must not rejoin by
@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * saved {@link NodeIdentity} changes, which takes effect at the next start or reset.
  */
 public final class Membership {
-  private static final Logger LOG = LogManager.getLogger(Membership.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Membership.class);
   private static final int FORMER_MAX = 16;
 
   private final String id;

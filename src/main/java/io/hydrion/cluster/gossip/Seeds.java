@@ -28,16 +28,16 @@ import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The seed addresses at which a node looks for its cluster, each {@code host:port} or {@code
  * host:port@busport}. Periodically resolves and probes them, and introduces this node to them.
  */
 public final class Seeds {
-  private static final Logger LOG = LogManager.getLogger(Seeds.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Seeds.class);
 
   public static final int BUS_PORT_DISTANCE = 10_000;
   static final long PERIOD_MILLIS = 500;

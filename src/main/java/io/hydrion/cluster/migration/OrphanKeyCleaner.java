@@ -7,15 +7,15 @@ import io.hydrion.store.Keyspace;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.stream.IntStream;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Removes keys that slot migrations have left on this node, in slots that moved away or whose
  * import never completed.
  */
 final class OrphanKeyCleaner {
-  private static final Logger LOG = LogManager.getLogger(OrphanKeyCleaner.class);
+  private static final Logger LOG = LoggerFactory.getLogger(OrphanKeyCleaner.class);
 
   private OrphanKeyCleaner() {}
 

@@ -17,9 +17,9 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * An outgoing slot migration. One thread runs it; others may inspect it.
@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * the slots. If anything fails before that, the slots stay here and clients notice nothing.
  */
 public final class SlotExport {
-  private static final Logger LOG = LogManager.getLogger(SlotExport.class);
+  private static final Logger LOG = LoggerFactory.getLogger(SlotExport.class);
 
   /**
    * The chunk size of a migration, in bytes. The target acknowledges each chunk before the next is

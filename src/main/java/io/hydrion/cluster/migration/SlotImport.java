@@ -18,15 +18,15 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * An incoming slot migration. Clients cannot access the keys until this node owns the slots.
  * Messages are handled in order on a dedicated thread, which alone uses the non-final fields.
  */
 final class SlotImport {
-  private static final Logger LOG = LogManager.getLogger(SlotImport.class);
+  private static final Logger LOG = LoggerFactory.getLogger(SlotImport.class);
 
   /**
    * The maximum number of queued migration messages. The source waits for each response, so there

@@ -39,9 +39,9 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Manages slot moves to and from this node. It automatically gives away the slots that {@link
@@ -54,7 +54,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
    * records only slot ownership. A node sends a bounded number of slots to one node at a time, and
    * receives from only a few.
    */
-  private static final Logger LOG = LogManager.getLogger(SlotMigrations.class);
+  private static final Logger LOG = LoggerFactory.getLogger(SlotMigrations.class);
 
   private static final long CHECK_MILLIS = 500;
 

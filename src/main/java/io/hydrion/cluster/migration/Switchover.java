@@ -12,16 +12,16 @@ import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.locks.LockSupport;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Hands the role of this primary over to one of its replicas. Clients wait while the replica
  * receives the last writes, so none is lost.
  */
 final class Switchover {
-  private static final Logger LOG = LogManager.getLogger(Switchover.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Switchover.class);
 
   /**
    * How long a planned failover waits for the replica to catch up, as in Redis. Clients are paused

@@ -15,16 +15,16 @@ import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Finds the leader, sends it this node's heartbeats, and delivers its replies. Confined to the
  * agent's thread.
  */
 public final class Heartbeats {
-  private static final Logger LOG = LogManager.getLogger(Heartbeats.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Heartbeats.class);
 
   /** The interval at which a node asks the leader for the replication offsets of all nodes. */
   private static final long OFFSETS_NANOS = 1_000_000_000;

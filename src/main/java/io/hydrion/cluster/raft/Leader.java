@@ -18,16 +18,16 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntSupplier;
 import java.util.function.Supplier;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The leader's role: appends the decisions of its {@link Controller} to the Raft log. Used for one
  * term, by one thread.
  */
 public final class Leader {
-  private static final Logger LOG = LogManager.getLogger(Leader.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Leader.class);
 
   /** How long a promotion waits for the old primary to stop serving. */
   private static final long PROMOTION_MILLIS = 5000;

@@ -21,8 +21,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.apache.ratis.RaftConfigKeys;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.protocol.ClientId;
@@ -44,10 +42,12 @@ import org.apache.ratis.util.FileUtils;
 import org.apache.ratis.util.SizeInBytes;
 import org.apache.ratis.util.TimeDuration;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** A member of the Raft group that agrees on the cluster topology. Thread-safe. */
 public final class Voter implements AutoCloseable {
-  private static final Logger LOG = LogManager.getLogger(Voter.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Voter.class);
 
   private static final SizeInBytes SEGMENT = SizeInBytes.valueOf("1MB");
   private static final SizeInBytes BUFFER = SizeInBytes.valueOf("256KB");

@@ -21,13 +21,13 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Starts and stops this node's {@link Voter}, and asks other nodes to do so. Thread-safe. */
 public final class Voters {
-  private static final Logger LOG = LogManager.getLogger(Voters.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Voters.class);
 
   /** The timeout for starting a voter. It is long because Ratis loads many classes. */
   private static final long VOTER_MILLIS = 20_000;

@@ -26,13 +26,13 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The ACL command, which manages users and their permissions. */
 public final class AclCommands {
-  private static final Logger LOG = LogManager.getLogger(AclCommands.class);
+  private static final Logger LOG = LoggerFactory.getLogger(AclCommands.class);
   private static final int OPEN = NOSCRIPT | LOADING | STALE;
   private static final int SECRET = OPEN | ADMIN;
 

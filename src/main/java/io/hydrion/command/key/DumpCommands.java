@@ -31,12 +31,12 @@ import io.hydrion.store.type.ValueDraft;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.UserData;
 import java.util.List;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** DUMP, RESTORE and RESTORE-ASKING: values as bytes, in Redis's RDB format. */
 public final class DumpCommands {
-  private static final Logger LOG = LogManager.getLogger(DumpCommands.class);
+  private static final Logger LOG = LoggerFactory.getLogger(DumpCommands.class);
 
   public static final List<CommandDefinition> TABLE =
       List.of(

@@ -34,14 +34,14 @@ import java.io.IOException;
 import java.util.List;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Commands for replicas and their primaries. */
 public final class ReplicationCommands {
   private static final String OTHER_NODE = "ERR This is another node";
-  private static final Logger LOG = LogManager.getLogger(ReplicationCommands.class);
+  private static final Logger LOG = LoggerFactory.getLogger(ReplicationCommands.class);
 
   private final ServerContext context;
   private final Replication replication;

@@ -43,8 +43,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The DEBUG command, for tests. It has a single definition, so COMMAND does not list its
@@ -67,7 +67,7 @@ public final class DebugCommands {
     this.expiry = expiry;
   }
 
-  private static final Logger LOG = LogManager.getLogger(DebugCommands.class);
+  private static final Logger LOG = LoggerFactory.getLogger(DebugCommands.class);
 
   /** Returns the definitions of the commands that this class implements. */
   public List<CommandDefinition> table() {

@@ -12,9 +12,9 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Supplier;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Erases deleted data from all files of a server (DISK.PURGE). Thread-safe. */
 public final class DiskPurge implements AutoCloseable {
@@ -24,7 +24,7 @@ public final class DiskPurge implements AutoCloseable {
    * meanwhile share the next purge. Each step replaces files atomically; after a failure or a
    * crash, the next purge repeats all steps.
    */
-  private static final Logger LOG = LogManager.getLogger(DiskPurge.class);
+  private static final Logger LOG = LoggerFactory.getLogger(DiskPurge.class);
   private static final String FAILED = "ERR Deleted data may still be on disk: ";
 
   /** Erases deleted data from a module's files. */

@@ -16,16 +16,16 @@ import io.hydrion.replication.Replicas;
 import io.hydrion.script.Scripts;
 import java.util.Set;
 import java.util.function.Supplier;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Shutdown by SHUTDOWN or a signal: saves what has to be saved first; if that fails, the server
  * keeps running. Thread-safe.
  */
 public final class Shutdown {
-  private static final Logger LOG = LogManager.getLogger(Shutdown.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Shutdown.class);
 
   private final DatasetLoader loading;
   private final RdbSaver rdbSaver;

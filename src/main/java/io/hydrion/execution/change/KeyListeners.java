@@ -4,13 +4,13 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The subscribers to key changes. While there is none, no change is recorded. Thread-safe. */
 public final class KeyListeners implements KeyListener {
-  private static final Logger LOG = LogManager.getLogger(KeyListeners.class);
+  private static final Logger LOG = LoggerFactory.getLogger(KeyListeners.class);
 
   /** The registered listeners, as a copy-on-write array. */
   private volatile KeyListener[] listeners = {};

@@ -10,15 +10,15 @@ import io.hydrion.util.NameBatch;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Collects the keyspace events of a command, if they are enabled and fit in memory. Belongs to a
  * worker.
  */
 public final class KeyspaceEventCollector {
-  private static final Logger LOG = LogManager.getLogger(KeyspaceEventCollector.class);
+  private static final Logger LOG = LoggerFactory.getLogger(KeyspaceEventCollector.class);
 
   /** The fields of the current hash that have expired, and those that the command has changed. */
   public final FieldNames expired = new FieldNames();

@@ -24,9 +24,9 @@ import io.hydrion.util.text.Printable;
 import io.hydrion.util.time.LogThrottle;
 import java.util.Map;
 import java.util.stream.IntStream;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The checks made before a command runs, in Redis's order. Used for commands that cannot take the
@@ -36,7 +36,7 @@ final class CommandPreconditions {
   /** For a write larger than this many bytes, keys are evicted before the write runs. */
   static final int LARGE_BYTES = 1 << 20;
 
-  private static final Logger LOG = LogManager.getLogger(CommandPreconditions.class);
+  private static final Logger LOG = LoggerFactory.getLogger(CommandPreconditions.class);
   private static final int QUOTED_MAX = 128;
 
   /** The flags of commands that clients in MONITOR or replica mode must not run. */

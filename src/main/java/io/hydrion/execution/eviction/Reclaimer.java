@@ -24,8 +24,8 @@ import io.hydrion.util.time.LogThrottle;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Decides when memory is defragmented and given back. That normally happens in the background;
@@ -33,7 +33,7 @@ import org.apache.logging.log4j.Logger;
  * command.
  */
 public final class Reclaimer implements DirectReclaim {
-  private static final Logger LOG = LogManager.getLogger(Reclaimer.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Reclaimer.class);
 
   private static final int LARGE_BYTES = 1 << 20;
 

@@ -7,12 +7,12 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** How many error replies there were, by error code (INFO errorstats). Thread-safe. */
 public final class ErrorStats {
-  private static final Logger LOG = LogManager.getLogger(ErrorStats.class);
+  private static final Logger LOG = LoggerFactory.getLogger(ErrorStats.class);
 
   /**
    * The maximum number of distinct error codes. Scripts can invent codes, so beyond this limit

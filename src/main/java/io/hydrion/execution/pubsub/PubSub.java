@@ -17,13 +17,13 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArraySet;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Channels, patterns and shard channels, and their subscribers. Thread-safe. */
 public final class PubSub {
-  private static final Logger LOG = LogManager.getLogger(PubSub.class);
+  private static final Logger LOG = LoggerFactory.getLogger(PubSub.class);
 
   /** What can be subscribed to. */
   public enum Kind {

@@ -28,9 +28,9 @@ import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.atomic.AtomicReference;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Applies the replication stream from this server's primary. Its commands bypass all checks, and
@@ -44,7 +44,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
    * transaction's all at once. A snapshot therefore always sees data that matches the replication
    * offset.
    */
-  private static final Logger LOG = LogManager.getLogger(ReplicationApplier.class);
+  private static final Logger LOG = LoggerFactory.getLogger(ReplicationApplier.class);
   private static final int BUFFER_MIN = 64 * 1024;
   private static final int KEPT_MAX = 1024 * 1024;
   private static final int REASON_MAX = 300;

@@ -26,8 +26,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The memory that clients hold: unparsed input, queued transactions, watched keys, subscriptions,
@@ -43,7 +43,7 @@ public final class ClientMemory {
    * Connections report what they hold when it changes. Sent replies are not reported, so the sum
    * may be too high, and it is recomputed before a client is closed.
    */
-  private static final Logger LOG = LogManager.getLogger(ClientMemory.class);
+  private static final Logger LOG = LoggerFactory.getLogger(ClientMemory.class);
 
   /** What an idle client takes on the heap: its connection and its session. */
   private static final int CLIENT_BYTES = 2048;

@@ -5,16 +5,16 @@ import static io.hydrion.config.Directives.CLIENT_OUTPUT_BUFFER_LIMIT;
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.OutputBufferLimits;
 import io.hydrion.util.time.Clock;
-import org.apache.logging.log4j.Level;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * Disconnects a client that does not read its output, according to client-output-buffer-limit.
  * Belongs to the thread that writes to the client.
  */
 public final class OutputBufferLimiter {
-  private static final Logger LOG = LogManager.getLogger(OutputBufferLimiter.class);
+  private static final Logger LOG = LoggerFactory.getLogger(OutputBufferLimiter.class);
 
   /** This many bytes of replies count towards no limit: Redis has a separate buffer for them. */
   private static final int UNLIMITED_MAX = 16 * 1024;
@@ -45,11 +45,11 @@ public final class OutputBufferLimiter {
     if (!exceedsLimit(waitingBytes) || session.isCutOff()) {
       return false;
     }
-    LOG.log(
-        // Unauthenticated clients must not flood the log.
-        session.isAuthenticated() ? Level.WARN : Level.DEBUG,
-        "Client {} scheduled to be closed ASAP for overcoming of output buffer limits.",
-        session.address());
+    // Unauthenticated clients must not flood the log.
+    LOG.atLevel(session.isAuthenticated() ? Level.WARN : Level.DEBUG)
+        .log(
+            "Client {} scheduled to be closed ASAP for overcoming of output buffer limits.",
+            session.address());
     sessions.countClosedForOutput();
     session.cutOff();
     return true;

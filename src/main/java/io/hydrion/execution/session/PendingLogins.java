@@ -8,8 +8,8 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.SequencedSet;
 import java.util.Set;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Tracks connections that have not authenticated yet. They share a small memory quota, have a
@@ -23,7 +23,7 @@ public final class PendingLogins {
    * event loops fall behind, the total exceeds the quota and reads are refused: first long reads,
    * and at four times the quota all reads.
    */
-  private static final Logger LOG = LogManager.getLogger(PendingLogins.class);
+  private static final Logger LOG = LoggerFactory.getLogger(PendingLogins.class);
 
   /** A connection that holds more than this exceeds what a login needs, and is closed first. */
   private static final int LARGE_BYTES = 64 * 1024;

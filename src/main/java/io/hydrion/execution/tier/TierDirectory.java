@@ -40,9 +40,9 @@ import java.util.OptionalLong;
 import java.util.ServiceLoader;
 import java.util.TreeMap;
 import java.util.stream.Stream;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The directory of the disk tier, which is opened when a store first needs it. Thread-safe.
@@ -55,7 +55,7 @@ import org.jspecify.annotations.Nullable;
  * end}.
  */
 public final class TierDirectory implements AutoCloseable {
-  private static final Logger LOG = LogManager.getLogger(TierDirectory.class);
+  private static final Logger LOG = LoggerFactory.getLogger(TierDirectory.class);
 
   private static final String CHECKPOINT = "checkpoint";
   private static final String DATA = "data";

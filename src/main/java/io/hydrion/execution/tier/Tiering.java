@@ -33,12 +33,12 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The threads that wait for the disk tier, so that event loops need not. Thread-safe. */
 public final class Tiering implements AutoCloseable {
-  private static final Logger LOG = LogManager.getLogger(Tiering.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Tiering.class);
 
   /**
    * The number of disk tier threads. Each client has at most one task, and excess tasks are queued.

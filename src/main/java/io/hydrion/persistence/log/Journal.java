@@ -10,9 +10,9 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Supplier;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * All changes to keys as a stream of commands in one total order, with several readers; the append
@@ -34,7 +34,7 @@ public final class Journal {
    * that finds the log's buffer full writes it afterwards. A thread that holds a lock of the append
    * log never waits for this one.
    */
-  private static final Logger LOGGER = LogManager.getLogger(Journal.class);
+  private static final Logger LOGGER = LoggerFactory.getLogger(Journal.class);
   private static final byte[] SELECT = Bytes.of("*2\r\n$6\r\nSELECT\r\n$");
   private static final byte[] MULTI = Bytes.of("*1\r\n$5\r\nMULTI\r\n");
   private static final byte[] EXEC = Bytes.of("*1\r\n$4\r\nEXEC\r\n");

@@ -36,9 +36,9 @@ import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiConsumer;
 import java.util.function.LongConsumer;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Stores the keys of an RDB file in a keyspace. Used by one thread, which holds a shard's lock
@@ -46,7 +46,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class KeyspaceLoader
     implements RdbFileSink, ValueSink, AggregateValue.Owner, AutoCloseable {
-  private static final Logger LOG = LogManager.getLogger(KeyspaceLoader.class);
+  private static final Logger LOG = LoggerFactory.getLogger(KeyspaceLoader.class);
 
   /** How many skipped keys without a value are logged individually. */
   private static final int SKIPPED_LOGGED_MAX = 10;

@@ -24,9 +24,9 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A consistent snapshot of all keys, or of those in some slots, written to a file while the keys
@@ -60,7 +60,7 @@ public final class Snapshot {
    * After a failure, records are still marked as taken, since the next snapshot relies on the
    * marks, but no longer encoded.
    */
-  private static final Logger LOG = LogManager.getLogger(Snapshot.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Snapshot.class);
 
   private static final int BUFFER = SnapshotQueue.PIECE_MAX;
   private static final int HANDED_FROM = BUFFER - 4 * 1024;

@@ -30,16 +30,16 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.ToIntFunction;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * All users. They come from {@code user} statements or from the file {@code aclfile}, and ACL
  * SETUSER changes them. Thread-safe.
  */
 public final class Users {
-  private static final Logger LOG = LogManager.getLogger(Users.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Users.class);
   private static final String DEFAULT = "default";
 
   /** The name with which other nodes log in. No user can have it, as it contains a space. */

@@ -12,9 +12,9 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Records logins, denials and changes in {@code audit-logfile}, as JSON lines. No caller waits for
@@ -26,7 +26,7 @@ public final class AuditLog implements AutoCloseable {
    * Records that do not fit in the queue are counted, and the count is logged in their place.
    * Records that any client can trigger have a quota, and may fill only half of the queue.
    */
-  private static final Logger LOG = LogManager.getLogger(AuditLog.class);
+  private static final Logger LOG = LoggerFactory.getLogger(AuditLog.class);
 
   static final int QUEUE_BYTES_MAX = 4 << 20;
   static final long PERIOD_MILLIS = 60_000;

@@ -23,16 +23,16 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import javax.net.ssl.SSLException;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Decides which connections of a server are encrypted, and encrypts them. New settings apply to new
  * connections. Nothing of TLS is loaded until a directive asks for it. Thread-safe.
  */
 public final class Tls {
-  private static final Logger LOG = LogManager.getLogger(Tls.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Tls.class);
   private static final long WARNING_MILLIS = 60_000;
 
   /**

@@ -55,12 +55,12 @@ import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.SSLSocketFactory;
 import javax.net.ssl.TrustManagerFactory;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The keys, authorities and options of one configuration, ready for use. Immutable. */
 final class TlsContexts {
-  private static final Logger LOG = LogManager.getLogger(TlsContexts.class);
+  private static final Logger LOG = LoggerFactory.getLogger(TlsContexts.class);
   private static final String TLS_1_2 = "TLSv1.2";
   private static final String TLS_1_3 = "TLSv1.3";
 

@@ -12,12 +12,12 @@ import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.handler.codec.http2.Http2Stream;
 import io.vertx.core.http.HttpConnection;
 import java.lang.reflect.Field;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Works around the places where an HTTP/2 client can make Vert.x 5.0 throw or log an error. */
 final class Http2Faults {
-  private static final Logger LOG = LogManager.getLogger(Http2Faults.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Http2Faults.class);
 
   private Http2Faults() {}
 

@@ -14,15 +14,15 @@ import io.vertx.grpc.common.GrpcStatus;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.util.stream.IntStream;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Error responses. Their body is {@code {"error": text}}, and the text starts with a code in
  * capitals, as error replies do.
  */
 public final class HttpErrors {
-  private static final Logger LOG = LogManager.getLogger(HttpErrors.class);
+  private static final Logger LOG = LoggerFactory.getLogger(HttpErrors.class);
 
   private HttpErrors() {}
 

@@ -25,13 +25,13 @@ import java.util.List;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The HTTP port of a server. Thread-safe. */
 public final class HttpGateway implements AutoCloseable {
-  private static final Logger LOG = LogManager.getLogger(HttpGateway.class);
+  private static final Logger LOG = LoggerFactory.getLogger(HttpGateway.class);
 
   private final Backend backend;
   private final LoopWorkers workers;

@@ -23,16 +23,16 @@ import io.vertx.ext.web.handler.HttpException;
 import java.util.HexFormat;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.regex.Pattern;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Wraps the authentication of an HTTP request with request ids, the back-off after failed logins,
  * audit logging and rate limits. Confined to an event loop.
  */
 public final class RequestGuard {
-  private static final Logger LOG = LogManager.getLogger(RequestGuard.class);
+  private static final Logger LOG = LoggerFactory.getLogger(RequestGuard.class);
   private static final String IDS = RequestIds.class.getName();
   private static final String SESSION = Session.class.getName();
   private static final String CONNECTION = HttpClientConnection.class.getName();

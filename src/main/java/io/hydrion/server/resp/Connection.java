@@ -26,8 +26,8 @@ import io.netty.channel.ChannelPipeline;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import java.io.IOException;
 import java.util.List;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * One client's socket. Passes received bytes to the dispatcher, while {@link ConnectionOutput}
@@ -44,7 +44,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
    * waits for the next event loop cycle, and nothing is read from it until then: so one client's
    * pipeline cannot keep the others waiting.
    */
-  private static final Logger LOG = LogManager.getLogger(Connection.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Connection.class);
 
   /**
    * The server stops reading from a blocked or paused client once this many bytes of its input are

@@ -34,9 +34,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The sending side of a {@link Connection}. Confined to its event loop, except for the {@link
@@ -54,7 +54,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
    *
    * Replies that wait for replicas do so in the ReplyQueue, because they may still become errors.
    */
-  private static final Logger LOG = LogManager.getLogger(Connection.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Connection.class);
 
   /** A large value is sent in pieces of this size, which stay in the processor's cache. */
   private static final int PIECE_BYTES = 256 * 1024;

@@ -37,9 +37,9 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A connection to another node: commands go out in order, and each reply goes to whoever sent the
@@ -54,7 +54,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   /** The memory overhead of a command that is waiting for its reply, in bytes. */
   static final int ENTRY_BYTES = 256;
 
-  private static final Logger LOG = LogManager.getLogger(NodeLink.class);
+  private static final Logger LOG = LoggerFactory.getLogger(NodeLink.class);
 
   /** A callback that is waiting for a reply, and the number of preceding replies to discard. */
   private record Expected(

@@ -12,9 +12,9 @@ import io.hydrion.protocol.RespDecoder;
 import io.hydrion.util.Bytes;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Holds the input that a client has sent and that has not run yet: an array, plus a memory span for
@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * WorkMemory}. A transaction counts as one request. Confined to the connection's event loop.
  */
 final class QueryBuffer {
-  private static final Logger LOG = LogManager.getLogger(QueryBuffer.class);
+  private static final Logger LOG = LoggerFactory.getLogger(QueryBuffer.class);
 
   /** An empty query buffer keeps its array only if the array is shorter than this. */
   private static final int KEPT_MAX = 32 * 1024;

@@ -74,13 +74,13 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The listeners of the RESP port and their event loops. */
 public final class RespServer implements AutoCloseable {
-  private static final Logger LOG = LogManager.getLogger(RespServer.class);
+  private static final Logger LOG = LoggerFactory.getLogger(RespServer.class);
 
   /** How often clients are checked for idle timeouts and memory limits. */
   private static final long CHECK_MILLIS = 1000;

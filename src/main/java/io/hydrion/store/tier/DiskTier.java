@@ -20,9 +20,9 @@ import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BiPredicate;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * An open {@link StorageEngine} whose values are checksummed and encrypted, and whose deletions
@@ -37,7 +37,7 @@ public final class DiskTier {
     ERRORS
   }
 
-  private static final Logger LOG = LogManager.getLogger(DiskTier.class);
+  private static final Logger LOG = LoggerFactory.getLogger(DiskTier.class);
 
   private static final int SCAN_BATCH = 32;
   private static final int TOMBSTONE_BYTES = 96;

@@ -13,9 +13,9 @@ import io.vertx.grpc.server.GrpcServerResponse;
 import java.io.IOException;
 import java.util.NoSuchElementException;
 import java.util.concurrent.CompletionException;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * An event store refusal in HTTP and gRPC terms.
@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  */
 record EventFailure(
     int httpStatus, GrpcStatus grpcStatus, String text, @Nullable AppendException refusal) {
-  private static final Logger LOG = LogManager.getLogger(EventFailure.class);
+  private static final Logger LOG = LoggerFactory.getLogger(EventFailure.class);
 
   static EventFailure of(Throwable thrown) {
     Throwable why =

@@ -6,16 +6,16 @@ import io.hydrion.util.io.EncryptionException;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.nio.file.Path;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Tracks corruption and write failures in an event store's files, and logs each change of state.
  * Thread-safe.
  */
 public final class DiskHealth {
-  private static final Logger LOG = LogManager.getLogger(DiskHealth.class);
+  private static final Logger LOG = LoggerFactory.getLogger(DiskHealth.class);
 
   /** A disk with less space than this counts as full. */
   public static final int PROBE_BYTES = 1 << 20;

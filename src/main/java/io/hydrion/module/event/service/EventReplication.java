@@ -20,9 +20,9 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Replicates the event store. Thread-safe, except as noted in {@link ReplicatedState}.
@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * sent as RDB aux fields named {@value #AUX_FIELD}.
  */
 public final class EventReplication implements ReplicatedState {
-  private static final Logger LOG = LogManager.getLogger(EventReplication.class);
+  private static final Logger LOG = LoggerFactory.getLogger(EventReplication.class);
 
   public static final String AUX_FIELD = "hydrion-events";
   private static final byte[] COMMAND = Bytes.of("*3\r\n$8\r\nREPLCONF\r\n$6\r\nEVENTS\r\n$");

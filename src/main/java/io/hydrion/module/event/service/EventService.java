@@ -34,15 +34,15 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The server's event store, opened on first use, so that it costs nothing until then. Thread-safe.
  */
 public final class EventService implements AutoCloseable {
-  private static final Logger LOG = LogManager.getLogger(EventService.class);
+  private static final Logger LOG = LoggerFactory.getLogger(EventService.class);
 
   private final Settings settings;
   private final Clock clock;

@@ -17,17 +17,17 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Flow;
 import java.util.function.BooleanSupplier;
-import org.apache.logging.log4j.Level;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * Clients' subscriptions to events, which are pushed to them page by page: the next page is read
  * once the last one has been sent, so a client that reads slowly costs a page at most. Thread-safe.
  */
 public final class EventSubscriptions {
-  private static final Logger LOG = LogManager.getLogger(EventSubscriptions.class);
+  private static final Logger LOG = LoggerFactory.getLogger(EventSubscriptions.class);
 
   /** The map key for a subscription to all event streams. No real stream has an empty name. */
   private static final String ALL = "";
@@ -174,11 +174,9 @@ public final class EventSubscriptions {
 
     @Override
     public void onError(Throwable thrown) {
-      LOG.log(
-          thrown instanceof AppendException ? Level.DEBUG : Level.ERROR,
-          "A subscription to events of client {} has failed",
-          session.address(),
-          thrown);
+      LOG.atLevel(thrown instanceof AppendException ? Level.DEBUG : Level.ERROR)
+          .setCause(thrown)
+          .log("A subscription to events of client {} has failed", session.address());
       finish(EventReplies.error(thrown));
     }
 

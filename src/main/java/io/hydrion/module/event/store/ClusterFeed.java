@@ -10,16 +10,16 @@ import io.hydrion.module.event.store.ReadMemory.Reader;
 import io.hydrion.persistence.log.LogDamageException;
 import java.io.IOException;
 import java.util.List;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Supplies pages for a subscription to all events of a cluster. It polls the slot owners
  * round-robin, and emits a checkpoint whenever that has changed. Used by one thread at a time.
  */
 final class ClusterFeed implements EventFeed.Source {
-  private static final Logger LOG = LogManager.getLogger(ClusterFeed.class);
+  private static final Logger LOG = LoggerFactory.getLogger(ClusterFeed.class);
 
   private final StreamRouter router;
   private final ReadMemory memory;

@@ -4,8 +4,8 @@ import java.io.IOException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The executors for work that must not delay appends. All except {@code deliveries} run one task at
@@ -18,7 +18,7 @@ import org.apache.logging.log4j.Logger;
  */
 record EventStoreThreads(
     Executor acknowledgements, Executor syncs, Executor maintenance, Executor deliveries) {
-  private static final Logger LOG = LogManager.getLogger(EventStoreThreads.class);
+  private static final Logger LOG = LoggerFactory.getLogger(EventStoreThreads.class);
 
   /** A background task that does disk I/O. */
   @FunctionalInterface

@@ -26,8 +26,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Saves the links of HNSW graphs to files, so that a restart need not recompute them. The files are
@@ -37,7 +37,7 @@ import org.apache.logging.log4j.Logger;
 final class GraphFiles {
   static final String DIRECTORY = "search-graphs";
 
-  private static final Logger LOG = LogManager.getLogger(GraphFiles.class);
+  private static final Logger LOG = LoggerFactory.getLogger(GraphFiles.class);
 
   /**
    * Between RDB snapshots, an HNSW graph is saved once at least this many vectors, and at least a

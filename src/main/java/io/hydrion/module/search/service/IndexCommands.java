@@ -31,13 +31,13 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The commands that create, change and drop indexes. */
 public final class IndexCommands {
-  private static final Logger LOG = LogManager.getLogger(IndexCommands.class);
+  private static final Logger LOG = LoggerFactory.getLogger(IndexCommands.class);
 
   /**
    * The amount of scan work done synchronously when an index is created: enough for a few hundred

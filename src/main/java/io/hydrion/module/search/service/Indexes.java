@@ -28,16 +28,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Manages a server's search indexes, keeping them in sync with the catalog and with the keys.
  * Thread-safe.
  */
 final class Indexes implements KeyListener {
-  private static final Logger LOG = LogManager.getLogger(Indexes.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Indexes.class);
 
   /**
    * The value of {@link Registration#retryAtBytes} for an index that is never rebuilt

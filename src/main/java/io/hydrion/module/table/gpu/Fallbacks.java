@@ -9,8 +9,8 @@ import java.util.EnumMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Counts and logs queries that fall back from the GPU to the CPU. Each reason is logged at most
@@ -19,7 +19,7 @@ import org.apache.logging.log4j.Logger;
 final class Fallbacks {
   static final int LINES_PER_MINUTE = 10;
 
-  private static final Logger LOG = LogManager.getLogger(Fallbacks.class);
+  private static final Logger LOG = LoggerFactory.getLogger(Fallbacks.class);
   private static final long MINUTE_MILLIS = 60_000;
 
   private final Clock clock;

@@ -13,9 +13,9 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The GPU, which queries use one at a time. It is opened on first use, must pass the {@link
@@ -27,7 +27,7 @@ final class SharedDevice implements AutoCloseable {
     T run(Device device, DeviceMemory memory) throws DeviceException, UnsupportedException;
   }
 
-  private static final Logger LOG = LogManager.getLogger(SharedDevice.class);
+  private static final Logger LOG = LoggerFactory.getLogger(SharedDevice.class);
   private static final long WAIT_MILLIS = 10;
 
   /** The delay before retrying a GPU self-test that ran out of memory. */
