@@ -187,7 +187,7 @@ public final class ThreadScaling {
         long position = 0;
         for (int i = 0; i < PIPELINES_PER_CYCLE; i++) {
           dispatch(pipelines.get(sent++ % pipelines.size()));
-          position = Math.max(position, worker.effects().takePosition());
+          position = Math.max(position, worker.appender().takePosition());
         }
         if (!server.engine().backend().durability().isAcknowledged(position)) {
           server.engine().backend().durability().whenAcknowledged(position, this);

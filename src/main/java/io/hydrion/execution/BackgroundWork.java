@@ -156,7 +156,7 @@ public final class BackgroundWork {
       job.memory.close(); // release before the client can send its next command
       job.session.setBackgroundThread(null);
       Blocking.release(
-          job.session, reply, worker.effects().takePosition(), worker.takePendingReplies());
+          job.session, reply, worker.appender().takePosition(), worker.takePendingReplies());
       context.clientMemory().update(job.session);
     }
     executor.settle(worker);

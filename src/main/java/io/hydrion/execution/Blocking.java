@@ -299,7 +299,8 @@ public final class Blocking {
       OwnedBytes reply = executor.serve(worker, waiter);
       if (reply != null) {
         waiter.session.setWaiter(null);
-        release(waiter.session, reply, worker.effects().position(), worker.takeServedUnconfirmed());
+        release(
+            waiter.session, reply, worker.appender().position(), worker.takeServedUnconfirmed());
       } else if (there && !existsNow(shard, key, entry)) {
         return;
       }

@@ -40,7 +40,7 @@ public final class CommandExecutor {
    *   4. Append its effects to the journal, which thus has them in the order of the changes.
    *   5. Tell the KeyListeners what has changed, record what the client may cache, and unlock.
    *   6. Publish events, and serve clients blocked on keys that have become ready.
-   *   7. Reply, but not before the append log has the effects: Effects.takePosition returns the
+   *   7. Reply, but not before the append log has the effects: JournalAppender has the
    *      log position that the reply has to wait for, and its sender waits. The sender also waits
    *      for
    *      replicas, if they have to confirm the changes (Worker.takeUnconfirmed).
@@ -481,7 +481,7 @@ public final class CommandExecutor {
       worker.timer().restart();
       batch.accept(worker);
       worker.timer().restart();
-      worker.effects().passSource();
+      worker.appender().passSource();
       worker.effects().append();
     } finally {
       worker.locks().release();

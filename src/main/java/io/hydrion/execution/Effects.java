@@ -4,11 +4,8 @@ import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
-import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.NoMemoryException;
-import io.hydrion.memory.Reservation;
 import io.hydrion.memory.WorkMemory;
-import io.hydrion.persistence.log.Inserts;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.protocol.LargeArgument;
 import io.hydrion.protocol.RespWriter;
@@ -21,7 +18,6 @@ import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 
 /**
@@ -41,28 +37,29 @@ import java.util.List;
  * journal gets a {@linkplain Journal#appendGap gap} that only a snapshot can fill.
  */
 public final class Effects {
-  private static final int KEPT_MAX = 64 * 1024;
 
   /** The maximum length of a number with its length prefix and line ends. */
   private static final int NUMBER_MAX = 32;
 
-  /**
-   * Spare bytes for the small arguments that follow a large one, and for the suffix that the
-   * journal appends.
-   */
-  private static final int OPTIONS_BYTES = 256;
-
-  private static final long RECORD_MAX = Integer.MAX_VALUE - 128;
+  /** What a worker does with the effects of its commands. */
+  enum Mode {
+    /** Appends the effects to the journal. */
+    APPEND,
+    /** Keeps the effects until another worker {@linkplain Effects#takeOver takes them over}. */
+    COLLECT,
+    /** Drops the effects, because the append log is being replayed or the server is closing. */
+    DISCARD
+  }
 
   private final Journal journal;
+  private final JournalAppender appender;
+  private final RecordBuffer buffer;
   private final WorkMemory work;
-  private final Reservation reservation;
   private final Settings settings;
   private final Stores stores;
   private final boolean isRenaming;
-  private boolean never;
+  private Mode mode;
   private boolean isKept;
-  private boolean collects;
 
   /**
    * The destinations of subsequent effects: {@link Journal#LOG}, {@link Journal#READERS}, or both.
@@ -70,8 +67,8 @@ public final class Effects {
   private int targets = Journal.ALL;
 
   /**
-   * The destinations of the effects in {@link #bytes}. Excludes the append log if their store is
-   * not persisted.
+   * The destinations of the effects in the record's buffer. Excludes the append log if their store
+   * is not persisted.
    */
   private int partTargets = Journal.ALL;
 
@@ -81,22 +78,10 @@ public final class Effects {
    */
   private final List<Part> parts = new ArrayList<>();
 
-  /** A range of {@link #bytes}. */
+  /** A range of the record's buffer. */
   private record Part(
       int from, int to, int commands, int firstDatabase, int lastDatabase, int targets) {}
 
-  private byte[] bytes = new byte[1024];
-
-  /** The worker's own array, while {@link #bytes} is a larger one from the pool. */
-  private byte[] kept = bytes;
-
-  /**
-   * Large arguments that the record references instead of copying. They are valid only until their
-   * command ends, like the record itself.
-   */
-  private final Inserts inserts = new Inserts();
-
-  private int length = Journal.HEAD;
   private int partStart = Journal.HEAD;
 
   /**
@@ -116,41 +101,15 @@ public final class Effects {
   /** The number of arguments still to be added to the command that is being encoded. */
   private int missing;
 
-  /** Whether a reply waits until these effects are logged. False for expiry and eviction. */
-  private boolean isAwaited;
-
-  private long position;
-
-  /** Whether small records are only staged in the journal, until {@link #endStaging}. */
-  private boolean isStaging;
-
-  // The journal's tickets for the last staged record, the last one that a reply waits for, and the
-  // last committed one.
-  private long staged;
-  private long stagedAwaited;
-  private long committed;
-
-  /**
-   * The chunk of the primary's replication stream that ends with the running command. Empty if the
-   * command is not from the primary.
-   */
-  private byte[] source = Bytes.EMPTY;
-
-  private int sourceFrom;
-  private int sourceLength;
-  private Inserts sourceInserts = Inserts.NONE;
-
-  /**
-   * @param never whether effects are dropped even when the journal has a reader
-   */
-  Effects(ServerContext context, boolean never) {
+  Effects(ServerContext context, JournalAppender appender, Mode mode) {
     journal = context.journal();
     work = context.budget().work();
-    reservation = work.reservation(MemoryBudget.Part.LOG);
+    buffer = new RecordBuffer(work);
+    this.appender = appender;
     settings = context.settings();
     stores = context.keyspace().stores();
     isRenaming = context.commands().isRenaming();
-    this.never = never;
+    this.mode = mode;
   }
 
   /** Begins a command, whose locks are held. */
@@ -159,9 +118,11 @@ public final class Effects {
     // Sub-replicas get the primary's replication stream verbatim, so on a replica only the append
     // log needs the effects.
     isKept =
-        !never
+        mode != Mode.DISCARD
             && targets != 0
-            && ((collects || hasSource()) ? journal.log() != null : journal.isRead());
+            && ((isCollecting() || appender.hasSource())
+                ? journal.log() != null
+                : journal.isRead());
   }
 
   /**
@@ -170,7 +131,7 @@ public final class Effects {
    */
   public void setTargets(int value) {
     targets = value;
-    isKept = !never && targets != 0 && journal.isRead();
+    isKept = mode != Mode.DISCARD && targets != 0 && journal.isRead();
   }
 
   public int targets() {
@@ -187,9 +148,9 @@ public final class Effects {
   private void endPart() {
     flatten();
     if (commands > 0 && !isLost) {
-      parts.add(new Part(partStart, length, commands, firstDatabase, database, partTargets));
+      parts.add(new Part(partStart, buffer.length, commands, firstDatabase, database, partTargets));
       commands = 0;
-      partStart = length;
+      partStart = buffer.length;
     }
   }
 
@@ -201,8 +162,9 @@ public final class Effects {
    * @throws NoMemoryException when the memory cannot be reserved
    */
   void prepare(Request request) {
-    long most = request.byteCount() + (long) NUMBER_MAX * request.argc() + OPTIONS_BYTES;
-    if (length + most > Heap.UNCHECKED_MAX
+    long most =
+        request.byteCount() + (long) NUMBER_MAX * request.argc() + RecordBuffer.OPTIONS_BYTES;
+    if (buffer.length + most > Heap.UNCHECKED_MAX
         && !request.isReplaying()
         && !request.hasFlag(CommandFlags.NO_MULTI)
         && (request.command().has(CommandFlags.DENYOOM) || request.isNested())
@@ -216,22 +178,25 @@ public final class Effects {
    * admission control is not refused because other clients have taken memory since.
    */
   private boolean reserveFor(Request request) {
-    long more = request.respLength() + OPTIONS_BYTES;
+    long more = request.respLength() + RecordBuffer.OPTIONS_BYTES;
     if (isKept && !isLoadable(more)) {
       return false;
     }
     for (int i = 1; i < request.argc(); i++) {
       more -= request.largeArgument(i) == null ? 0 : request.length(i);
     }
-    return !isKept || isLost || hasSpace(more) || grow(more, request.isCalledByScript());
+    return !isKept
+        || isLost
+        || buffer.hasSpace(more)
+        || buffer.grow(more, request.isCalledByScript());
   }
 
   /** Reserves memory for further effects of about this many bytes; false when there is none. */
   public boolean tryReserve(long more) {
     return !isKept
         || isLost
-        || hasSpace(more + OPTIONS_BYTES)
-        || (isLoadable(more) && grow(more + OPTIONS_BYTES, true));
+        || buffer.hasSpace(more + RecordBuffer.OPTIONS_BYTES)
+        || (isLoadable(more) && buffer.grow(more + RecordBuffer.OPTIONS_BYTES, true));
   }
 
   /**
@@ -239,7 +204,7 @@ public final class Effects {
    * three times its size: for a growing read buffer, and for the stored data.
    */
   private boolean isLoadable(long more) {
-    return length + more <= Math.max(work.max(), work.limit()) / 3;
+    return buffer.length + more <= Math.max(work.max(), work.limit()) / 3;
   }
 
   /**
@@ -247,7 +212,7 @@ public final class Effects {
    * command.
    */
   public void abandon() {
-    never = true;
+    mode = Mode.DISCARD;
     isKept = false;
     forget();
   }
@@ -260,7 +225,7 @@ public final class Effects {
   /** Logs only the effects that the handler adds explicitly, not the current command itself. */
   public Effects named() {
     isNamed = true;
-    isAwaited = true;
+    appender.setAwaited(true);
     return this;
   }
 
@@ -269,7 +234,7 @@ public final class Effects {
    * effects.
    */
   void changed(Request request) {
-    isAwaited = true;
+    appender.setAwaited(true);
     if (!isNamed) {
       begin(request.effectDatabase(), request.argc())
           .name(request)
@@ -316,8 +281,8 @@ public final class Effects {
     if (missing > 0) {
       missing = 0;
       commands--;
-      length = commandStart;
-      inserts.truncate(length);
+      buffer.length = commandStart;
+      buffer.inserts.truncate(buffer.length);
       isNamed = false;
     }
   }
@@ -395,8 +360,8 @@ public final class Effects {
     if (!reserve(NUMBER_MAX)) {
       throw new AssertionError("even the buffer of a lost record has space for a header");
     }
-    commandStart = length;
-    putCount('*', argc);
+    commandStart = buffer.length;
+    buffer.putCount('*', argc);
   }
 
   private void select(int inDatabase) {
@@ -428,9 +393,9 @@ public final class Effects {
   public Effects word(String text) {
     int n = text.length();
     if (isKept && beginArgument(n)) {
-      text.getBytes(0, n, bytes, length);
-      length += n;
-      putLineEnd();
+      text.getBytes(0, n, buffer.bytes, buffer.length);
+      buffer.length += n;
+      buffer.putLineEnd();
     }
     return this;
   }
@@ -438,8 +403,8 @@ public final class Effects {
   /** Adds a number as an argument. */
   public Effects number(long value) {
     if (isKept && beginArgument(Bytes.decimalLength(value))) {
-      length = Bytes.putDecimal(bytes, length, value);
-      putLineEnd();
+      buffer.length = Bytes.putDecimal(buffer.bytes, buffer.length, value);
+      buffer.putLineEnd();
     }
     return this;
   }
@@ -459,9 +424,9 @@ public final class Effects {
     if (large != null && mayInsert(arguments.length(i))) {
       missing--;
       if (reserve(NUMBER_MAX)) {
-        putCount('$', arguments.length(i));
-        inserts.add(length, large.bytes(), large.span());
-        putLineEnd();
+        buffer.putCount('$', arguments.length(i));
+        buffer.inserts.add(buffer.length, large.bytes(), large.span());
+        buffer.putLineEnd();
       }
       return this;
     }
@@ -473,21 +438,15 @@ public final class Effects {
    * parts, which get copied, or if its length might overflow an int.
    */
   private boolean mayInsert(int more) {
-    return parts.isEmpty() && length + inserts.length() + more < RECORD_MAX / 2;
+    return parts.isEmpty()
+        && buffer.length + buffer.inserts.length() + more < RecordBuffer.RECORD_MAX / 2;
   }
 
   /** Copies the large arguments that were only referenced into the record's buffer. */
   private void flatten() {
-    int inserted = (int) inserts.length();
+    int inserted = (int) buffer.inserts.length();
     if (inserted > 0 && reserve(inserted)) {
-      List<ByteBuffer> pieces = inserts.pieces(bytes, 0, length);
-      length += inserted;
-      int end = length;
-      for (ByteBuffer piece : pieces.reversed()) {
-        end -= piece.remaining();
-        Buffers.copy(piece, piece.position(), bytes, end, piece.remaining());
-      }
-      inserts.truncate(0);
+      buffer.copyInserts();
     }
   }
 
@@ -505,18 +464,18 @@ public final class Effects {
 
   public Effects bytes(byte[] a, int off, int len) {
     if (isKept && beginArgument(len)) {
-      System.arraycopy(a, off, bytes, length, len);
-      length += len;
-      putLineEnd();
+      System.arraycopy(a, off, buffer.bytes, buffer.length, len);
+      buffer.length += len;
+      buffer.putLineEnd();
     }
     return this;
   }
 
   public Effects bytes(ByteBuffer a, int off, int len) {
     if (isKept && beginArgument(len)) {
-      Buffers.copy(a, off, bytes, length, len);
-      length += len;
-      putLineEnd();
+      Buffers.copy(a, off, buffer.bytes, buffer.length, len);
+      buffer.length += len;
+      buffer.putLineEnd();
     }
     return this;
   }
@@ -526,7 +485,7 @@ public final class Effects {
     if (!reserve((long) NUMBER_MAX + len)) {
       return false;
     }
-    putCount('$', len);
+    buffer.putCount('$', len);
     return true;
   }
 
@@ -535,11 +494,11 @@ public final class Effects {
    * false if the bytes cannot be written.
    */
   private boolean reserve(long more) {
-    if (hasSpace(more) || (!isLost && grow(more, false))) {
+    if (buffer.hasSpace(more) || (!isLost && buffer.grow(more, false))) {
       return true;
     }
     lose();
-    return hasSpace(more);
+    return buffer.hasSpace(more);
   }
 
   private void lose() {
@@ -547,108 +506,13 @@ public final class Effects {
     clear();
   }
 
-  /**
-   * Whether the buffer has space for {@code more} bytes plus the suffix that the journal appends.
-   */
-  private boolean hasSpace(long more) {
-    return bytes.length - length >= more + Journal.TAIL;
-  }
-
-  private long capacityFor(long more) {
-    long wanted = length + more + Journal.TAIL + OPTIONS_BYTES;
-    return Math.max(wanted, Math.min(bytes.length * 3L / 2, RECORD_MAX));
-  }
-
-  /**
-   * Grows the record's buffer.
-   *
-   * @param mayFail if false, the buffer grows even beyond the free work-memory
-   */
-  private boolean grow(long more, boolean mayFail) {
-    long capacity = capacityFor(more);
-    if (capacity <= KEPT_MAX) {
-      kept = Arrays.copyOf(bytes, (int) capacity);
-      bytes = kept;
-      return true;
-    } else if (!mayFail || capacity <= Heap.UNCHECKED_MAX) {
-      reservation.add(capacity);
-    } else if (!reservation.tryGrow(capacity)) {
-      return false;
-    }
-    byte[] larger = capacity > RECORD_MAX ? null : BufferPool.tryTake((int) capacity);
-    reservation.add((larger == null ? 0 : larger.length) - capacity);
-    if (larger != null) {
-      System.arraycopy(bytes, 0, larger, 0, length);
-      BufferPool.release(takePooled());
-      bytes = larger;
-    }
-    return larger != null;
-  }
-
-  /**
-   * Switches back to the worker's own buffer. Returns the pooled buffer that was in use, or an
-   * empty array if there was none.
-   */
-  private byte[] takePooled() {
-    byte[] pooled = bytes;
-    if (pooled == kept) {
-      return Bytes.EMPTY;
-    }
-    reservation.add(-pooled.length);
-    bytes = kept;
-    return pooled;
-  }
-
-  private void putCount(char prefix, int n) {
-    bytes[length++] = (byte) prefix;
-    if (n < 10) {
-      bytes[length++] = (byte) ('0' + n);
-    } else {
-      length = Bytes.putDecimal(bytes, length, n);
-    }
-    putLineEnd();
-  }
-
-  private void putLineEnd() {
-    bytes[length++] = '\r';
-    bytes[length++] = '\n';
-  }
-
   // ---- appending
-
-  /**
-   * Sets the chunk of the primary's replication stream that ends with the next command. The chunk
-   * is forwarded to sub-replicas when the command is applied, so that the data and the replication
-   * offset always match.
-   */
-  public void setSource(byte[] a, int off, int len, Inserts between) {
-    sourceInserts = between;
-    source = a;
-    sourceFrom = off;
-    sourceLength = len;
-  }
-
-  /** Whether there are bytes for {@link #passSource}. */
-  boolean hasSource() {
-    return sourceLength > 0;
-  }
-
-  /**
-   * Forwards the replication stream bytes from {@link #setSource} to sub-replicas, unless already
-   * done.
-   */
-  public void passSource() {
-    if (hasSource()) {
-      journal.pass(source, sourceFrom, sourceLength, sourceInserts);
-      setSource(Bytes.EMPTY, 0, 0, Inserts.NONE);
-    }
-  }
 
   /**
    * Appends the effects to the journal as one atomic record. The locks of their keys must be held.
    */
   public void append() {
-    if (collects) {
+    if (isCollecting()) {
       return;
     }
     if (parts.isEmpty()) {
@@ -656,7 +520,7 @@ public final class Effects {
     } else {
       endPart();
       List<Part> all = List.copyOf(parts);
-      byte[] from = bytes == kept ? Arrays.copyOf(kept, length) : takePooled();
+      byte[] from = buffer.detach();
       appendParts(from, all, Journal.READERS);
       if (!isLost) {
         appendParts(from, all, Journal.LOG);
@@ -694,8 +558,8 @@ public final class Effects {
   private void add(byte[] from, Part part) {
     select(part.firstDatabase);
     if (reserve(part.to - part.from)) {
-      System.arraycopy(from, part.from, bytes, length, part.to - part.from);
-      length += part.to - part.from;
+      System.arraycopy(from, part.from, buffer.bytes, buffer.length, part.to - part.from);
+      buffer.length += part.to - part.from;
     }
     commands += part.commands;
     database = part.lastDatabase;
@@ -703,11 +567,11 @@ public final class Effects {
 
   /** From now on, keeps the effects of the primary's commands for {@link #takeOver}. */
   public void collect() {
-    collects = true;
+    mode = Mode.COLLECT;
   }
 
   public boolean isCollecting() {
-    return collects;
+    return mode == Mode.COLLECT;
   }
 
   /** Moves the effects that another worker has collected into this record. */
@@ -715,7 +579,7 @@ public final class Effects {
     other.endPart();
     for (Part part : other.parts) {
       beginPart(part.targets);
-      add(other.bytes, part);
+      add(other.buffer.bytes, part);
     }
     if (other.isLost) {
       lose();
@@ -726,52 +590,9 @@ public final class Effects {
   private void append(boolean isGroup, int to) {
     assert missing == 0 : missing + " arguments missing";
     if (isLost) {
-      long end = journal.appendGap();
-      position = isAwaited ? end : position;
-    } else if (commands > 0 && !tryStage(isGroup, to)) {
-      byte[] a = bytes;
-      boolean isPooled = takePooled().length > 0;
-      int len = length - Journal.HEAD;
-      long end = journal.append(a, len, inserts, isPooled, isGroup, firstDatabase, database, to);
-      if (isAwaited && (to & Journal.LOG) != 0) {
-        position = end;
-      }
-    }
-  }
-
-  private boolean tryStage(boolean isGroup, int to) {
-    if (!isStaging || to == 0 || !inserts.isEmpty() || firstDatabase != database) {
-      return false;
-    }
-    long end = journal.tryStage(bytes, length - Journal.HEAD, isGroup, database, to, staged);
-    if (end == Journal.NOT_STAGED) {
-      return false;
-    }
-    staged = end;
-    if (isAwaited && (to & Journal.LOG) != 0) {
-      stagedAwaited = end;
-    }
-    return true;
-  }
-
-  /**
-   * Starts staging journal records, so that a batch of pipelined commands takes the journal's lock
-   * only once, at its end.
-   */
-  public void beginStaging() {
-    isStaging = true;
-  }
-
-  void endStaging() {
-    isStaging = false;
-    commit();
-  }
-
-  private void commit() {
-    if (committed != staged) {
-      long end = journal.commit(staged);
-      position = stagedAwaited > committed ? Math.max(position, end) : position;
-      committed = staged;
+      appender.appendGap();
+    } else if (commands > 0) {
+      appender.append(buffer, isGroup, firstDatabase, database, to);
     }
   }
 
@@ -779,35 +600,16 @@ public final class Effects {
   void forget() {
     commands = 0;
     missing = 0;
-    isAwaited = false;
+    appender.setAwaited(false);
     isLost = false;
     clear();
   }
 
   private void clear() {
     parts.clear();
-    inserts.truncate(0);
-    length = Journal.HEAD;
+
     partStart = Journal.HEAD;
     commandStart = Journal.HEAD;
-    BufferPool.release(takePooled());
-  }
-
-  /**
-   * The append log position that a reply has to wait for; 0: nothing has been appended since {@link
-   * #takePosition}.
-   */
-  long position() {
-    commit();
-    return position;
-  }
-
-  /** Returns {@link #position} and resets it to 0. */
-  public long takePosition() {
-    long taken = position();
-    if (taken != 0) {
-      position = 0;
-    }
-    return taken;
+    buffer.clear();
   }
 }

@@ -53,8 +53,8 @@ final class HandlerRunner {
     effects.begin();
     long changes = worker.stats().dirty;
     boolean hasRun = handle(request, handler, out, effects);
-    if (effects.hasSource() && !worker.isNested()) {
-      effects.passSource();
+    if (worker.appender().hasSource() && !worker.isNested()) {
+      worker.appender().passSource();
     }
     if (effects.isKept() && worker.stats().dirty != changes && command.has(CommandFlags.CHANGES)) {
       effects.changed(request);

@@ -150,10 +150,10 @@ public final class LongCommands {
         replies.reset();
         pending = null;
         Blocking.reply(
-            session, reply, worker.effects().takePosition(), worker.takePendingReplies());
+            session, reply, worker.appender().takePosition(), worker.takePendingReplies());
         reply = OwnedBytes.wrap(Bytes.EMPTY);
       }
-      position = Math.max(position, worker.effects().takePosition());
+      position = Math.max(position, worker.appender().takePosition());
       pending = PendingReplies.join(pending, worker.takePendingReplies(), replies.size());
       replies.write(reply.array(), 0, reply.length());
       reply.release();

@@ -51,6 +51,7 @@ public final class Worker implements MessageSender {
   private final PendingChanges keyChanges;
   private final KeyspaceEventCollector events;
   private final Effects effects;
+  private final JournalAppender appender;
   private final boolean replaying;
   private final Request request;
 
@@ -121,7 +122,9 @@ public final class Worker implements MessageSender {
     keyChanges = new PendingChanges(context.keyspace(), context.keyListeners());
     events = new KeyspaceEventCollector(context.flags(), changes, context.budget().work());
     locks = new HeldLocks(context.keyspace(), context.settings(), keyChanges);
-    effects = new Effects(context, replaying);
+    appender = new JournalAppender(context.journal());
+    effects =
+        new Effects(context, appender, replaying ? Effects.Mode.DISCARD : Effects.Mode.APPEND);
     optimisticReader = new OptimisticReader(context.keyspace(), stats);
     prefetch = new Prefetch(context.commands(), context.keyspace());
     request = new Request(this);
@@ -209,6 +212,10 @@ public final class Worker implements MessageSender {
   /** Returns the collector of this worker's changes for the append log and the replicas. */
   public Effects effects() {
     return effects;
+  }
+
+  public JournalAppender appender() {
+    return appender;
   }
 
   /** The request of the client's current command. */
@@ -304,7 +311,7 @@ public final class Worker implements MessageSender {
         forgetValues();
       }
       current = null;
-      effects.endStaging();
+      appender.endStaging();
     }
   }
 

@@ -241,7 +241,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     byte[] request = call.request;
     call.at = backend.dispatcher().process(session, worker, request, call.at, call.length);
     call.hasChanged |= worker.stats().dirty != changes;
-    call.position = Math.max(call.position, worker.effects().takePosition());
+    call.position = Math.max(call.position, worker.appender().takePosition());
     append(call, out.bytes(), out.length(), worker.takePendingReplies());
     out.clear();
     out.setSink(null);

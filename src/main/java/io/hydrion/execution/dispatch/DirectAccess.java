@@ -186,7 +186,7 @@ public final class DirectAccess {
       if (keyspace.stores().isUsed()) {
         worker.storeRules().demote(worker.request());
       }
-      position = worker.effects().takePosition();
+      position = worker.appender().takePosition();
       ServerFlags flags = context.flags();
       if (flags.mayHold(isChange) && flags.holds(InternalSession.SESSION, isChange)) {
         pending = new PendingReplies();

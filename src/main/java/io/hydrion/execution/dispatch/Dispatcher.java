@@ -98,7 +98,7 @@ public final class Dispatcher {
           worker.prefetch().prepare(batch, session.database(), a);
         }
         if (count > 1) {
-          worker.effects().beginStaging();
+          worker.appender().beginStaging();
         }
         for (int i = 0; i < count; i++) {
           run(session, worker, a, i);

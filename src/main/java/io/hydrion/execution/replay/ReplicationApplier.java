@@ -273,7 +273,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   private void runBatch() throws IOException {
     if (batch != null && batch.length() > 0) {
       int length = batch.length();
-      worker.effects().setSource(buffer, start, length, Inserts.NONE);
+      worker.appender().setSource(buffer, start, length, Inserts.NONE);
       while (!executor.runBatch(worker, batch.shards(), batch::run)) {
         checkNotStopped();
       }
@@ -352,7 +352,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     boolean mayBePutOff =
         request.command().name().equals("replconf"); // may carry events, which a full disk defers
     if (!begins && !mayBePutOff && forwardsStream) {
-      worker.effects().setSource(buffer, start, after - start, inserts);
+      worker.appender().setSource(buffer, start, after - start, inserts);
     }
     execute(request);
     if (session.isClosing()) { // the primary resends it after reconnecting
@@ -362,7 +362,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       context.journal().pass(buffer, start, after - start, inserts);
     }
     if (!begins) {
-      worker.effects().passSource(); // in case the command had no effects
+      worker.appender().passSource(); // in case the command had no effects
       start = after;
       releaseInserts();
     }

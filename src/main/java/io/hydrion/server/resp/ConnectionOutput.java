@@ -247,7 +247,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
       refuseReply(Bytes.copy(bytes, 0, length));
       return;
     }
-    awaited = Math.max(awaited, loop.worker.effects().takePosition());
+    awaited = Math.max(awaited, loop.worker.appender().takePosition());
     ByteBuf buffer = channel.alloc().directBuffer(length);
     buffer.writeBytes(bytes, 0, length);
     write(buffer, channel.voidPromise(), loop.worker.takePendingReplies());

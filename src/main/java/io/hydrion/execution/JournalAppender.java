@@ -1,0 +1,154 @@
+package io.hydrion.execution;
+
+import io.hydrion.persistence.log.Inserts;
+import io.hydrion.persistence.log.Journal;
+import io.hydrion.util.Bytes;
+
+/**
+ * Appends one worker's records to the {@link Journal}, and remembers the append log position that
+ * its replies must wait for. On a replica, it also forwards the primary's replication stream.
+ * Belongs to a worker.
+ */
+public final class JournalAppender {
+  private final Journal journal;
+
+  /** Whether a reply waits until the current record is logged. False for expiry and eviction. */
+  private boolean isAwaited;
+
+  private long position;
+
+  /** Whether small records are only staged in the journal, until {@link #endStaging}. */
+  private boolean isStaging;
+
+  // The journal's tickets for the last staged record, the last one that a reply waits for, and the
+  // last committed one.
+  private long staged;
+  private long stagedAwaited;
+  private long committed;
+
+  /**
+   * The chunk of the primary's replication stream that ends with the running command. Empty if the
+   * command is not from the primary.
+   */
+  private byte[] source = Bytes.EMPTY;
+
+  private int sourceFrom;
+  private int sourceLength;
+  private Inserts sourceInserts = Inserts.NONE;
+
+  JournalAppender(Journal journal) {
+    this.journal = journal;
+  }
+
+  void setAwaited(boolean value) {
+    isAwaited = value;
+  }
+
+  /**
+   * Appends a record to the journal, or stages it. The parameters are those of {@link
+   * Journal#append}.
+   */
+  void append(RecordBuffer record, boolean isGroup, int firstDatabase, int database, int to) {
+    if (firstDatabase == database && tryStage(record, isGroup, database, to)) {
+      return;
+    }
+    byte[] bytes = record.bytes;
+    boolean isPooled = record.takePooled().length > 0;
+    int length = record.length - Journal.HEAD;
+    long end =
+        journal.append(
+            bytes, length, record.inserts, isPooled, isGroup, firstDatabase, database, to);
+    if (isAwaited && (to & Journal.LOG) != 0) {
+      position = end;
+    }
+  }
+
+  /** Appends a gap to the journal in place of a record that had to be dropped. */
+  void appendGap() {
+    long end = journal.appendGap();
+    position = isAwaited ? end : position;
+  }
+
+  private boolean tryStage(RecordBuffer record, boolean isGroup, int database, int to) {
+    if (!isStaging || to == 0 || !record.inserts.isEmpty()) {
+      return false;
+    }
+    long end =
+        journal.tryStage(record.bytes, record.length - Journal.HEAD, isGroup, database, to, staged);
+    if (end == Journal.NOT_STAGED) {
+      return false;
+    }
+    staged = end;
+    if (isAwaited && (to & Journal.LOG) != 0) {
+      stagedAwaited = end;
+    }
+    return true;
+  }
+
+  /**
+   * Starts staging journal records, so that a batch of pipelined commands takes the journal's lock
+   * only once, at its end.
+   */
+  public void beginStaging() {
+    isStaging = true;
+  }
+
+  void endStaging() {
+    isStaging = false;
+    commit();
+  }
+
+  private void commit() {
+    if (committed != staged) {
+      long end = journal.commit(staged);
+      position = stagedAwaited > committed ? Math.max(position, end) : position;
+      committed = staged;
+    }
+  }
+
+  /**
+   * The append log position that a reply has to wait for; 0: nothing has been appended since {@link
+   * #takePosition}.
+   */
+  long position() {
+    commit();
+    return position;
+  }
+
+  /** Returns {@link #position} and resets it to 0. */
+  public long takePosition() {
+    long taken = position();
+    if (taken != 0) {
+      position = 0;
+    }
+    return taken;
+  }
+
+  /**
+   * Sets the chunk of the primary's replication stream that ends with the next command. The chunk
+   * is forwarded to sub-replicas when the command is applied, so that the data and the replication
+   * offset always match.
+   */
+  public void setSource(byte[] a, int off, int len, Inserts between) {
+    sourceInserts = between;
+    source = a;
+    sourceFrom = off;
+    sourceLength = len;
+  }
+
+  /** Whether there are bytes for {@link #passSource}. */
+  boolean hasSource() {
+    return sourceLength > 0;
+  }
+
+  /**
+   * Forwards the replication stream bytes from {@link #setSource} to sub-replicas, unless already
+   * done.
+   */
+  public void passSource() {
+    if (hasSource()) {
+      journal.pass(source, sourceFrom, sourceLength, sourceInserts);
+      setSource(Bytes.EMPTY, 0, 0, Inserts.NONE);
+    }
+  }
+}
