@@ -18,6 +18,7 @@ import com.tngtech.archunit.core.importer.ClassFileImporter;
 import io.hydrion.cli.Main;
 import io.hydrion.config.Directive;
 import io.hydrion.engine.Modules;
+import io.hydrion.execution.ServerContext;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.Copies;
 import io.hydrion.memory.Heap;
@@ -126,6 +127,11 @@ class ArchitectureTest {
   }
 
   @Test
+  void modules_seeOnlyTheInterfacesOfTheServerContext() {
+    assertNoUse((from, to) -> isIn(from, "module") && to.isEquivalentTo(ServerContext.class));
+  }
+
+  @Test
   void modules_areNamedOnlyByTheirListAndTheCommandLine() {
     assertNoUse(
         (from, to) ->
@@ -203,7 +209,7 @@ class ArchitectureTest {
   /** They are public only because the store has several packages. */
   @Test
   void internalsOfTheStore_stayInIt() {
-    Set<String> exported = Set.of("Arena", "HashTable", "CellMap");
+    Set<String> exported = Set.of("Arena", "HashTable", "HashTablePrefetcher", "CellMap");
     assertNoUse(
         (from, to) ->
             !isIn(from, "store")

@@ -6,8 +6,10 @@ import io.hydrion.cluster.migration.MigratingStreams;
 import io.hydrion.command.CatalogChanges;
 import io.hydrion.command.key.Migration;
 import io.hydrion.command.server.DiskPurge;
+import io.hydrion.execution.ClientControls;
 import io.hydrion.execution.CommandDefinition;
-import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.ServerData;
+import io.hydrion.execution.ServerEnvironment;
 import io.hydrion.execution.metrics.HealthWarning;
 import io.hydrion.execution.metrics.InfoSection;
 import io.hydrion.execution.query.QueryRunner;
@@ -56,7 +58,7 @@ final class LoadedModules implements ModuleContext {
       module.load(this);
       List<CommandSpec> own =
           commands.stream().skip(first).map(CommandDefinition::command).toList();
-      server().commands().addModule(new ModuleInfo(module.name(), module.version(), own));
+      controls().commands().addModule(new ModuleInfo(module.name(), module.version(), own));
     }
   }
 
@@ -77,7 +79,17 @@ final class LoadedModules implements ModuleContext {
   }
 
   @Override
-  public ServerContext server() {
+  public ServerEnvironment environment() {
+    return engine.context;
+  }
+
+  @Override
+  public ServerData data() {
+    return engine.context;
+  }
+
+  @Override
+  public ClientControls controls() {
     return engine.context;
   }
 

@@ -26,7 +26,8 @@ import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 
 /**
- * The services shared by all parts of a server. All of them are thread-safe.
+ * The services shared by all parts of a server. All of them are thread-safe. Modules see only the
+ * three interfaces that this record implements.
  *
  * @param disk file access, with encryption if that is enabled
  */
@@ -54,4 +55,15 @@ public record ServerContext(
     AuditLog audit,
     Logins logins,
     RateLimiter rateLimiter,
-    Supplier<DirectReclaim> reclaim) {}
+    Supplier<DirectReclaim> reclaim)
+    implements ServerEnvironment, ServerData, ClientControls {
+  @Override
+  public boolean expiresKeys() {
+    return flags.expiresKeys();
+  }
+
+  @Override
+  public void evictSoon() {
+    reclaim.get().evictSoon();
+  }
+}

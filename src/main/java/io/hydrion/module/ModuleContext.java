@@ -6,8 +6,10 @@ import io.hydrion.cluster.migration.MigratingStreams;
 import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.command.CatalogChanges;
 import io.hydrion.command.server.DiskPurge;
+import io.hydrion.execution.ClientControls;
 import io.hydrion.execution.CommandDefinition;
-import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.ServerData;
+import io.hydrion.execution.ServerEnvironment;
 import io.hydrion.execution.metrics.HealthWarning;
 import io.hydrion.execution.metrics.InfoSection;
 import io.hydrion.execution.query.QueryRunner;
@@ -28,10 +30,11 @@ import org.jspecify.annotations.Nullable;
  * stated otherwise.
  */
 public interface ModuleContext {
-  /**
-   * Returns the server's settings, clock, timers, disk, keyspace, memory budget and key listeners.
-   */
-  ServerContext server();
+  ServerEnvironment environment();
+
+  ServerData data();
+
+  ClientControls controls();
 
   Replication replication();
 
@@ -46,7 +49,7 @@ public interface ModuleContext {
 
   /**
    * Returns the service through which commands change definitions, such as search indexes, in
-   * {@code server().keyspace().catalog()}.
+   * {@code data().keyspace().catalog()}.
    */
   CatalogChanges catalogChanges();
 

@@ -3,6 +3,7 @@ package io.hydrion.server;
 import io.hydrion.cluster.ReplicationGroup;
 import io.hydrion.config.Settings;
 import io.hydrion.durability.AppendLogService;
+import io.hydrion.execution.ClientControls;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.dispatch.ClientLifecycle;
@@ -11,6 +12,7 @@ import io.hydrion.execution.session.AdmissionControl;
 import io.hydrion.replication.Replication;
 import io.hydrion.security.tls.Tls;
 import io.hydrion.util.Scheduler;
+import io.hydrion.util.time.Clock;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -32,6 +34,14 @@ public record Backend(
     Supplier<@Nullable String> unavailable,
     Supplier<@Nullable ReplicationGroup> group,
     long startMillis) {
+  public ClientControls controls() {
+    return context;
+  }
+
+  public Clock clock() {
+    return context.clock();
+  }
+
   public Settings settings() {
     return context.settings();
   }

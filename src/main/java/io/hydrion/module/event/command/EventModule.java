@@ -68,14 +68,17 @@ public final class EventModule implements ServerModule {
         (cluster, migrations) -> {
           ClusterEvents streams =
               new ClusterEvents(
-                  events, migrations, cluster, context.server().settings().get(CLUSTER_WITNESS));
+                  events,
+                  migrations,
+                  cluster,
+                  context.environment().settings().get(CLUSTER_WITNESS));
           events.setPeers(streams);
-          context.server().timers().every(POLL_MILLIS, streams::poll);
+          context.environment().timers().every(POLL_MILLIS, streams::poll);
           return streams;
         });
-    context.server().budget().register(MemoryBudget.Part.EVENTS, events::indexMemory);
-    context.server().budget().register(MemoryBudget.Part.APPENDS, events::appendsMemory);
-    context.server().timers().every(RETRY_MILLIS, () -> retryOpen(context, events));
+    context.data().budget().register(MemoryBudget.Part.EVENTS, events::indexMemory);
+    context.data().budget().register(MemoryBudget.Part.APPENDS, events::appendsMemory);
+    context.environment().timers().every(RETRY_MILLIS, () -> retryOpen(context, events));
     context.onPurge(events::purge);
     context.onClientReset(events.subscriptions()::forget);
     context.onClose(events::close);

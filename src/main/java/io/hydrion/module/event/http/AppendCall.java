@@ -101,7 +101,7 @@ final class AppendCall {
 
   /** Charges a batch to the rate limits as a whole; returns why it is refused, or null. */
   private @Nullable HttpException charge(int events) {
-    RateLimiter limiter = call.exchange.backend().context().rateLimiter();
+    RateLimiter limiter = call.exchange.backend().controls().rateLimiter();
     if (!limiter.isOn()) {
       return null;
     }

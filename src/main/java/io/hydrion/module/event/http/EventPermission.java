@@ -66,7 +66,7 @@ enum EventPermission {
       throw new IllegalArgumentException("longer than " + EventRecord.TEXT_MAX + " bytes");
     }
     checkUser(exchange, stream);
-    int restrictions = exchange.backend().context().flags().restrictions();
+    int restrictions = exchange.backend().controls().flags().restrictions();
     if ((restrictions & ServerFlags.STALE) != 0) {
       throw new HttpException(503, Errors.STALE);
     } else if ((restrictions & ServerFlags.LOADING) != 0) {
@@ -77,7 +77,7 @@ enum EventPermission {
   /** As {@link #check}, for {@code rename-command} and the ACL rules only. */
   void checkUser(Exchange exchange, @Nullable String stream) {
     Backend backend = exchange.backend();
-    if (backend.context().commands().isRenamed(name)) {
+    if (backend.controls().commands().isRenamed(name)) {
       throw new HttpException(403, "ERR unknown command '" + name + "'");
     }
     User user = exchange.user();
@@ -94,16 +94,16 @@ enum EventPermission {
       denial = new Denial(Denial.Reason.KEY, 0);
     }
     if (denial != null) {
-      AclLog log = backend.context().users().log();
+      AclLog log = backend.controls().users().log();
       log.add(
           denial.reason(),
           AclLog.Context.TOPLEVEL,
           denial.argument() == 0 ? command.fullName() : key,
           user.name(),
           () -> "addr=" + HttpClientConnection.of(exchange.request()).address(),
-          backend.context().clock().millis());
+          backend.clock().millis());
       backend
-          .context()
+          .controls()
           .audit()
           .denied(exchange.actor(), denial.reason().auditName(), command.fullName());
       throw new HttpException(
@@ -114,7 +114,7 @@ enum EventPermission {
   private CommandSpec command(Backend backend) {
     CommandSpec row =
         Objects.requireNonNull(
-            backend.context().commands().findOriginal(Bytes.of(name), 0, name.length()));
+            backend.controls().commands().findOriginal(Bytes.of(name), 0, name.length()));
     return subcommand.isEmpty() ? row : Objects.requireNonNull(row.subcommands().get(subcommand));
   }
 }

@@ -7,7 +7,6 @@ import static io.hydrion.module.event.service.EventDirectives.EVENTS_SYNC_BYTES;
 import static io.hydrion.module.event.service.EventDirectives.EVENTS_SYNC_INTERVAL;
 
 import io.hydrion.config.Settings;
-import io.hydrion.execution.ServerContext;
 import io.hydrion.module.ModuleContext;
 import io.hydrion.module.event.SyncPolicy;
 import io.hydrion.module.event.segment.DiskHealth;
@@ -74,21 +73,24 @@ public final class EventService implements AutoCloseable {
   private boolean isCopying;
 
   public EventService(ModuleContext context) {
-    ServerContext server = context.server();
+
     // The store renames whole directories, so it needs the real file system.
     disk =
-        server.disk() instanceof EncryptedDisk encrypted
+        context.environment().disk() instanceof EncryptedDisk encrypted
             ? new EncryptedDisk(new FileDisk(), encrypted.keys())
             : new FileDisk();
-    settings = server.settings();
-    clock = server.clock();
-    readMemory = new ReadMemory(server.budget().work());
+    settings = context.environment().settings();
+    clock = context.environment().clock();
+    readMemory = new ReadMemory(context.data().budget().work());
     recentBytesMax =
-        () -> server.budget().smallShare() / 2; // one index part fills while another is flushed
+        () ->
+            context.data().budget().smallShare()
+                / 2; // one index part fills while another is flushed
     warnings = new LogThrottle(clock);
-    subscriptions = new EventSubscriptions(readMemory, server.clientMemory());
+    subscriptions = new EventSubscriptions(readMemory, context.controls().clientMemory());
     replication =
-        new EventReplication(this, server.journal(), context.replication(), server.pause());
+        new EventReplication(
+            this, context.data().journal(), context.replication(), context.controls().pause());
     checkDirectory();
   }
 

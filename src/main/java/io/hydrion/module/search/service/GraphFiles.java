@@ -63,9 +63,9 @@ final class GraphFiles {
   GraphFiles(ModuleContext context, Supplier<List<LiveIndex>> indexes) {
     this.context = context;
     this.indexes = indexes;
-    settings = context.server().settings();
-    disk = context.server().disk();
-    checkedMillis = context.server().clock().monotonicMillis();
+    settings = context.environment().settings();
+    disk = context.environment().disk();
+    checkedMillis = context.environment().clock().monotonicMillis();
     context.onSave(() -> trySave(live -> 1));
     context.onPurge(this::purge);
   }
@@ -122,7 +122,7 @@ final class GraphFiles {
    * recent.
    */
   synchronized void saveIfDue() {
-    long now = context.server().clock().monotonicMillis();
+    long now = context.environment().clock().monotonicMillis();
     if (now - checkedMillis >= INTERVAL_MILLIS && persists()) {
       checkedMillis = now;
       trySave(

@@ -6,7 +6,8 @@ import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.FanOut;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
-import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.ServerData;
+import io.hydrion.execution.ServerEnvironment;
 import io.hydrion.execution.query.Cursors;
 import io.hydrion.execution.query.QueryRunner;
 import io.hydrion.memory.BudgetException;
@@ -39,13 +40,15 @@ final class IndexQueries {
   private static final long INLINE_STEPS = 50_000;
 
   private final ModuleContext context;
-  private final ServerContext server;
+  private final ServerEnvironment environment;
+  private final ServerData data;
   private final Indexes indexes;
 
   IndexQueries(ModuleContext context, Indexes indexes) {
     this.context = context;
     this.indexes = indexes;
-    server = context.server();
+    environment = context.environment();
+    data = context.data();
   }
 
   /**
@@ -129,7 +132,7 @@ final class IndexQueries {
             out,
             mayBeShort ? INLINE_STEPS : 0,
             (query, to) -> {
-              QueryCall call = new QueryCall(server, live, words, query, part, again);
+              QueryCall call = new QueryCall(environment, data, live, words, query, part, again);
               call.begin(query, request, now, again);
               reply(() -> task.apply(call), call, argumentBytes, to);
             });

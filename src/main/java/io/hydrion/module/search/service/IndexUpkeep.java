@@ -1,6 +1,7 @@
 package io.hydrion.module.search.service;
 
-import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.ServerData;
+import io.hydrion.execution.ServerEnvironment;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.ModuleContext;
@@ -46,7 +47,8 @@ final class IndexUpkeep {
   private final List<Thread> builders = new ArrayList<>();
 
   private final ModuleContext context;
-  private final ServerContext server;
+  private final ServerEnvironment environment;
+  private final ServerData data;
   private final Indexes indexes;
   private final GraphFiles graphs;
   private volatile @Nullable Thread thread;
@@ -55,7 +57,8 @@ final class IndexUpkeep {
   IndexUpkeep(ModuleContext context, Indexes indexes) {
     this.context = context;
     this.indexes = indexes;
-    server = context.server();
+    environment = context.environment();
+    data = context.data();
     graphs = new GraphFiles(context, indexes::all);
   }
 
@@ -155,15 +158,15 @@ final class IndexUpkeep {
   }
 
   private void evictIfOverLimit() {
-    if (!server.budget().isWithinLimit()) {
-      server.reclaim().get().evictSoon();
+    if (!data.budget().isWithinLimit()) {
+      data.evictSoon();
     }
   }
 
   private boolean build(LiveIndex live, IndexScan scan, long beganNanos) {
     LiveIndex.Upkeep state = live.upkeep;
     while (scan.progress() < 1 && System.nanoTime() - beganNanos < TIME_SLICE_NANOS) {
-      if (!mayGrow(server)) {
+      if (!mayGrow(data)) {
         state.starvedNanos = state.starvedNanos == 0 ? beganNanos : state.starvedNanos;
         if (beganNanos - state.starvedNanos > STARVED_NANOS_MAX) {
           throw NoMemoryException.forData(live.index().size().total());
@@ -185,9 +188,9 @@ final class IndexUpkeep {
       return;
     }
     try {
-      Runnable step = () -> scan.step(shard, server.clock().millis());
+      Runnable step = () -> scan.step(shard, environment.clock().millis());
       // The wait is limited because a script may hold the lock for long.
-      if (server.keyspace().tryUnderLocks(1L << shard.index(), TIME_SLICE_NANOS, step)
+      if (data.keyspace().tryUnderLocks(1L << shard.index(), TIME_SLICE_NANOS, step)
           && shard.isContended()) {
         LockSupport.parkNanos(HANDOVER_NANOS); // let waiting clients take the unfair lock
       }
@@ -197,7 +200,7 @@ final class IndexUpkeep {
   }
 
   private void startBuilders(LiveIndex live, IndexScan scan) {
-    int configured = server.settings().get(SearchModule.SEARCH_BUILD_THREADS);
+    int configured = environment.settings().get(SearchModule.SEARCH_BUILD_THREADS);
     int threads =
         Math.min(
             configured == 0 ? DEFAULT_THREADS : configured, Long.bitCount(scan.unfinishedShards()));
@@ -218,7 +221,7 @@ final class IndexUpkeep {
           && !context.isLoading()
           && !live.index().isClosed()
           && scan.equals(live.scan())
-          && mayGrow(server)) {
+          && mayGrow(data)) {
         step(scan);
       }
     } catch (RuntimeException | OutOfMemoryError e) {
@@ -231,9 +234,9 @@ final class IndexUpkeep {
    * can start again with its indexes. Where no keys are evicted, as on a replica, only the machine
    * sets a limit.
    */
-  static boolean mayGrow(ServerContext server) {
-    MemoryBudget budget = server.budget();
+  static boolean mayGrow(ServerData data) {
+    MemoryBudget budget = data.budget();
     return budget.machineExcess() <= budget.capacity() / 32
-        && (!server.flags().expiresKeys() || budget.data() - budget.limit() <= budget.limit() / 8);
+        && (!data.expiresKeys() || budget.data() - budget.limit() <= budget.limit() / 8);
   }
 }

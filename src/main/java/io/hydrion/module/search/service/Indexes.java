@@ -3,7 +3,7 @@ package io.hydrion.module.search.service;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.Request;
-import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.ServerData;
 import io.hydrion.execution.change.ChangeOrigin;
 import io.hydrion.execution.change.KeyChange;
 import io.hydrion.execution.change.KeyListener;
@@ -75,7 +75,7 @@ final class Indexes implements KeyListener {
   }
 
   private final ModuleContext context;
-  private final ServerContext server;
+  private final ServerData data;
 
   private final IndexUpkeep upkeep;
 
@@ -92,10 +92,10 @@ final class Indexes implements KeyListener {
 
   Indexes(ModuleContext context) {
     this.context = context;
-    server = context.server();
+    data = context.data();
 
     upkeep = new IndexUpkeep(context, this);
-    server.keyspace().catalog().addListener(this::follow);
+    data.keyspace().catalog().addListener(this::follow);
     context.onClose(
         () -> {
           upkeep.close();
@@ -216,7 +216,7 @@ final class Indexes implements KeyListener {
       IndexDefinition definition = IndexDefinition.of(entry.commands());
       LiveIndex live =
           new LiveIndex(
-              server, entry, definition, key -> countCovering(entry.database(), key), this::fail);
+              data, entry, definition, key -> countCovering(entry.database(), key), this::fail);
       if (!isNew || !definition.options().flags().contains(IndexOptions.Flag.SKIPINITIALSCAN)) {
         live.rescan(0);
       }
@@ -277,9 +277,9 @@ final class Indexes implements KeyListener {
     List<LiveIndex> lives =
         registrations.values().stream().flatMap(each -> Stream.ofNullable(each.live)).toList();
     if (!wasListening && !lives.isEmpty()) {
-      server.keyListeners().add(this);
+      data.keyListeners().add(this);
     } else if (wasListening && lives.isEmpty()) {
-      server.keyListeners().remove(this);
+      data.keyListeners().remove(this);
       replaced.clear();
     }
     byPrefix = new IndexesByPrefix(registrations.values());
@@ -310,7 +310,7 @@ final class Indexes implements KeyListener {
   }
 
   private long freeBytes() {
-    return server.budget().limit() - server.budget().data();
+    return data.budget().limit() - data.budget().data();
   }
 
   /**
@@ -374,7 +374,7 @@ final class Indexes implements KeyListener {
         upkeep.noteWrite(live);
         // Check the heap now: eviction runs only after the command, which may write thousands of
         // documents.
-        if (server.budget().machineExcess() > server.budget().work().limit() / 2
+        if (data.budget().machineExcess() > data.budget().work().limit() / 2
             && Heap.isExhausted()) {
           // Close all of the key's indexes. Any left open would fill the heap again and cause more
           // garbage collections.

@@ -1,6 +1,6 @@
 package io.hydrion.module.search.service;
 
-import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.ServerData;
 import io.hydrion.module.json.service.JsonValue;
 import io.hydrion.module.search.index.SearchIndex;
 import io.hydrion.module.search.schema.DocumentContent;
@@ -80,7 +80,7 @@ final class LiveIndex {
    * @param onFailure called when a key could not be indexed, leaving the index out of date
    */
   LiveIndex(
-      ServerContext server,
+      ServerData data,
       CatalogEntry entry,
       IndexDefinition definition,
       ToIntFunction<byte[]> indexesOfKey,
@@ -88,10 +88,10 @@ final class LiveIndex {
     this.definition = definition;
     scannedFields = definition.fields().size();
     this.onFailure = cause -> onFailure.accept(this, cause);
-    keyspace = server.keyspace();
+    keyspace = data.keyspace();
     database = entry.database();
     name = entry.name();
-    index = new SearchIndex(definition, server.budget()::addIndexBytes, indexesOfKey);
+    index = new SearchIndex(definition, data.budget()::addIndexBytes, indexesOfKey);
   }
 
   int database() {

@@ -7,7 +7,8 @@ import io.hydrion.cluster.FanOut;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
-import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.ServerData;
+import io.hydrion.execution.ServerEnvironment;
 import io.hydrion.execution.query.QueryRunner;
 import io.hydrion.execution.query.RunningQuery;
 import io.hydrion.execution.query.RunningQuery.Place;
@@ -51,7 +52,8 @@ final class QueryCall {
   final List<String> words;
   final Budget budget;
 
-  private final ServerContext server;
+  private final ServerEnvironment environment;
+  private final ServerData data;
   private final int scannedFields;
   private final FanOut.@Nullable Part part;
   private CommandHandler again;
@@ -82,13 +84,15 @@ final class QueryCall {
    * @param again reruns the command if the index is dropped or replaced meanwhile
    */
   QueryCall(
-      ServerContext server,
+      ServerEnvironment environment,
+      ServerData data,
       LiveIndex live,
       List<String> words,
       RunningQuery query,
       FanOut.@Nullable Part part,
       CommandHandler again) {
-    this.server = server;
+    this.environment = environment;
+    this.data = data;
     this.live = live;
     this.words = words;
     this.query = query;
@@ -156,7 +160,7 @@ final class QueryCall {
   }
 
   Settings settings() {
-    return server.settings();
+    return environment.settings();
   }
 
   QueryOptions newOptions(int dialectMin) {
@@ -172,11 +176,11 @@ final class QueryCall {
   }
 
   long nanos() {
-    return server.clock().nanos();
+    return environment.clock().nanos();
   }
 
   RandomGenerator random() {
-    return server.random();
+    return environment.random();
   }
 
   double elapsedMillis() {
@@ -255,13 +259,10 @@ final class QueryCall {
   void prepare(Runnable step) {
     if (timeoutMillis >= 0) {
       step.run();
-      return;
+    } else {
+      budget.runUntimed(step);
+      applyTimeout();
     }
-    long elapsedNanos = budget.elapsedNanos();
-    budget.setTimeoutNanos(Long.MAX_VALUE);
-    step.run();
-    budget.setElapsedNanos(elapsedNanos);
-    applyTimeout();
   }
 
   /**
@@ -304,7 +305,7 @@ final class QueryCall {
         throw wouldWait();
       } else if (place() == Place.BACKGROUND) {
         LockSupport.parkNanos(WAIT_NANOS);
-      } else if (!IndexUpkeep.mayGrow(server)) {
+      } else if (!IndexUpkeep.mayGrow(data)) {
         throw NoMemoryException.forData(0);
       } else {
         Shard shard = scan.nextShard();
@@ -336,7 +337,7 @@ final class QueryCall {
   }
 
   private void takeSnapshot() {
-    now = place() == Place.BACKGROUND ? server.clock().millis() : now;
+    now = place() == Place.BACKGROUND ? environment.clock().millis() : now;
     while (true) {
       IndexSnapshot taken = isolatedSnapshot();
       requireOpen();
@@ -360,7 +361,7 @@ final class QueryCall {
   private IndexSnapshot isolatedSnapshot() {
     for (boolean locksAll = false; ; locksAll = !locksAll) {
       long writes = live.compoundWrites();
-      long shards = locksAll ? server.keyspace().allShards() : live.compoundShards();
+      long shards = locksAll ? data.keyspace().allShards() : live.compoundShards();
       IndexSnapshot[] taken = {null};
       Runnable take =
           () -> {
@@ -372,7 +373,7 @@ final class QueryCall {
         nested.worker().locks().holdMore(shards);
       }
       long waitNanos = place() == Place.EVENT_LOOP ? EVENT_LOOP_LOCK_NANOS : WAIT_NANOS;
-      if (server.keyspace().tryUnderLocks(shards, waitNanos, take)) {
+      if (data.keyspace().tryUnderLocks(shards, waitNanos, take)) {
         if (locksAll || live.compoundWrites() == writes) {
           return requireNonNull(taken[0]);
         }
@@ -401,14 +402,13 @@ final class QueryCall {
 
   /** Runs a short task under the lock of a slot's shard. */
   void underLock(int slot, Consumer<Shard> task) {
-    Shard shard = server.keyspace().shardOfSlot(slot);
+    Shard shard = data.keyspace().shardOfSlot(slot);
     if (nested != null && nested.isNested()) {
       nested.beginStep(shard.index()); // the lock stays until the transaction ends
     }
     if (place() != Place.EVENT_LOOP) {
-      server.keyspace().underLock(slot, () -> task.accept(shard));
-    } else if (!server
-        .keyspace()
+      data.keyspace().underLock(slot, () -> task.accept(shard));
+    } else if (!data.keyspace()
         .tryUnderLocks(1L << shard.index(), EVENT_LOOP_LOCK_NANOS, () -> task.accept(shard))) {
       throw wouldWait();
     }

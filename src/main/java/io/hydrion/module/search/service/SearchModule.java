@@ -99,7 +99,7 @@ public final class SearchModule implements ServerModule {
             InfoSection.Shown.BY_DEFAULT,
             out -> {
               List<LiveIndex> all = indexes.all();
-              out.put(INDEXES, context.server().keyspace().catalog().entries().size());
+              out.put(INDEXES, context.data().keyspace().catalog().entries().size());
               out.put(BUILDING, all.stream().filter(live -> live.progress() < 1).count());
               out.put(MEMORY, all.stream().mapToLong(live -> live.index().size().total()).sum());
               out.put(CURSORS, context.queries().cursors().count(LiveIndex.class::isInstance));

@@ -24,8 +24,8 @@ public final class TableService implements AutoCloseable {
 
   public TableService(ModuleContext context) {
     runner = context.queries();
-    work = context.server().budget().work();
-    clock = context.server().clock();
+    work = context.data().budget().work();
+    clock = context.environment().clock();
     gpu = new GpuEngine(clock);
   }
 

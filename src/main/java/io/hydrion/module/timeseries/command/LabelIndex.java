@@ -73,7 +73,7 @@ public final class LabelIndex implements KeyListener {
 
   private LabelIndex(ModuleContext context) {
     this.context = context;
-    context.server().keyspace().onFirstObject(TimeSeries.TYPE, this::listen);
+    context.data().keyspace().onFirstObject(TimeSeries.TYPE, this::listen);
   }
 
   /**
@@ -87,7 +87,7 @@ public final class LabelIndex implements KeyListener {
   private synchronized void listen() {
     if (!isListening) {
       isListening = true;
-      context.server().keyListeners().add(this);
+      context.data().keyListeners().add(this);
     }
   }
 
@@ -109,7 +109,7 @@ public final class LabelIndex implements KeyListener {
     if (OF_SAMPLES.contains(event)) {
       return false;
     }
-    Partition partition = context.server().keyspace().shardOfSlot(key.slot()).partition(database);
+    Partition partition = context.data().keyspace().shardOfSlot(key.slot()).partition(database);
     Indexed indexed = partition == null ? null : byPartition.get(partition);
     return ARRIVALS.contains(event) || (indexed != null && indexed.filter.mayContain(key));
   }
@@ -133,7 +133,7 @@ public final class LabelIndex implements KeyListener {
   }
 
   private Entry entryOf(ByteKey key) {
-    return new Entry().key(key.bytes(), 0, key.bytes().length, context.server().keyspace().seed());
+    return new Entry().key(key.bytes(), 0, key.bytes().length, context.data().keyspace().seed());
   }
 
   private void add(Indexed indexed, ByteKey key, Partition partition, Entry entry) {
@@ -151,9 +151,9 @@ public final class LabelIndex implements KeyListener {
     }
     long before = indexed.postings.bytes();
     indexed.postings.put(key, labels);
-    context.server().budget().addIndexBytes(indexed.postings.bytes() - before);
+    context.data().budget().addIndexBytes(indexed.postings.bytes() - before);
     if (hasDistantLink ? indexed.linked.add(key) : indexed.linked.remove(key)) {
-      context.server().keyspace().countDistantLinks(hasDistantLink ? 1 : -1);
+      context.data().keyspace().countDistantLinks(hasDistantLink ? 1 : -1);
     }
     if (indexed.contains(key)) {
       indexed.filter.add(entryOf(key));
@@ -176,7 +176,7 @@ public final class LabelIndex implements KeyListener {
         && after.mayHave(TimeSeries.TYPE)
         && (!has(after) || origin instanceof ChangeOrigin.Loader)) {
       drop(after);
-      build(context.server().keyspace().shard(shard), after);
+      build(context.data().keyspace().shard(shard), after);
     }
   }
 
@@ -206,8 +206,8 @@ public final class LabelIndex implements KeyListener {
   private void drop(Partition partition) {
     Indexed indexed = byPartition.remove(partition);
     if (indexed != null) {
-      context.server().budget().addIndexBytes(-indexed.postings.bytes());
-      context.server().keyspace().countDistantLinks(-indexed.linked.size());
+      context.data().budget().addIndexBytes(-indexed.postings.bytes());
+      context.data().keyspace().countDistantLinks(-indexed.linked.size());
     }
   }
 }

@@ -1,0 +1,25 @@
+package io.hydrion.execution;
+
+import io.hydrion.execution.change.KeyListeners;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.persistence.log.Journal;
+import io.hydrion.store.Keyspace;
+
+/**
+ * A server's keys, the memory that they use, and the notifications of their changes. Thread-safe.
+ */
+public interface ServerData {
+  Keyspace keyspace();
+
+  MemoryBudget budget();
+
+  KeyListeners keyListeners();
+
+  Journal journal();
+
+  /** Whether the server may expire and evict keys now. A replica, for example, may not. */
+  boolean expiresKeys();
+
+  /** Asks for background eviction, after memory use has grown outside a command. */
+  void evictSoon();
+}
