@@ -5,7 +5,7 @@ import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTable;
 import io.hydrion.store.KeyPrefetcher;
 import io.hydrion.store.Keyspace;
-import io.hydrion.store.index.HashTable;
+import io.hydrion.store.index.HashTablePrefetcher;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.Slots;
@@ -128,7 +128,7 @@ public final class Prefetch {
       keyPrefetcher.prefetch(database, touchSlots, touchHashes, prefetchElements, keys);
 
       keyspace.prefetchElements(
-          HashTable::prefetch,
+          HashTablePrefetcher::prefetch,
           database,
           touchSlots,
           prefetchElements,

@@ -1,5 +1,24 @@
 package io.hydrion.store.index;
 
+import static io.hydrion.store.index.HashTableLayout.DEPTH_MAX;
+import static io.hydrion.store.index.HashTableLayout.DIRECTORY;
+import static io.hydrion.store.index.HashTableLayout.DIRECTORY_BITS;
+import static io.hydrion.store.index.HashTableLayout.FIXED_CELL_BYTES;
+import static io.hydrion.store.index.HashTableLayout.FIXED_CELL_PAGE;
+import static io.hydrion.store.index.HashTableLayout.HEAD;
+import static io.hydrion.store.index.HashTableLayout.LEVELS_MAX;
+import static io.hydrion.store.index.HashTableLayout.LOW_BITS;
+import static io.hydrion.store.index.HashTableLayout.PAGE;
+import static io.hydrion.store.index.HashTableLayout.TOP_BITS;
+import static io.hydrion.store.index.HashTableLayout.bits;
+import static io.hydrion.store.index.HashTableLayout.blockBytes;
+import static io.hydrion.store.index.HashTableLayout.cells;
+import static io.hydrion.store.index.HashTableLayout.dataBytes;
+import static io.hydrion.store.index.HashTableLayout.matches;
+import static io.hydrion.store.index.HashTableLayout.setCellOffset;
+import static io.hydrion.store.index.HashTableLayout.slots;
+import static io.hydrion.store.index.HashTablePrefetcher.CACHE_LINE;
+
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.ElementVisitor;
@@ -11,7 +30,6 @@ import io.hydrion.util.Blocks;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Varint;
 import java.nio.ByteBuffer;
-import java.util.Arrays;
 import java.util.random.RandomGenerator;
 
 /**
@@ -20,61 +38,15 @@ import java.util.random.RandomGenerator;
  * It grows and shrinks one page at a time, and iterates in the order of the hash. Subclasses define
  * the content of cells. Not thread-safe.
  *
- * <p>This class is long because lookups, splits, merges and cursors all depend on one page layout.
+ * <p>{@link HashTableLayout} describes the bytes.
  */
 public abstract class HashTable {
-  /*
-   * Fields of the root, from the offset that the constructor is given:
-   *   4 bytes   address of a page or a directory; 0 when the table is empty
-   *   4 bytes   number of pages
-   *   8 bytes   number of cells
-   *
-   * A directory: kind (1), number of bits b (1), whether it has had a directory below it (1), then
-   * from 8 on 1 << b addresses. A page that needs fewer than b bits to be identified has several
-   * neighboring entries. A directory doubles until it has DIRECTORY_BITS bits; after that, pages
-   * that split get a directory of their own below it. The top one goes on up to TOP_BITS while it
-   * is well filled.
-   *
-   * A page: kind (1), number of bits that its directory uses for it (1), cells (1), slots (1), size
-   * of its block (2, in units of 8), bytes of data (2); then for each slot a tag (the hash's lowest
-   * 8 bits), then for each slot the cell's offset in the data (2), then the data. Cells are in no
-   * particular order.
-   *
-   * A cell: Varint of payload length * 2 + (1 if far), then the payload, or the address (4) of a
-   * block that contains only the payload. Payloads above NEAR_MAX are far (out of line).
-   *
-   * In a table of block addresses (4 bytes), a cell is just its payload, there are no offsets, and
-   * the cells are in the order of the slots.
-   */
   public static final int ROOT_BYTES = 16;
-
-  private static final int PAGE = 1;
-  private static final int DIRECTORY = 2;
-
-  /** The type tag of a page whose cells have a fixed size, and that cell size in bytes. */
-  private static final int FIXED_CELL_PAGE = 3;
-
-  public static final int FIXED_CELL_BYTES = 4;
-
-  private static final int HEAD = 8;
-
-  /**
-   * The maximum number of hash bits of the top directory. At 256 KiB it covers two million cells;
-   * each further level costs a cache miss.
-   */
-  private static final int TOP_BITS = 16;
-
-  private static final int DIRECTORY_BITS = 10;
 
   /**
    * A table that needs more hash bits than this to address its pages does not fit in the CPU cache.
    */
   private static final int CACHED_DEPTH_MAX = 10;
-
-  /** The maximum number of hash bits that distinguish pages; cursors have as many. */
-  private static final int DEPTH_MAX = 48;
-
-  private static final int LEVELS_MAX = (DEPTH_MAX + DIRECTORY_BITS - 1) / DIRECTORY_BITS;
 
   private static final int SLOTS_MAX = 64;
   private static final int SLOTS_STEP = 8;
@@ -89,11 +61,6 @@ public abstract class HashTable {
   private static final int MERGED_CELLS_MAX = SLOTS_MAX * 3 / 8;
 
   private static final int MERGED_DATA_MAX = DATA_MAX / 2;
-
-  private static final int CACHE_LINE = 64;
-
-  private static final long LOW_BITS = 0x0101010101010101L;
-  private static final long HIGH_BITS = 0x8080808080808080L;
 
   /**
    * Random sampling stays uniform as long as no page is more than this many times denser than the
@@ -193,26 +160,6 @@ public abstract class HashTable {
 
   // ---- pages
 
-  private static int cells(ByteBuffer a, int at) {
-    return Blocks.get(a, at + 2) & 0xff;
-  }
-
-  private static int slots(ByteBuffer a, int at) {
-    return Blocks.get(a, at + 3) & 0xff;
-  }
-
-  private static int bits(ByteBuffer a, int at) {
-    return Blocks.get(a, at + 1);
-  }
-
-  private static int blockBytes(ByteBuffer a, int at) {
-    return Blocks.getShort(a, at + 4) << SizeClasses.UNIT_SHIFT;
-  }
-
-  private static int dataBytes(ByteBuffer a, int at) {
-    return Blocks.getShort(a, at + 6);
-  }
-
   /** The start of a page's data, relative to the page. */
   private int dataStart(int slots) {
     return HEAD + (cellSize == 0 ? 3 : 1) * slots;
@@ -220,10 +167,6 @@ public abstract class HashTable {
 
   private int cellOffset(ByteBuffer a, int at, int slots, int slot) {
     return cellSize == 0 ? Blocks.getShort(a, at + HEAD + slots + 2 * slot) : slot * cellSize;
-  }
-
-  private static void setCellOffset(ByteBuffer a, int at, int slots, int slot, int offset) {
-    Blocks.putShort(a, at + HEAD + slots + 2 * slot, offset);
   }
 
   /** The size of a cell in a page's data. */
@@ -386,133 +329,16 @@ public abstract class HashTable {
   }
 
   /**
-   * Prefetches, without any lock, what lookups of keys will read, advancing all lookups one level
-   * at a time, so that their cache misses overlap. The data may be in the middle of a change, so it
-   * is only read.
-   *
-   * @param hashes the hashes of the keys, from {@code from} to {@code to}
-   * @param places scratch space of the same length
-   * @throws IndexOutOfBoundsException when a concurrent change interferes
-   */
-  public static int prefetch(
-      Arena arena, int root, long[] hashes, int from, int to, long[] places) {
-    int sum = prefetchPages(arena, root, hashes, from, to, places);
-    for (int i = from; i < to; i++) {
-      places[i] = likelyCell(arena, (int) places[i], (int) hashes[i]);
-    }
-    return sum + touch(arena, places, from, to, 0, CACHE_LINE / 2);
-  }
-
-  /**
-   * Reads the first cache lines of the pages for some hashes, and leaves their addresses in {@code
-   * places}.
-   */
-  private static int prefetchPages(
-      Arena arena, int root, long[] hashes, int from, int to, long[] places) {
-    ByteBuffer top = arena.chunkOrNull(root);
-    if (top == null || !isDirectory(arena, root)) {
-      Arrays.fill(places, from, to, root);
-      return 0;
-    }
-    int at = arena.offsetOrAny(root);
-    long bits = bits(top, at);
-    for (int i = from; i < to; i++) {
-      places[i] =
-          Blocks.getInt(top, at + HEAD + 4 * (int) (hashes[i] >>> -bits)) & 0xffffffffL
-              | bits << 32;
-    }
-    boolean isDone = bits < DIRECTORY_BITS || !isDirectory(arena, (int) places[from]);
-    for (int level = 1; level < LEVELS_MAX && !isDone; level++) {
-      isDone = true;
-      for (int i = from; i < to; i++) {
-        isDone &= !prefetchDirectory(arena, hashes[i], places, i);
-      }
-      // Check only the first lookup; the others have similar depth.
-      isDone = isDone || !isDirectory(arena, (int) places[from]);
-    }
-    return touch(arena, places, from, to, 0, CACHE_LINE);
-  }
-
-  private static boolean isDirectory(Arena arena, int address) {
-    ByteBuffer a = arena.chunkOrNull(address);
-    return a != null && Blocks.get(a, arena.offsetOrAny(address)) == DIRECTORY;
-  }
-
-  /**
-   * Prefetches by reading three bytes at each address, starting at {@code offset} and {@code
-   * stride} apart. No branch depends on the bytes, so the CPU can run ahead.
-   */
-  private static int touch(
-      Arena arena, long[] addresses, int from, int to, int offset, int stride) {
-    int sum = 0;
-    for (int i = from; i < to; i++) {
-      ByteBuffer a = arena.chunkOrNull((int) addresses[i]);
-      int at = arena.offsetOrAny((int) addresses[i]) + offset;
-      if (a != null && at < a.limit() - 2 * stride) {
-        sum += Blocks.get(a, at) + Blocks.get(a, at + stride) + Blocks.get(a, at + 2 * stride);
-      }
-    }
-    return sum;
-  }
-
-  /**
    * Prefetches the pages that {@link #removeAddress} will read. The caller holds the shard's lock.
    */
   public int prefetch(long[] hashes, int count, long[] places) {
     Arena arena = overflowBlocks.arena();
-    int sum = prefetchPages(arena, root(), hashes, 0, count, places);
+    int sum = HashTablePrefetcher.prefetchPages(arena, root(), hashes, 0, count, places);
     boolean arePagesLong = size() > (long) pages() * SLOTS_MAX / 2;
-    return sum + (arePagesLong ? touch(arena, places, 0, count, 3 * CACHE_LINE, CACHE_LINE) : 0);
-  }
-
-  /**
-   * Advances one lookup of {@link #prefetch} by one directory level.
-   *
-   * @param places for each lookup, the address reached, with the number of hash bits consumed in
-   *     the upper half
-   * @return false if the lookup has already reached a page
-   */
-  private static boolean prefetchDirectory(Arena arena, long hash, long[] places, int i) {
-    int address = (int) places[i];
-    ByteBuffer a = arena.chunkOrNull(address);
-    int at = arena.offsetOrAny(address);
-    if (a == null || address == 0 || Blocks.get(a, at) != DIRECTORY) {
-      return false;
-    }
-    int consumed = (int) (places[i] >>> 32);
-    int bits = Blocks.get(a, at + 1);
-    int child = Blocks.getInt(a, at + HEAD + 4 * (int) (hash << consumed >>> -bits));
-    places[i] = child & 0xffffffffL | (long) (consumed + bits) << 32;
-    return true;
-  }
-
-  /**
-   * Returns the address to prefetch for a lookup: the page's first cell with a matching hash tag,
-   * or the block that this cell refers to. If no cell matches, returns where a new one would go.
-   */
-  private static int likelyCell(Arena arena, int address, int tag) {
-    ByteBuffer a = arena.chunkOrNull(address);
-    int at = arena.offsetOrAny(address);
-    if (a == null || address == 0 || Blocks.get(a, at) == DIRECTORY) {
-      return 0;
-    }
-    int cells = cells(a, at);
-    int slots = slots(a, at);
-    boolean isEven = Blocks.get(a, at) == FIXED_CELL_PAGE;
-    int data = HEAD + (isEven ? 1 : 3) * slots;
-    long pattern = (tag & 0xff) * LOW_BITS;
-    for (int i = 0; i < cells; i += 8) {
-      long zeros = matches(a, at, i, pattern);
-      if (zeros != 0) {
-        int slot = Math.min(i + (Long.numberOfTrailingZeros(zeros) >> 3), cells - 1);
-        return isEven
-            ? Blocks.getInt(a, at + data + FIXED_CELL_BYTES * slot)
-            : address
-                + (data + Blocks.getShort(a, at + HEAD + slots + 2 * slot)
-                    >> SizeClasses.UNIT_SHIFT);
-      }
-    }
-    return address + (data + dataBytes(a, at) >> SizeClasses.UNIT_SHIFT);
+    return sum
+        + (arePagesLong
+            ? HashTablePrefetcher.touch(arena, places, 0, count, 3 * CACHE_LINE, CACHE_LINE)
+            : 0);
   }
 
   // ---- cells
@@ -593,14 +419,6 @@ public abstract class HashTable {
     Blocks.put(a, at + HEAD + slot, tag);
     Blocks.put(a, at + 2, (byte) last);
     Blocks.putShort(a, at + 6, last * FIXED_CELL_BYTES);
-  }
-
-  /**
-   * Compares eight tags of a page at once. The top bit of each byte is set if its tag may match.
-   */
-  private static long matches(ByteBuffer a, int at, int firstSlot, long pattern) {
-    long word = Blocks.getLong(a, at + HEAD + firstSlot) ^ pattern;
-    return word - LOW_BITS & ~word & HIGH_BITS;
   }
 
   /**

@@ -6,6 +6,7 @@ import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragCursor;
 import io.hydrion.store.index.HashTable;
+import io.hydrion.store.index.HashTableLayout;
 import io.hydrion.util.Blocks;
 import io.hydrion.util.SeededHash;
 import java.nio.ByteBuffer;
@@ -135,7 +136,7 @@ final class LinkedMembers {
       throw full;
     }
     try {
-      table.insert(hash(a, off, len), HashTable.FIXED_CELL_BYTES);
+      table.insert(hash(a, off, len), HashTableLayout.FIXED_CELL_BYTES);
     } catch (NoMemoryException full) {
       tree.remove(block);
       tree.freeMember(block);
@@ -320,7 +321,7 @@ final class LinkedMembers {
         int length = source.length();
         block = newBlock(a, member, length, source.score());
         builder.append(block);
-        table.insert(hash(a, member, length), HashTable.FIXED_CELL_BYTES);
+        table.insert(hash(a, member, length), HashTableLayout.FIXED_CELL_BYTES);
         table.setCell(block);
         block = 0;
       }
