@@ -1,0 +1,131 @@
+package io.hydrion.cluster.agent;
+
+import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
+
+import io.hydrion.cluster.bus.ClusterBus;
+import io.hydrion.cluster.controller.Lease;
+import io.hydrion.cluster.gossip.Membership;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.config.Settings;
+import io.hydrion.util.io.Addresses;
+import io.hydrion.util.time.Clock;
+import java.net.InetAddress;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The topology, lease and life-cycle phase that the parts of a {@link ClusterAgent} share. Any
+ * thread may read them. The topology and the phase change under this object's monitor.
+ */
+final class AgentState {
+  private static final int LEASE_MILLIS_MIN = 500;
+  private static final int LEASE_MILLIS_MAX = 600_000;
+
+  private final String id;
+  private final Settings settings;
+  private final Clock clock;
+  private final ClusterBus bus;
+  private final Membership membership;
+  private final VersionGuard versions;
+  private final TopologyFile topologyFile;
+
+  private final Lease lease = new Lease(() -> TimeUnit.MILLISECONDS.toNanos(leaseMillis()));
+  private final TopologyFeed feed = new TopologyFeed(this::topology);
+  private volatile Topology topology = Topology.EMPTY;
+  private volatile AgentPhase phase = AgentPhase.STARTING;
+  private volatile CompletableFuture<Void> released = new CompletableFuture<>();
+
+  AgentState(
+      String id,
+      Settings settings,
+      Clock clock,
+      ClusterBus bus,
+      Membership membership,
+      VersionGuard versions,
+      TopologyFile topologyFile) {
+    this.id = id;
+    this.settings = settings;
+    this.clock = clock;
+    this.bus = bus;
+    this.membership = membership;
+    this.versions = versions;
+    this.topologyFile = topologyFile;
+  }
+
+  Topology topology() {
+    return topology;
+  }
+
+  TopologyFeed feed() {
+    return feed;
+  }
+
+  Lease lease() {
+    return lease;
+  }
+
+  AgentPhase phase() {
+    return phase;
+  }
+
+  /** Completes when this node has been removed and the cluster no longer needs its vote. */
+  CompletableFuture<Void> released() {
+    return released;
+  }
+
+  boolean hasMajority() {
+    return lease.isHeld(clock.nanos());
+  }
+
+  /**
+   * This node's {@code cluster-node-timeout}, which applies to the whole cluster while this node is
+   * the leader.
+   */
+  int timeoutMillis() {
+    return Math.clamp(settings.get(CLUSTER_NODE_TIMEOUT), LEASE_MILLIS_MIN, LEASE_MILLIS_MAX);
+  }
+
+  /** The lease duration that the cluster has agreed on, as far as this node knows. */
+  long leaseMillis() {
+    long agreed = topologyFile.newest().topology().leaseMillis();
+    return agreed > 0 ? agreed : timeoutMillis();
+  }
+
+  boolean hasMemberAt(InetAddress address) {
+    return topologyFile.newest().topology().nodes().stream()
+        .anyMatch(node -> address.equals(Addresses.ip(node.info().busAddress())));
+  }
+
+  synchronized void advance(UnaryOperator<AgentPhase> transition) {
+    phase = transition.apply(phase);
+  }
+
+  /**
+   * Adopts a topology unless a newer one is known, and notifies the listeners.
+   *
+   * @param cluster the ID of the topology's cluster, which this node may have left while the
+   *     message was in flight
+   */
+  synchronized void accept(@Nullable String cluster, Topology next) {
+    if (Objects.equals(cluster, membership.cluster()) && next.epoch() > topology.epoch()) {
+      bus.setVersions(versions.adopt(next.version()));
+      topology = next;
+      topologyFile.remember(cluster, next);
+      if (next.node(id) != null) {
+        membership.arrive();
+        if (released.isDone()) {
+          released = new CompletableFuture<>();
+        }
+      }
+      feed.signal();
+    }
+  }
+
+  /** Forgets the topology of the cluster that this node has left. */
+  synchronized void forgetTopology() {
+    topology = Topology.EMPTY;
+  }
+}

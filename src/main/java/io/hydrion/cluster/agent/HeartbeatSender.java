@@ -1,0 +1,178 @@
+package io.hydrion.cluster.agent;
+
+import io.hydrion.cluster.agent.ClusterAgent.Progress;
+import io.hydrion.cluster.controller.Heartbeat;
+import io.hydrion.cluster.gossip.Membership;
+import io.hydrion.cluster.raft.Heartbeats;
+import io.hydrion.cluster.raft.Voters;
+import io.hydrion.cluster.topology.ClusterHealth;
+import io.hydrion.cluster.topology.MetadataQuorum;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.util.time.Clock;
+import java.io.IOException;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Sends this node's heartbeats, and applies the topology and the lease in the leader's replies.
+ * Runs on the agent's thread; other threads use only the volatile fields.
+ */
+final class HeartbeatSender {
+  private static final Logger LOG = LoggerFactory.getLogger(ClusterAgent.class);
+
+  private final LocalNode local;
+  private final AgentState state;
+  private final Membership membership;
+  private final MembershipChanges changes;
+  private final Heartbeats heartbeats;
+  private final LeaderContact contact;
+  private final QuorumRecovery recovery;
+  private final VersionGuard versions;
+  private final Voters voting;
+  private final Watchdog watchdog;
+  private final Clock clock;
+
+  private volatile MetadataQuorum.@Nullable Service server;
+
+  /**
+   * Whether the leader has reported, at any time since this process started, that the cluster can
+   * survive a node failure.
+   */
+  private volatile boolean hasBeenRedundant;
+
+  /**
+   * Whether the topology may still list this node as an in-sync replica because of data that it had
+   * before it restarted.
+   */
+  private boolean isSuspect = true;
+
+  HeartbeatSender(
+      LocalNode local,
+      AgentState state,
+      Membership membership,
+      MembershipChanges changes,
+      Heartbeats heartbeats,
+      LeaderContact contact,
+      QuorumRecovery recovery,
+      VersionGuard versions,
+      Voters voting,
+      Watchdog watchdog,
+      Clock clock) {
+    this.local = local;
+    this.state = state;
+    this.membership = membership;
+    this.changes = changes;
+    this.heartbeats = heartbeats;
+    this.contact = contact;
+    this.recovery = recovery;
+    this.versions = versions;
+    this.voting = voting;
+    this.watchdog = watchdog;
+    this.clock = clock;
+  }
+
+  void setServer(MetadataQuorum.Service service) {
+    server = service;
+  }
+
+  boolean hasBeenRedundant() {
+    return hasBeenRedundant;
+  }
+
+  List<String> ownProblems() {
+    Stream<String> voter =
+        Stream.ofNullable(voting.problem())
+            .map(error -> ClusterHealth.diskProblem("cannot vote", error));
+    return Stream.concat(voter, Stream.ofNullable(server).flatMap(it -> it.problems().stream()))
+        .toList();
+  }
+
+  void send(long now) {
+    MetadataQuorum.Service it = server;
+    heartbeats.send(
+        this::heartbeat,
+        it != null && it.refusesWrites(),
+        ownProblems(),
+        now,
+        state.leaseMillis() / 3,
+        verdict -> {
+          if (verdict.topology() == null || versions.admits(verdict.topology().version())) {
+            applyVerdict(now, verdict);
+          }
+        });
+  }
+
+  private Heartbeat heartbeat() {
+    Progress current = local.progress();
+    Set<String> inSync = new HashSet<>();
+    for (Node replica : state.topology().replicas(local.id())) {
+      // A stalled primary receives no acknowledgements, and must not report its replicas as out of
+      // sync for that reason.
+      boolean isExcused = watchdog.isDelayed() && replica.isInSync() && !replica.hasFailed();
+      if (isExcused || current.inSync().contains(replica.id())) {
+        inSync.add(replica.id());
+      }
+    }
+    return new Heartbeat(
+        local.id(),
+        local.info(),
+        state.topology().epoch(),
+        state.lease().isHeld(clock.nanos()),
+        current.offset(),
+        inSync,
+        state.phase().isShuttingDown(),
+        !state.phase().hasServed(),
+        current.hasKeys(),
+        isSuspect || current.isSuspect(),
+        current.acceptsLoss(),
+        current.mayHaveLostWrites(),
+        current.hasLoadedData());
+  }
+
+  private void applyVerdict(long askedNanos, Heartbeats.Verdict verdict) {
+    recovery.onVerdict(askedNanos);
+    if (verdict.topology() != null) {
+      // Apply the topology before the lease that depends on it.
+      state.accept(membership.cluster(), verdict.topology());
+    }
+    renew(askedNanos, verdict.leaseNanos());
+    Node self = state.topology().node(local.id());
+    // A granted lease implies that our topology is current.
+    if (verdict.leaseNanos() > 0 && self != null) {
+      isSuspect &= self.isInSync();
+    }
+    String leader = heartbeats.lastAnswered();
+    contact.answered(leader != null ? state.topology().node(leader) : null, verdict.health());
+    // A restarted node waits only for a spare voter rather than for full redundancy. It cannot skip
+    // the wait, because it may be a newly added node that has restarted.
+    if (self != null
+        && !self.hasFailed()
+        && (local.isNew()
+            ? verdict.isRedundant()
+            : contact.health().hasSpareVoter(state.topology()))) {
+      hasBeenRedundant = true;
+    }
+    changes.claimBroughtSlots();
+    try {
+      changes.updateMembership(verdict.isReleased());
+    } catch (IOException e) {
+      LOG.error("Cannot save which cluster this node belongs to: {}", e.toString());
+    }
+  }
+
+  /** Renews the lease. A node without one must first apply the topology: its slots may be gone. */
+  private void renew(long askedNanos, long leaseNanos) {
+    if (leaseNanos <= 0
+        || (!state.phase().isShuttingDown() && (state.hasMajority() || state.feed().isCurrent()))) {
+      state.lease().renew(askedNanos, leaseNanos);
+      if (leaseNanos > 0) {
+        state.advance(AgentPhase::onLease);
+      }
+    }
+  }
+}

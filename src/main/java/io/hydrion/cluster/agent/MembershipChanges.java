@@ -1,0 +1,217 @@
+package io.hydrion.cluster.agent;
+
+import io.hydrion.cluster.agent.ClusterAgent.Progress;
+import io.hydrion.cluster.bus.SerialExecutor;
+import io.hydrion.cluster.gossip.ClusterMerger.Home;
+import io.hydrion.cluster.gossip.Membership;
+import io.hydrion.cluster.raft.Heartbeats;
+import io.hydrion.cluster.raft.Proposals;
+import io.hydrion.cluster.raft.Voter;
+import io.hydrion.cluster.raft.Voters;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyChange;
+import java.io.IOException;
+import java.util.BitSet;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Changes which cluster this node belongs to: founds or joins a cluster, moves to another one, and
+ * handles this node's removal. Its mutable fields are confined to the agent's thread.
+ */
+final class MembershipChanges {
+  private static final Logger LOG = LoggerFactory.getLogger(ClusterAgent.class);
+
+  private final LocalNode local;
+  private final AgentState state;
+  private final Membership membership;
+  private final Voters voting;
+  private final Leadership leadership;
+  private final Heartbeats heartbeats;
+  private final Proposals proposals;
+  private final RandomGenerator random;
+  private final SerialExecutor loop;
+
+  private final CompletableFuture<Void> rejected = new CompletableFuture<>();
+
+  /** Whether the topology has listed this node after any reply from the leader. */
+  private boolean wasListed;
+
+  /** The latest proposal to rejoin, which is not repeated while it is pending. */
+  private CompletableFuture<?> rejoining = CompletableFuture.completedFuture(null);
+
+  /**
+   * The ID of the cluster that this node last refused to join, kept so that the refusal is logged
+   * only once.
+   */
+  private @Nullable String refusedCluster;
+
+  /** The slots that this node brings from another cluster. */
+  private @Nullable BitSet broughtSlots;
+
+  MembershipChanges(
+      LocalNode local,
+      AgentState state,
+      Membership membership,
+      Voters voting,
+      Leadership leadership,
+      Heartbeats heartbeats,
+      Proposals proposals,
+      RandomGenerator random,
+      SerialExecutor loop) {
+    this.local = local;
+    this.state = state;
+    this.membership = membership;
+    this.voting = voting;
+    this.leadership = leadership;
+    this.heartbeats = heartbeats;
+    this.proposals = proposals;
+    this.random = random;
+    this.loop = loop;
+  }
+
+  /** Completes when this node finds that it was removed while it was not running. */
+  CompletableFuture<Void> rejected() {
+    return rejected;
+  }
+
+  void found() {
+    String founded = new UUID(random.nextLong(), random.nextLong()).toString();
+    try {
+      voting.start(founded, Voter.Start.FOUND);
+      membership.join(founded);
+      LOG.info("Founded cluster {}", founded);
+    } catch (IOException | RuntimeException e) {
+      LOG.error("Cannot found a cluster", e);
+      voting.end(founded);
+    }
+  }
+
+  void joinFirst(String other) throws IOException {
+    if (membership.cluster() == null) {
+      membership.join(other);
+    }
+  }
+
+  /**
+   * Moves this node to another cluster, keeping those of its slots that are unassigned there. Does
+   * nothing if data would be lost.
+   */
+  void move(Home home) {
+    String own = Objects.requireNonNull(membership.cluster());
+    String to = Objects.requireNonNull(home.cluster());
+    Topology theirs = home.topology();
+    try {
+      BitSet slots = state.topology().slots(local.id());
+      boolean isContested =
+          state.topology().node(local.id()) == null
+              || slots.stream().anyMatch(slot -> theirs.owner(slot) != null);
+      Progress data = local.progress();
+      if (!theirs.hasModeOf(local.info())
+          || (local.info().group() == null
+              ? isContested && data.hasKeys()
+              : data.hasKeys() || data.hasLoadedData())) {
+        if (!to.equals(refusedCluster)) {
+          LOG.error(
+              "This node does not join cluster {}, which {}",
+              to,
+              theirs.hasModeOf(local.info())
+                  ? "serves the same slots: it has keys"
+                  : "has another value of cluster-shards");
+        }
+        refusedCluster = to;
+        return;
+      }
+      membership.join(to);
+      Thread.startVirtualThread(() -> voting.end(own));
+      leadership.update(); // steps down as leader of the old cluster
+      heartbeats.forgetLeader();
+      state.lease().end();
+      state.feed().hold();
+      // The node may switch clusters twice in a row.
+      broughtSlots = broughtSlots == null ? slots : broughtSlots;
+      state.forgetTopology();
+    } catch (IOException e) {
+      LOG.error("Cannot join cluster {}: {}", to, e.getMessage());
+    }
+  }
+
+  /**
+   * Stops serving and voting in the current cluster, and joins the cluster that replaced it in a
+   * recovery.
+   */
+  void followSuccessor(String successor, Topology known) {
+    String own = Objects.requireNonNull(membership.cluster());
+    LOG.warn("A recovery has replaced cluster {} by {}. This node follows it.", own, successor);
+    state.lease().end();
+    synchronized (state) {
+      try {
+        membership.follow(successor);
+        Thread.startVirtualThread(() -> voting.end(own));
+      } catch (IOException e) {
+        LOG.error("Cannot save which cluster this node belongs to: {}", e.toString());
+      }
+      state.forgetTopology();
+      state.accept(successor, known);
+    }
+    leadership.update(); // steps down as leader of the old cluster
+    heartbeats.forgetLeader();
+  }
+
+  /** Claims the slots that this node had before it joined this cluster. */
+  void claimBroughtSlots() {
+    BitSet slots = broughtSlots;
+    Topology current = state.topology();
+    if (slots == null || current.node(local.id()) == null) {
+      return;
+    }
+    broughtSlots = null;
+    BitSet free = (BitSet) slots.clone();
+    slots.stream().filter(slot -> current.owner(slot) != null).forEach(free::clear);
+    if (free.isEmpty()) {
+      state.feed().release();
+    } else {
+      proposals
+          .submit(new TopologyChange.Assign(free, local.id(), true))
+          .whenComplete(
+              (done, failure) -> {
+                if (failure != null) {
+                  LOG.warn("This node's slots were not accepted: {}", failure.toString());
+                }
+                state.feed().release();
+              });
+    }
+  }
+
+  /**
+   * Updates this node's saved membership from the topology. Runs only after a reply from the
+   * leader, because a voter's old Raft log may show an outdated removal.
+   */
+  void updateMembership(boolean isReleased) throws IOException {
+    Topology current = state.topology();
+    if (current.node(local.id()) != null) {
+      wasListed = true;
+      membership.confirm();
+    } else if (membership.isJoining()) {
+      if (current.left().contains(local.id()) && rejoining.isDone()) {
+        local.restoreWeight();
+        rejoining =
+            proposals
+                .submit(new TopologyChange.Join(local.id(), local.info()))
+                .whenCompleteAsync((done, failure) -> {}, loop::execute);
+      }
+    } else if (isReleased && !state.released().isDone()) {
+      membership.release(current.nodes().isEmpty());
+      LOG.info("This node has been removed from its cluster");
+      state.released().complete(null);
+      if (!wasListed && !local.isNew()) {
+        rejected.complete(null);
+      }
+    }
+  }
+}
