@@ -66,6 +66,7 @@ import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -90,6 +91,7 @@ public final class Cluster implements AutoCloseable {
 
   private static final long LEASE_CHECK_MILLIS = 250;
   private static final int FORGOTTEN_MAX = 1000;
+  private static final int CONFLICTS_MAX = 20;
 
   private static final long RETRY_NANOS = 20_000_000;
 
@@ -485,6 +487,29 @@ public final class Cluster implements AutoCloseable {
    */
   public @Nullable String catchUp() {
     return change(new TopologyChange.Share(Map.of(), Map.of()));
+  }
+
+  /**
+   * Runs a compare-and-set of shared state. After a conflict with another node's change, catches up
+   * with the cluster and tries again.
+   *
+   * @param attempt derives a change from the current state and commits it; returns an error reply,
+   *     or null on success
+   * @param tooManyConflicts the error reply if every attempt conflicts
+   * @return the error reply; null on success
+   */
+  @Nullable String retryOnConflict(Supplier<@Nullable String> attempt, String tooManyConflicts) {
+    for (int conflicts = 0; conflicts < CONFLICTS_MAX; conflicts++) {
+      String error = attempt.get();
+      if (!TopologyChange.Share.CONFLICT.equals(error)) {
+        return error;
+      }
+      error = catchUp();
+      if (error != null) {
+        return error;
+      }
+    }
+    return tooManyConflicts;
   }
 
   /**

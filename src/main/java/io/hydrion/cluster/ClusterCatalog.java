@@ -3,7 +3,6 @@ package io.hydrion.cluster;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.cluster.topology.SharedCatalog;
 import io.hydrion.cluster.topology.Topology;
-import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.store.catalog.Catalog;
@@ -12,6 +11,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -26,8 +26,6 @@ public final class ClusterCatalog {
    * loaded one from its files proposes it.
    */
   private static final Logger LOG = LoggerFactory.getLogger(ClusterCatalog.class);
-
-  private static final int ATTEMPTS_MAX = 20;
 
   private final Cluster cluster;
   private final Catalog catalog;
@@ -77,24 +75,24 @@ public final class ClusterCatalog {
    */
   public void change(UnaryOperator<List<CatalogEntry>> plan) {
     String token = Long.toHexString(random.nextLong());
-    for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-      String lag = cluster.catchUp();
-      if (lag != null) {
-        throw new CommandError(lag);
-      }
-      SharedCatalog shared = SharedCatalog.of(cluster.view().topology().shared());
-      if (shared.revision().equals(token)) {
-        return; // already committed: the conflict came from a resend of this very change
-      }
-      List<CatalogEntry> next =
-          plan.apply(shared.revision().isEmpty() ? catalog.entries() : shared.entries());
-      String error = SharedState.share(cluster, shared.change(next, token));
-      if (error == null) {
-        return;
-      } else if (!error.equals(TopologyChange.Share.CONFLICT)) {
-        throw new CommandError(error);
-      }
+    String error = cluster.catchUp();
+    if (error == null) {
+      error =
+          cluster.retryOnConflict(
+              () -> tryChange(plan, token), "ERR Other nodes keep changing the indexes, try again");
     }
-    throw new CommandError("ERR Other nodes keep changing the indexes, try again");
+    if (error != null) {
+      throw new CommandError(error);
+    }
+  }
+
+  private @Nullable String tryChange(UnaryOperator<List<CatalogEntry>> plan, String token) {
+    SharedCatalog shared = SharedCatalog.of(cluster.view().topology().shared());
+    if (shared.revision().equals(token)) {
+      return null; // already committed: the conflict came from a resend of this very change
+    }
+    List<CatalogEntry> next =
+        plan.apply(shared.revision().isEmpty() ? catalog.entries() : shared.entries());
+    return SharedState.share(cluster, shared.change(next, token));
   }
 }

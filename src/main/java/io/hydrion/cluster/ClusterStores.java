@@ -2,7 +2,6 @@ package io.hydrion.cluster;
 
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.StoreCatalog;
-import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.config.value.StoreOptions;
@@ -24,6 +23,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Changes the cluster-wide named stores, and keeps this node's stores in sync with them. Methods
@@ -39,7 +39,6 @@ public final class ClusterStores {
    */
 
   static final long CHECK_MILLIS = 250;
-  private static final int ATTEMPTS_MAX = 20;
 
   /**
    * How long {@link #awaitInStep} waits for store definitions to be replicated from the primary, or
@@ -188,21 +187,22 @@ public final class ClusterStores {
    */
   private void change(Function<StoreCatalog, Map<String, String>> plan) {
     String revision = Long.toString(newId());
-    for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-      StoreCatalog catalog = catalog();
-      if (catalog.revision().equals(revision)) {
-        return; // already committed: the conflict came from a resend of this very change
-      }
-      Map<String, String> entries = plan.apply(catalog);
-      String error = entries.isEmpty() ? null : cluster.change(catalog.change(entries, revision));
-      if (error == null) {
-        return;
-      } else if (!error.equals(TopologyChange.Share.CONFLICT)) {
-        throw new CommandError(error);
-      }
-      catchUp();
+    String error =
+        cluster.retryOnConflict(
+            () -> tryChange(plan, revision), "ERR Other nodes keep changing the stores, try again");
+    if (error != null) {
+      throw new CommandError(error);
     }
-    throw new CommandError("ERR Other nodes keep changing the stores, try again");
+  }
+
+  private @Nullable String tryChange(
+      Function<StoreCatalog, Map<String, String>> plan, String revision) {
+    StoreCatalog catalog = catalog();
+    if (catalog.revision().equals(revision)) {
+      return null; // already committed: the conflict came from a resend of this very change
+    }
+    Map<String, String> entries = plan.apply(catalog);
+    return entries.isEmpty() ? null : cluster.change(catalog.change(entries, revision));
   }
 
   // ---- applying the cluster's stores to this node

@@ -31,7 +31,6 @@ public final class SharedState {
 
   private static final String USER = "user ";
   private static final String DELETED = "deleted";
-  private static final int ATTEMPTS_MAX = 20;
 
   /** How many characters a change may have, so that it fits into an entry of the Raft log. */
   private static final int CHANGE_MAX = 100_000;
@@ -123,28 +122,22 @@ public final class SharedState {
 
   /** Creates or changes a user on all nodes (ACL SETUSER). */
   public @Nullable String setUser(String name, List<String> rules) {
+    return cluster.retryOnConflict(() -> trySetUser(name, rules), TopologyChange.Share.CONFLICT);
+  }
+
+  private @Nullable String trySetUser(String name, List<String> rules) {
     String key = USER + name;
-    for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-      String expected;
-      String definition;
-      synchronized (this) {
-        expected = applied.getOrDefault(key, "");
-        try {
-          definition = users.rulesAfter(name, rules).definition();
-        } catch (RuleException e) {
-          return "ERR " + e.getMessage();
-        }
-      }
-      String error = share(Map.of(key, definition), Map.of(key, expected));
-      if (!TopologyChange.Share.CONFLICT.equals(error)) {
-        return error;
-      }
-      error = cluster.catchUp();
-      if (error != null) {
-        return error;
+    String expected;
+    String definition;
+    synchronized (this) {
+      expected = applied.getOrDefault(key, "");
+      try {
+        definition = users.rulesAfter(name, rules).definition();
+      } catch (RuleException e) {
+        return "ERR " + e.getMessage();
       }
     }
-    return TopologyChange.Share.CONFLICT;
+    return share(Map.of(key, definition), Map.of(key, expected));
   }
 
   /** Deletes users on all nodes (ACL DELUSER). */
