@@ -290,6 +290,7 @@ public final class Engine implements AutoCloseable {
     MemoryBudget budget = new MemoryBudget(slabs, clock);
     budget.setLimits(settings.get(MAXMEMORY), settings.get(WORK_MEMORY));
     ServerFlags flags = new ServerFlags(settings, clock);
+    keyspace.stores().beforeUse(flags::enableCommandHooks);
     KeyListeners keyListeners = new KeyListeners();
     SharedRandom shared = new SharedRandom(random);
     CommandTable table = new CommandTable();
@@ -313,7 +314,7 @@ public final class Engine implements AutoCloseable {
         sessions,
         keyListeners,
         new Watches(keyspace, keyListeners),
-        new Tracking(settings, budget, cron, keyListeners),
+        new Tracking(settings, budget, cron, keyListeners, flags),
         new BlockedClients(keyspace),
         new PubSub(),
         new ClientMemory(settings, sessions, budget, clock),

@@ -165,6 +165,7 @@ public final class CommandExecutor {
 
   /** Sets the interceptor that checks every command under its locks, or removes it if null. */
   public void setInterceptor(@Nullable CommandInterceptor value) {
+    serverFlags.enableCommandHooks();
     interceptor = value;
   }
 

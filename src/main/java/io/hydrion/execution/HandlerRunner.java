@@ -53,34 +53,12 @@ final class HandlerRunner {
     effects.begin();
     long changes = worker.stats().dirty;
     boolean hasRun = handle(request, handler, out, effects);
-    if (worker.appender().hasSource() && !worker.isNested()) {
-      worker.appender().passSource();
-    }
-    if (effects.isKept() && worker.stats().dirty != changes && command.has(CommandFlags.CHANGES)) {
-      effects.changed(request);
-    }
-    if (stores.isUsed()) {
-      worker.storeRules().finish(request);
-    }
-    if (effects.isKept() && !worker.isNested()) {
-      effects.append();
-    }
-    worker.keyChanges().deliver();
-    if (tracking.isActive() && hasRun) {
-      track(request);
-    }
-    // Parallel replay threads only borrow their locks.
-    if (stores.isUsed() && !effects.isCollecting()) {
-      worker.storeRules().demote(request);
-    }
-    if (serverFlags.isWritableReplica()
-        && worker.stats().dirty != changes
-        && !request.session().isPrimary()) {
-      executor.localExpiries().track(request);
-    }
-    boolean isChange = worker.stats().dirty != changes;
-    if (serverFlags.mayHold(isChange) && !worker.isNested() && hasRun) {
-      hold(worker, request, out, written, isChange);
+    if (serverFlags.hasCommandHooks()) {
+      commitWithHooks(request, out, written, changes, hasRun);
+    } else {
+      assert !needsHooks(worker) || serverFlags.hasCommandHooks() : "enableCommandHooks is missing";
+      recordIfChanged(worker, request, changes);
+      commit(worker);
     }
     boolean failed = out.takeErrors();
     boolean isRetry = request.isRetry();
@@ -96,6 +74,76 @@ final class HandlerRunner {
       worker.stats().failed[command.id()]++;
     }
     time(worker, request, began, Math.max(0, out.drained() + out.length() - written));
+  }
+
+  /**
+   * Records the command itself as its effect, if it has changed data and supplied no other effects.
+   */
+  private static void recordIfChanged(Worker worker, Request request, long changes) {
+    Effects effects = worker.effects();
+    if (effects.isKept()
+        && worker.stats().dirty != changes
+        && request.command().has(CommandFlags.CHANGES)) {
+      effects.changed(request);
+    }
+  }
+
+  /** Appends the command's effects to the journal, and tells the key listeners. */
+  private static void commit(Worker worker) {
+    Effects effects = worker.effects();
+    if (effects.isKept() && !worker.isNested()) {
+      effects.append();
+    }
+    worker.keyChanges().deliver();
+  }
+
+  /**
+   * Commits a command on a server that {@linkplain ServerFlags#hasCommandHooks has command hooks}.
+   *
+   * @param written the number of reply bytes that had been written before the command
+   * @param changes the worker's count of changes before the command
+   * @param hasRun false if the interceptor refused the command
+   */
+  private void commitWithHooks(
+      Request request, RespWriter out, long written, long changes, boolean hasRun) {
+    Worker worker = request.worker();
+    if (worker.appender().hasSource() && !worker.isNested()) {
+      worker.appender().passSource();
+    }
+    recordIfChanged(worker, request, changes);
+    if (stores.isUsed()) {
+      worker.storeRules().finish(request);
+    }
+    commit(worker);
+    if (tracking.isActive() && hasRun) {
+      track(request);
+    }
+    // Parallel replay threads only borrow their locks.
+    if (stores.isUsed() && !worker.effects().isCollecting()) {
+      worker.storeRules().demote(request);
+    }
+    if (serverFlags.isWritableReplica()
+        && worker.stats().dirty != changes
+        && !request.session().isPrimary()) {
+      executor.localExpiries().track(request);
+    }
+    boolean isChange = worker.stats().dirty != changes;
+    if (serverFlags.mayHold(isChange) && !worker.isNested() && hasRun) {
+      hold(worker, request, out, written, isChange);
+    }
+  }
+
+  /**
+   * Whether a feature with a command hook is in use. Assertions compare this with the server's
+   * flag.
+   */
+  private boolean needsHooks(Worker worker) {
+    return executor.interceptor() != null
+        || stores.isUsed()
+        || tracking.isActive()
+        || worker.appender().hasSource()
+        || serverFlags.isWritableReplica()
+        || serverFlags.mayHold(true);
   }
 
   private void time(Worker worker, Request request, long began, long replied) {
@@ -220,32 +268,10 @@ final class HandlerRunner {
     long drained = out.beginReply();
     Session session = request.session();
     try {
-      CommandInterceptor current = executor.interceptor();
-      String refusal = current == null ? null : current.refuse(request);
-      if (refusal == null) {
-        if (stores.isUsed()) {
-          request.worker().storeRules().begin(request);
-        }
-        request.memory().checkBeforeStart();
-        if (request.command().has(CommandFlags.WRITE)) {
-          write(request, handler, out, effects);
-        } else if (current != null
-            && session.peer() == Session.Peer.NODE
-            && current.mayReplaceReply(request)) {
-          out.withoutSink(() -> handler.handle(request, out));
-        } else {
-          handler.handle(request, out);
-        }
-        assert out.drained() != drained
-            || Replies.areWhole(
-                out.bytes(), length, out.length(), mayReplyOften(request.command()));
-        if (current != null && session.peer() == Session.Peer.NODE && out.drained() == drained) {
-          current.replied(request, out, length);
-        }
-      } else {
-        refuse(request, refusal, out);
-        return false;
+      if (serverFlags.hasCommandHooks()) {
+        return callWithHooks(request, handler, out);
       }
+      call(request, handler, out);
     } catch (NoMemoryException e) {
       effects.dropUnfinished();
       if (request.worker().stats().dirty != changes && request.command().has(CommandFlags.WRITE)) {
@@ -278,6 +304,52 @@ final class HandlerRunner {
       replaceReply(session, out, length, drained, text);
     } finally {
       request.finish();
+    }
+    return true;
+  }
+
+  private void call(Request request, CommandHandler handler, RespWriter out) {
+    int length = out.length();
+    long drained = out.drained();
+    request.memory().checkBeforeStart();
+    if (request.command().has(CommandFlags.WRITE)) {
+      write(request, handler, out, request.worker().effects());
+    } else {
+      handler.handle(request, out);
+    }
+    assert out.drained() != drained
+        || Replies.areWhole(out.bytes(), length, out.length(), mayReplyOften(request.command()));
+  }
+
+  /**
+   * Calls a handler after the checks of the cluster's interceptor and of named stores.
+   *
+   * @return false if the interceptor refused the command
+   */
+  private boolean callWithHooks(Request request, CommandHandler handler, RespWriter out) {
+    CommandInterceptor interceptor = executor.interceptor();
+    String refusal = interceptor == null ? null : interceptor.refuse(request);
+    if (refusal != null) {
+      refuse(request, refusal, out);
+      return false;
+    }
+    if (stores.isUsed()) {
+      request.worker().storeRules().begin(request);
+    }
+    int length = out.length();
+    long drained = out.drained();
+    if (interceptor != null
+        && request.session().peer() == Session.Peer.NODE
+        && !request.command().has(CommandFlags.WRITE)
+        && interceptor.mayReplaceReply(request)) {
+      out.withoutSink(() -> call(request, handler, out));
+    } else {
+      call(request, handler, out);
+    }
+    if (interceptor != null
+        && request.session().peer() == Session.Peer.NODE
+        && out.drained() == drained) {
+      interceptor.replied(request, out, length);
     }
     return true;
   }

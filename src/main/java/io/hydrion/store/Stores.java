@@ -67,6 +67,7 @@ public final class Stores {
   private volatile Map<String, NamedStore> byName = Map.of();
   private volatile int databases;
   private volatile boolean isUsed;
+  private volatile Runnable beforeUse = () -> {};
   private volatile Consumer<String> onDrop = name -> {};
   private volatile @Nullable MissRatioCurve serverCurve;
   private volatile EvictionPolicy serverPolicy = new RedisPolicy(MaxmemoryPolicy.NOEVICTION, 0, 0);
@@ -101,6 +102,17 @@ public final class Stores {
    */
   public boolean isUsed() {
     return isUsed;
+  }
+
+  /** Sets a task that runs before {@link #isUsed} becomes true. It may run more than once. */
+  public void beforeUse(Runnable task) {
+    assert !isUsed;
+    beforeUse = task;
+  }
+
+  private void markUsed() {
+    beforeUse.run();
+    isUsed = true;
   }
 
   /** An exclusive upper bound on all database numbers used so far. */
@@ -400,7 +412,7 @@ public final class Stores {
     store.define(definition);
     byDatabase[database] = store;
     databases = Math.max(databases, number + 1);
-    isUsed = true;
+    markUsed();
     index();
     return store;
   }
@@ -501,7 +513,9 @@ public final class Stores {
 
   public void force(StoreOptions.Engine engine) {
     forcedEngine = engine;
-    isUsed = isUsed || engine != StoreOptions.Engine.MEMORY;
+    if (engine != StoreOptions.Engine.MEMORY) {
+      markUsed();
+    }
   }
 
   /**

@@ -106,6 +106,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       boolean forwardsStream) {
     this.forwardsStream = forwardsStream;
     this.context = context;
+    context.flags().enableCommandHooks();
     this.executor = executor;
     this.transactions = transactions;
     this.session = session;

@@ -83,6 +83,7 @@ public final class ServerFlags {
       new ConcurrentSkipListMap<>();
   private volatile BooleanSupplier awaitsRole = () -> false;
   private volatile int restrictions;
+  private volatile boolean hasCommandHooks;
   private volatile int notifiedClasses;
   private volatile String busyError = "";
   private volatile boolean holdsReplies;
@@ -121,8 +122,26 @@ public final class ServerFlags {
     return restrictions;
   }
 
+  /**
+   * Whether commands take the longer path, which has hooks for clusters, replicas, synchronous
+   * replication, named stores and client-side caching. All of these can be turned on while the
+   * server runs, so a server starts on the plain path, and leaves it for good when it first uses
+   * one.
+   */
+  public boolean hasCommandHooks() {
+    return hasCommandHooks;
+  }
+
+  /** Switches to the command path with hooks. A feature calls this before it becomes active. */
+  public void enableCommandHooks() {
+    hasCommandHooks = true;
+  }
+
   /** Sets or clears a restriction. */
   public synchronized void restrict(int bit, boolean on) {
+    if (on && (bit & REPLICA) != 0) {
+      enableCommandHooks();
+    }
     restrictions = on ? restrictions | bit : restrictions & ~bit;
     updateTiming();
   }
@@ -218,7 +237,11 @@ public final class ServerFlags {
   private synchronized void updateHolding() {
     holdsChanges = settings.get(MIN_REPLICAS_SYNC) > 0;
     holdsAll = settings.get(CLUSTER_ENABLED) && settings.get(CLUSTER_ACKS).equals("in-sync");
-    holdsReplies = holdsChanges || holdsAll || isHoldingForClients;
+    boolean holds = holdsChanges || holdsAll || isHoldingForClients;
+    if (holds) {
+      enableCommandHooks();
+    }
+    holdsReplies = holds;
   }
 
   /**
@@ -245,6 +268,7 @@ public final class ServerFlags {
    * failover. The deadline is set again when they catch up.
    */
   public void setLagDeadline(long nanos) {
+    enableCommandHooks();
     lagDeadlineNanos = nanos;
   }
 

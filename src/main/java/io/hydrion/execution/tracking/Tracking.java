@@ -8,6 +8,7 @@ import io.hydrion.execution.change.KeyChange;
 import io.hydrion.execution.change.KeyListener;
 import io.hydrion.execution.change.KeyListeners;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.execution.tracking.Tracker.Mode;
 import io.hydrion.execution.tracking.Tracker.Options;
 import io.hydrion.execution.tracking.Tracker.Scope;
@@ -48,6 +49,7 @@ public final class Tracking implements KeyListener {
   private static final long TABLE_BYTES_MIN = 16 << 20;
 
   private final Settings settings;
+  private final ServerFlags flags;
   private final MemoryBudget budget;
   private final Scheduler timers;
   private final KeyListeners listeners;
@@ -67,7 +69,12 @@ public final class Tracking implements KeyListener {
   private boolean isTicking;
 
   public Tracking(
-      Settings settings, MemoryBudget budget, Scheduler timers, KeyListeners listeners) {
+      Settings settings,
+      MemoryBudget budget,
+      Scheduler timers,
+      KeyListeners listeners,
+      ServerFlags flags) {
+    this.flags = flags;
     this.listeners = listeners;
     this.settings = settings;
     this.budget = budget;
@@ -97,6 +104,7 @@ public final class Tracking implements KeyListener {
     trackers.put(session.id(), tracker);
     if (!isActive) {
       listeners.add(this);
+      flags.enableCommandHooks();
       isActive = true;
     }
     if (!isTicking) {
