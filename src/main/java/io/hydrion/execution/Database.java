@@ -21,6 +21,7 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.LargeArgument;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.ColdKeys;
 import io.hydrion.store.Encoding;
@@ -201,7 +202,8 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
 
   /** Marks a key as used, unless the client has CLIENT NO-TOUCH on. */
   private void used(Entry entry) {
-    if (!request.session().modes().isNoTouch || request.command().name().equals("touch")) {
+    if (!request.session().modes().isNoTouch
+        || request.command().has(CommandTrait.OVERRIDES_NO_TOUCH)) {
       int bits = policy().used(entry.hash(), entry.access(), worker.nowMillis());
       if (bits != entry.access()) {
         entry.setAccess(bits);

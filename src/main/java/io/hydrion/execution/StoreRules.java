@@ -7,6 +7,7 @@ import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.ColdKeys;
 import io.hydrion.store.ColdRecord;
 import io.hydrion.store.Entry;
@@ -21,7 +22,6 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,42 +29,6 @@ import org.jspecify.annotations.Nullable;
  * a handler, under its locks. Belongs to a worker, and is used only once a store exists.
  */
 public final class StoreRules {
-  /**
-   * Commands that never need a value loaded from disk, because they ignore, delete or replace it.
-   * The same holds for a plain SET.
-   */
-  private static final Set<String> KEY_ONLY =
-      Set.of(
-          "del",
-          "unlink",
-          "exists",
-          "type",
-          "touch",
-          "watch",
-          "ttl",
-          "pttl",
-          "expiretime",
-          "pexpiretime",
-          "setex",
-          "psetex",
-          "setnx",
-          "mset",
-          "msetnx",
-          "keys",
-          "scan",
-          "randomkey",
-          "memory|usage",
-          "object|freq",
-          "object|idletime");
-
-  /**
-   * Writes that Redis allows when memory is full, although they can grow memory use without bound.
-   */
-  private static final Set<String> GROWING =
-      Set.of("rename", "renamenx", "smove", "xreadgroup", "xclaim", "xautoclaim");
-
-  private static final List<String> PLAIN_SET =
-      List.of("ex", "px", "exat", "pxat", "nx", "xx", "keepttl");
 
   private static final int WANTED_BYTES_MAX = 256 * 1024;
 
@@ -144,7 +108,7 @@ public final class StoreRules {
     if (store != null
         && (request.command().has(CommandFlags.DENYOOM)
             ? worker.isNested() && store.isOverrun()
-            : GROWING.contains(request.command().name()) && store.isStalled())) {
+            : request.command().has(CommandTrait.GROWS_WITHOUT_DENYOOM) && store.isStalled())) {
       store.count(NamedStore.Count.REJECTED_WRITES);
       throw new CommandError(Errors.OUT_OF_MEMORY);
     }
@@ -181,7 +145,7 @@ public final class StoreRules {
     // Even EXPIRE makes a value dirty, and each deletion leaves a tombstone.
     NamedStore store = stores.of(request.db().index());
     return tier.disk().tombstoneMemory() > worker.context().budget().smallShare()
-        || (needsValue(request)
+        || (request.command().needsValues(request)
             && !request.isReplaying()
             && store != null
             && store.isTiered()
@@ -196,20 +160,6 @@ public final class StoreRules {
   }
 
   // ---- values on disk, and compressed ones
-
-  private static boolean needsValue(Request request) {
-    String name = request.command().fullName();
-    if (!name.equals("set")) {
-      return !KEY_ONLY.contains(name);
-    }
-    for (int i = 3; i < request.argc(); i++) {
-      int at = i;
-      if (!request.isLong(i) && PLAIN_SET.stream().noneMatch(word -> request.is(at, word))) {
-        return true;
-      }
-    }
-    return request.argc() < 3; // the embedding application's calls have no arguments
-  }
 
   /**
    * Whether a client's command must wait because its keys are on disk, or because its store is
@@ -243,7 +193,7 @@ public final class StoreRules {
     if (cold != null
         && partition.isHeld()
         && cold.needsRead(entry, true)
-        && cold.needsRead(entry, needsValue(request))) {
+        && cold.needsRead(entry, request.command().needsValues(request))) {
       want(request, argument, false);
     }
   }
@@ -252,7 +202,11 @@ public final class StoreRules {
     if (wantedBytes < WANTED_BYTES_MAX && request.length(argument) < WANTED_BYTES_MAX) {
       wantedBytes += 64L + request.length(argument);
       wanted.add(
-          new Wanted(request.db().index(), request.copy(argument), needsValue(request), isAhead));
+          new Wanted(
+              request.db().index(),
+              request.copy(argument),
+              request.command().needsValues(request),
+              isAhead));
     }
   }
 
@@ -298,7 +252,7 @@ public final class StoreRules {
   void load(Request request, ColdKeys cold, Entry found) {
     // String commands do not load values of other types, since they only check the type.
     if (found.isCold()
-        && needsValue(request)
+        && request.command().needsValues(request)
         && (found.isString() || !request.command().group().equals("string"))) {
       if (loadedBytes > loadMax(worker.context(), request.db().index()) && !request.isReplaying()) {
         throw new CommandError("OOM the command needs more values from disk than fit in its store");
@@ -311,7 +265,7 @@ public final class StoreRules {
 
   /** Points an entry at the plain form of its compressed string, if that is needed. */
   void decompress(Request request, Partition partition, Entry found) {
-    if (!needsValue(request)) {
+    if (!request.command().needsValues(request)) {
       return;
     }
     String group = request.command().group();

@@ -12,6 +12,7 @@ import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.security.acl.AclLog;
 import io.hydrion.security.acl.Denial;
 import io.hydrion.store.Stores;
@@ -61,7 +62,7 @@ public final class Transactions {
    * @return false if there is no memory for it, in which case no reply has been written
    */
   public boolean add(Session session, Transaction transaction, Request request) {
-    if (request.command().fullName().equals("select")) {
+    if (request.command().has(CommandTrait.SELECTS_DATABASE)) {
       select(transaction, request);
     }
     if (transaction.hasFailed() || session.watched().isDirty()) {

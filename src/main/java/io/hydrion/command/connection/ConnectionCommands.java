@@ -96,6 +96,7 @@ public final class ConnectionCommands {
             .run(this::hello),
         row("PING", -1, "connection", "1.0.0", FAST | WHILE_SUBSCRIBED, "[message]")
             .tips("request_policy:all_shards", "response_policy:all_succeeded")
+            .trait(CommandTrait.HEALTH_CHECK)
             .complexity("O(1)")
             .trait(CommandTrait.SENTINEL)
             .trait(CommandTrait.SENTINEL_DISCOVERY)
@@ -136,6 +137,7 @@ public final class ConnectionCommands {
             .summary("Resets the connection to its initial state.")
             .run(this::reset),
         row("SELECT", 2, "connection", "1.0.0", LOADING | STALE | FAST, "index")
+            .trait(CommandTrait.SELECTS_DATABASE)
             .complexity("O(1)")
             .summary("Selects the database for the following commands of this connection.")
             .run(ConnectionCommands::select));

@@ -60,6 +60,7 @@ public final class TransactionCommands {
                 NOSCRIPT | LOADING | STALE | FAST | ALLOW_BUSY | NOT_QUEUED)
             .syntax("key [key ...]")
             .keys(1, -1, 1, "RO")
+            .ignoresValues()
             .complexity("O(1) a key")
             .summary("Makes the next EXEC fail if one of the keys changes before.")
             .run(this::watch));

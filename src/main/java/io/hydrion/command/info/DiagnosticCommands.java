@@ -129,6 +129,7 @@ public final class DiagnosticCommands {
     container
         .sub("USAGE", -3, "4.0.0", READONLY, "key [SAMPLES count]")
         .keys(2, 2, 1, "RO")
+        .ignoresValues()
         .complexity("O(N), N = samples")
         .summary("Estimates how many bytes a key and its value use.")
         .run(this::memoryUsage);

@@ -35,6 +35,7 @@ public final class ExpireCommands {
               .run((request, out) -> expire(request, out, 1000, 0)),
           row("EXPIRETIME", 2, "generic", "7.0.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO ACCESS")
+              .ignoresValues()
               .complexity("O(1)")
               .summary("Returns the Unix time in seconds at which a key expires.")
               .run((request, out) -> out.integer(seconds(expiry(request)))),
@@ -61,12 +62,14 @@ public final class ExpireCommands {
               .run((request, out) -> expire(request, out, 1, 0)),
           row("PEXPIRETIME", 2, "generic", "7.0.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO ACCESS")
+              .ignoresValues()
               .complexity("O(1)")
               .summary("Returns the Unix time in milliseconds at which a key expires.")
               .run((request, out) -> out.integer(expiry(request))),
           row("PTTL", 2, "generic", "2.6.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO ACCESS")
               .tips("nondeterministic_output")
+              .ignoresValues()
               .complexity("O(1)")
               .summary("Returns a key's remaining time to live in milliseconds.")
               .history("2.8.0", "-2 for a missing key")
@@ -74,6 +77,7 @@ public final class ExpireCommands {
           row("TTL", 2, "generic", "1.0.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO ACCESS")
               .tips("nondeterministic_output")
+              .ignoresValues()
               .complexity("O(1)")
               .summary("Returns a key's remaining time to live in seconds.")
               .history("2.8.0", "-2 for a missing key")

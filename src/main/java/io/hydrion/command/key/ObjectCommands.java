@@ -51,6 +51,7 @@ public final class ObjectCommands {
         .sub("FREQ", 3, "4.0.0", READONLY, "key")
         .keys(2, 2, 1, "RO")
         .tips("nondeterministic_output")
+        .ignoresValues()
         .complexity("O(1)")
         .summary("Returns the LFU counter of a key.")
         .run(ObjectCommands::frequency);
@@ -59,6 +60,7 @@ public final class ObjectCommands {
         .sub("IDLETIME", 3, "2.2.3", READONLY, "key")
         .keys(2, 2, 1, "RO")
         .tips("nondeterministic_output")
+        .ignoresValues()
         .complexity("O(1)")
         .summary("Returns how many seconds ago a key was last used.")
         .run(ObjectCommands::idleTime);

@@ -25,18 +25,21 @@ public final class ScanCommands {
           row("KEYS", 2, "generic", "1.0.0", READONLY, "pattern")
               .acl("keyspace", "dangerous")
               .tips("request_policy:all_shards", "nondeterministic_output_order")
+              .ignoresValues()
               .complexity("O(N), N = keys of the database")
               .summary("Lists the keys that match a glob pattern.")
               .run(ScanCommands::keys),
           row("RANDOMKEY", 1, "generic", "1.0.0", READONLY)
               .tips(
                   "request_policy:all_shards", "response_policy:special", "nondeterministic_output")
+              .ignoresValues()
               .complexity("O(1)")
               .summary("Returns a random key.")
               .run(ScanCommands::randomKey),
           row("SCAN", -2, "generic", "2.8.0", READONLY)
               .syntax("cursor [MATCH pattern] [COUNT count] [TYPE type]^6.0.0")
               .tips("nondeterministic_output", "request_policy:special", "response_policy:special")
+              .ignoresValues()
               .complexity("O(1) a call, O(N) for a whole walk, N = keys")
               .summary("Iterates over the keys of the database.")
               .history("6.0.0", "option TYPE")

@@ -16,6 +16,7 @@ import io.hydrion.memory.WorkMemory;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.set.SetValue;
@@ -63,6 +64,7 @@ public final class SetCommands {
           row("SMOVE", 4, "set", "1.0.0", WRITE | FAST, "source destination member")
               .keys(1, 1, 1, "RW ACCESS DELETE")
               .keys(2, 2, 1, "RW INSERT")
+              .trait(CommandTrait.GROWS_WITHOUT_DENYOOM)
               .complexity("O(1)")
               .summary("Moves a member from one set to another.")
               .event("srem")

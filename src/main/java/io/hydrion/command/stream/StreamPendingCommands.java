@@ -9,6 +9,7 @@ import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.Entry;
 import io.hydrion.store.stream.ConsumerGroup;
 import io.hydrion.store.stream.StreamValue;
@@ -31,6 +32,7 @@ public final class StreamPendingCommands {
               .syntax("key group consumer min-idle-time start:string [COUNT count] [JUSTID]")
               .keys(1, 1, 1, "RW DELETE")
               .tips("nondeterministic_output")
+              .trait(CommandTrait.GROWS_WITHOUT_DENYOOM)
               .complexity("O(1) with a small COUNT")
               .summary("Transfers entries that have been pending for long to a consumer.")
               .history("7.0.0", "the reply ends with the IDs of removed entries")
@@ -42,6 +44,7 @@ public final class StreamPendingCommands {
                       + " lastid]")
               .keys(1, 1, 1, "RW UPDATE")
               .tips("nondeterministic_output")
+              .trait(CommandTrait.GROWS_WITHOUT_DENYOOM)
               .complexity("O(log N), N = pending entries of the group")
               .summary("Transfers pending entries to another consumer.")
               .run(StreamPendingCommands::claim),

@@ -14,6 +14,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.Arguments;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.KeyFinders;
 import io.hydrion.store.Encoding;
@@ -115,6 +116,7 @@ public final class StringCommands {
                   "key value [key value ...]")
               .keys(1, -1, 2, "OW UPDATE")
               .tips("request_policy:multi_shard", "response_policy:all_succeeded")
+              .ignoresValues()
               .complexity("O(N), N = keys")
               .trait(CommandTrait.SPLITS_ON_REQUEST)
               .summary("Sets several strings at once.")
@@ -128,6 +130,7 @@ public final class StringCommands {
                   WRITE | DENYOOM | CONSTANT_TIME,
                   "key value [key value ...]")
               .keys(1, -1, 2, "OW INSERT")
+              .ignoresValues()
               .complexity("O(N), N = keys")
               .summary("Sets several strings at once unless any of the keys exists.")
               .event("set")
@@ -140,6 +143,7 @@ public final class StringCommands {
                   WRITE | DENYOOM | CONSTANT_TIME,
                   "key milliseconds value")
               .keys(1, 1, 1, "OW UPDATE")
+              .ignoresValues()
               .complexity("O(1)")
               .summary("Sets a string with a time to live in milliseconds.")
               .event("set")
@@ -155,6 +159,7 @@ public final class StringCommands {
               .keys(1, 1, 1, "RW ACCESS UPDATE VARIABLE_FLAGS")
               .note("GET reads the old value")
               .keysBy(KeyFinders::set)
+              .ignoresValuesIf(StringCommands::isPlainSet)
               .complexity("O(1)")
               .summary("Sets a string, optionally under a condition or with an expiry.")
               .history("2.6.12", "options EX, PX, NX and XX")
@@ -165,6 +170,7 @@ public final class StringCommands {
               .run(StringCommands::set),
           row("SETEX", 4, "string", "2.0.0", WRITE | DENYOOM | CONSTANT_TIME, "key seconds value")
               .keys(1, 1, 1, "OW UPDATE")
+              .ignoresValues()
               .complexity("O(1)")
               .summary("Sets a string with a time to live in seconds.")
               .event("set")
@@ -172,6 +178,7 @@ public final class StringCommands {
               .run((request, out) -> setUntil(request, out, ExpireOptions.SECONDS)),
           row("SETNX", 3, "string", "1.0.0", WRITE | DENYOOM | FAST, "key value")
               .keys(1, 1, 1, "OW INSERT")
+              .ignoresValues()
               .complexity("O(1)")
               .summary("Sets a string unless the key exists.")
               .event("set")
@@ -194,7 +201,21 @@ public final class StringCommands {
               .deprecated("2.0.0", "`GETRANGE`")
               .run(StringCommands::getrange));
 
+  private static final List<String> PLAIN_SET_OPTIONS =
+      List.of("ex", "px", "exat", "pxat", "nx", "xx", "keepttl");
+
   private StringCommands() {}
+
+  /** Whether a call of SET has no option that returns or compares the old value. */
+  private static boolean isPlainSet(Arguments call) {
+    for (int i = 3; i < call.argc(); i++) {
+      int at = i;
+      if (!call.isLong(i) && PLAIN_SET_OPTIONS.stream().noneMatch(option -> call.is(at, option))) {
+        return false;
+      }
+    }
+    return call.argc() >= 3; // the embedding application's calls have no arguments
+  }
 
   private static void append(Request request, RespWriter out) {
     Entry entry = request.key(1);

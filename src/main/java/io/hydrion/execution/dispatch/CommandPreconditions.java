@@ -286,7 +286,7 @@ final class CommandPreconditions {
           ? serverFlags.freeingError()
           : error;
     }
-    return request.command().name().equals("ping") ? serverFlags.diskError() : null;
+    return request.command().has(CommandTrait.HEALTH_CHECK) ? serverFlags.diskError() : null;
   }
 
   private static final byte[] QUEUED = Bytes.of("+QUEUED\r\n");

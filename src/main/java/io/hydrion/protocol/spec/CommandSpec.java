@@ -8,6 +8,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,6 +26,7 @@ public final class CommandSpec {
   private final List<KeySpec> keySpecs;
   private final @Nullable KeyFinder keyFinder;
   private final @Nullable FlagFinder flagFinder;
+  private final Predicate<Arguments> ignoresValues;
   private final List<String> categories;
   private final Set<CommandTrait> traits;
   private final List<String> tips;
@@ -60,6 +62,7 @@ public final class CommandSpec {
     keySpecs = List.copyOf(b.keySpecs);
     keyFinder = b.keyFinder;
     flagFinder = b.flagFinder;
+    ignoresValues = b.ignoresValues;
     syscmd = b.syscmd;
     flags = b.flags | (movable(keySpecs) ? CommandFlags.MOVABLEKEYS : 0);
     traits = EnumSet.noneOf(CommandTrait.class);
@@ -278,6 +281,11 @@ public final class CommandSpec {
     return traits.contains(trait) || (parent != null && parent.has(trait));
   }
 
+  /** Whether a call needs the current values of its keys, loaded from disk and decompressed. */
+  public boolean needsValues(Arguments arguments) {
+    return !ignoresValues.test(arguments);
+  }
+
   public boolean hasSubcommands() {
     return !subcommands.isEmpty();
   }
@@ -406,6 +414,7 @@ public final class CommandSpec {
     private final List<Change> history = new ArrayList<>();
     private @Nullable KeyFinder keyFinder;
     private @Nullable FlagFinder flagFinder;
+    private Predicate<Arguments> ignoresValues = arguments -> false;
     private boolean syscmd;
     private String complexity = "";
     private String summary = "";
@@ -489,6 +498,20 @@ public final class CommandSpec {
     /** Adds a trait, which subcommands have too. */
     public B trait(CommandTrait trait) {
       traits.add(trait);
+      return self();
+    }
+
+    /**
+     * Declares that the command never reads the values of its keys, although it may delete or
+     * replace them. They are then not loaded from disk or decompressed.
+     */
+    public B ignoresValues() {
+      return ignoresValuesIf(arguments -> true);
+    }
+
+    /** Declares that calls with certain arguments {@linkplain #ignoresValues() ignore values}. */
+    public B ignoresValuesIf(Predicate<Arguments> condition) {
+      ignoresValues = condition;
       return self();
     }
 

@@ -50,6 +50,24 @@ public enum CommandTrait {
    */
   REPLACEABLE_CODE,
 
+  /**
+   * Clients use the command to check the server's health, so it fails while changes cannot be
+   * persisted.
+   */
+  HEALTH_CHECK,
+
+  /** The command switches the connection to the database that its first argument names. */
+  SELECTS_DATABASE,
+
+  /** The command marks its keys as used even if the client has CLIENT NO-TOUCH on. */
+  OVERRIDES_NO_TOUCH,
+
+  /**
+   * The command can increase memory use without bound, although Redis allows it when memory is
+   * full.
+   */
+  GROWS_WITHOUT_DENYOOM,
+
   /** The command is also available on {@code sentinel-port}. */
   SENTINEL,
 
