@@ -19,6 +19,7 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespDecoder;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.security.audit.LogTags;
 import org.jspecify.annotations.Nullable;
 
@@ -220,7 +221,7 @@ public final class Dispatcher {
   private void awaitDisk(Session session, Worker worker, byte[] a, int i) {
     for (int next = i + 1; next < worker.batch().count(); next++) {
       CommandSpec command = worker.prefetch().command(next);
-      if (command == null || command.name().equals("select")) {
+      if (command == null || command.has(CommandTrait.SELECTS_DATABASE)) {
         break;
       } else if (command.accepts(worker.batch().argc(next))) {
         worker.storeRules().wantAhead(point(session, worker, a, next, command));
