@@ -122,8 +122,7 @@ public final class Blocking {
 
   /** Schedules the next check of the clock for the earliest deadline, or earlier. */
   private synchronized void scheduleCheck() {
-    long first =
-        waiters.timed().isEmpty() ? Long.MAX_VALUE : waiters.timed().first().deadlineMillis;
+    long first = waiters.firstDeadlineMillis();
     for (long attempt : attempts.values()) {
       first = Math.min(first, attempt);
     }

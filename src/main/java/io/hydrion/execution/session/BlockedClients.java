@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
@@ -44,6 +45,16 @@ public final class BlockedClients {
   /** The waiters with a timeout, earliest first. */
   public NavigableSet<BlockedClient> timed() {
     return timed;
+  }
+
+  /**
+   * Returns the earliest timeout of any blocked client, in ms since the epoch, or {@link
+   * Long#MAX_VALUE} if there is none.
+   */
+  public long firstDeadlineMillis() {
+    // Unlike first(), an iterator does not throw if another thread has just emptied the set.
+    Iterator<BlockedClient> earliest = timed.iterator();
+    return earliest.hasNext() ? earliest.next().deadlineMillis : Long.MAX_VALUE;
   }
 
   /** Adds a waiter to the queues of its keys, whose locks are held. */
