@@ -14,7 +14,6 @@ import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandTrait;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,8 +24,6 @@ import org.jspecify.annotations.Nullable;
 final class GroupInterceptor extends ClusterInterceptor {
   private static final String WITNESS =
       "ERR This node is a witness, and has no data. Connect to its proxy port, or to another node";
-
-  private static final Set<String> FUNCTION_READS = Set.of("function|list", "function|dump");
 
   /**
    * Marks a script that has begun on the primary, but holds no lock that keeps the node in that
@@ -132,14 +129,12 @@ final class GroupInterceptor extends ClusterInterceptor {
    * pub/sub messages, and SELECT of a named store needs its definition.
    */
   private boolean needsReplication(Request request) {
-    return switch (request.command().fullName()) {
-      case "subscribe", "psubscribe", "ssubscribe" -> true;
-      case "select" ->
-          request.isLong(1)
-              ? request.longAt(1) >= settings.get(DATABASES)
-              : !request.is(1, "default");
-      default -> false;
-    };
+    if (request.command().has(CommandTrait.SELECTS_DATABASE)) {
+      return request.isLong(1)
+          ? request.longAt(1) >= settings.get(DATABASES)
+          : !request.is(1, "default");
+    }
+    return request.command().channels().subscribes();
   }
 
   private String outage(TopologyView view) {
@@ -159,7 +154,7 @@ final class GroupInterceptor extends ClusterInterceptor {
                     || each.command().has(CommandFlags.WRITE)
                     || each.command().has(CommandFlags.MAY_REPLICATE)
                     || each.command().has(CommandTrait.READS_STORES)
-                    || FUNCTION_READS.contains(each.command().fullName())
+                    || each.command().has(CommandTrait.READS_FUNCTIONS)
                     || ScatterGather.isForAll(each));
     return uses[0];
   }

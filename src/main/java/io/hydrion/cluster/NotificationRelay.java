@@ -7,6 +7,8 @@ import io.hydrion.execution.session.Session;
 import io.hydrion.memory.Copies;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.RespReader;
+import io.hydrion.protocol.spec.ChannelAccess;
+import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.util.Bytes;
 import java.util.List;
 import org.slf4j.Logger;
@@ -25,9 +27,9 @@ record NotificationRelay(ServerContext context) implements Feeds.Relay {
 
   /** Whether a command may subscribe to keyspace notifications. */
   static boolean isNeededBy(Request request) {
-    String name = request.command().name();
-    boolean isPattern = name.equals("psubscribe");
-    if (isPattern || name.equals("subscribe")) {
+    CommandSpec command = request.command();
+    boolean isPattern = command.channels() == ChannelAccess.SUBSCRIBE_PATTERNS;
+    if (command.channels().subscribes() && !command.usesShardChannels()) {
       for (int i = 1; i < request.argc(); i++) {
         byte[] start = Bytes.of(request.text(i, PREFIX_MAX));
         if (mayNotify(start, isPattern)) {

@@ -304,7 +304,7 @@ final class Proxy {
 
   private static Kind kind(Request request) {
     CommandSpec command = request.command();
-    if (command.name().equals("watch")) {
+    if (command.watchesKeys()) {
       return Kind.WATCH;
     } else if (command.has(CommandFlags.BLOCKING)) {
       return Kind.BLOCKING;
@@ -374,7 +374,7 @@ final class Proxy {
         each -> {
           CommandSpec command = each.command();
           onlyReads[0] &=
-              (command.has(CommandFlags.READONLY) || command.name().equals("watch"))
+              (command.has(CommandFlags.READONLY) || command.watchesKeys())
                   && !command.has(CommandFlags.BLOCKING)
                   && !command.has(CommandTrait.HAS_SIDE_EFFECTS);
         });
@@ -404,7 +404,7 @@ final class Proxy {
     int[] selected = {StoreCheck.UNKNOWN};
     request.forEachCommand(
         command -> {
-          if (command.command().name().equals("select")) {
+          if (command.command().has(CommandTrait.SELECTS_DATABASE)) {
             int named = StoreCheck.databaseAt(command, 1, cluster.view().topology().stores());
             if (named != StoreCheck.UNKNOWN) {
               selected[0] = named;

@@ -5,6 +5,7 @@ import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.util.Bytes;
@@ -130,7 +131,7 @@ final class Routing implements Request.Route {
     Node target = view.topology().target(slot);
     if (target != null && (view.isSelf(owner) || view.isSelf(target))) {
       // Keys may move in either direction: redis-cli --cluster fix brings them back to the owner.
-      if (request.command().name().equals("migrate")
+      if (request.command().has(CommandTrait.MIGRATES_KEYS)
           || request.command().has(CommandFlags.ASKING)) {
         return Verdict.RUN;
       } else if (usesOtherDatabase(request)) {

@@ -15,8 +15,8 @@ import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
-import io.hydrion.protocol.spec.CommandSpec;
-import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.protocol.spec.ScatterPolicy.Merge;
+import io.hydrion.protocol.spec.ScatterPolicy.Target;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import java.util.ArrayList;
@@ -25,7 +25,6 @@ import java.util.BitSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -34,46 +33,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Runs commands that span several nodes: each node does its part, and the replies are merged. */
 final class ScatterGather {
-  /**
-   * Merges the replies to a split command. {@code partOfKey} gives the index of the reply that
-   * covers each key.
-   */
-  private interface Merge {
-    OwnedBytes merge(List<OwnedBytes> replies, int[] partOfKey);
-  }
-
-  /** Multi-key commands that are split by slot, and whose integer replies are summed. */
-  private static final Set<String> COUNTING = Set.of("del", "unlink", "exists", "touch");
-
-  /**
-   * Commands on the whole keyspace, which run on every primary, mapped to how their replies are
-   * merged.
-   */
-  private static final Map<String, Merge> BY_NODE =
-      Map.of(
-          "dbsize", ScatterGather::sum,
-          "flushall", ScatterGather::first,
-          "flushdb", ScatterGather::first,
-          "keys", ScatterGather::all,
-          "randomkey", ScatterGather::any);
-
-  /**
-   * Script and function commands, which must run on every primary, mapped to how their replies are
-   * merged.
-   */
-  private static final Map<String, Merge> CODE =
-      Map.of(
-          "script|load", ScatterGather::first,
-          "script|flush", ScatterGather::first,
-          "script|exists", ScatterGather::least,
-          "function|load", ScatterGather::first,
-          "function|delete", ScatterGather::first,
-          "function|flush", ScatterGather::first);
-
-  /** WAIT and WAITAOF, which must cover the client's writes on all nodes. */
-  private static final Set<String> WAITS = Set.of("wait", "waitaof");
-
-  private static final String SCAN = "scan";
 
   /**
    * The estimated memory overhead of forwarding one slot's part of a split command, excluding its
@@ -107,15 +66,15 @@ final class ScatterGather {
 
   /** Whether a command applies to all nodes with slots, and so must not run on just one. */
   static boolean isForAll(Request request) {
-    String name = request.command().fullName();
-    if (BY_NODE.containsKey(name) || name.equals(SCAN)) {
-      return true;
-    }
-    return !request.session().isInTransaction()
-        && (CODE.containsKey(name)
-            || (WAITS.contains(name)
-                && request.session().cluster().forwarding() instanceof Forwarder f
-                && f.hasWritten()));
+    return switch (request.command().scatter().target()) {
+      case ONE_NODE, KEY_OWNERS, KEY_OWNERS_IF_ALLOWED -> false;
+      case PRIMARIES, CURSOR_OWNER -> true;
+      case SCRIPT_NODES -> !request.session().isInTransaction();
+      case PRIMARIES_AFTER_WRITES ->
+          !request.session().isInTransaction()
+              && request.session().cluster().forwarding() instanceof Forwarder f
+              && f.hasWritten();
+    };
   }
 
   /**
@@ -124,17 +83,16 @@ final class ScatterGather {
    * @param maySplit whether a normally atomic command may be split ({@code cluster-split-commands})
    */
   static boolean canRun(Request request, boolean maySplit) {
-    return isForAll(request) || mergeByKey(request.command(), maySplit) != null;
+    return isForAll(request) || isSplitByKey(request.command().scatter().target(), maySplit);
   }
 
-  /** How to merge the replies of a command that is split by its keys; null if it cannot be. */
-  private static @Nullable Merge mergeByKey(CommandSpec command, boolean maySplit) {
-    if (command.has(CommandTrait.GATHERS_KEYS)) {
-      return ScatterGather::inPlace;
-    } else if (command.has(CommandTrait.SPLITS_ON_REQUEST)) {
-      return maySplit ? ScatterGather::first : null;
-    }
-    return COUNTING.contains(command.fullName()) ? ScatterGather::sum : null;
+  private static boolean isSplitByKey(Target target, boolean maySplit) {
+    return target == Target.KEY_OWNERS || (maySplit && target == Target.KEY_OWNERS_IF_ALLOWED);
+  }
+
+  /** Whether a command iterates over the whole cluster with a cursor. */
+  static boolean isScan(Request request) {
+    return request.command().scatter().target() == Target.CURSOR_OWNER;
   }
 
   /** Whether a part of a command is for slots that are known to be down. */
@@ -170,26 +128,24 @@ final class ScatterGather {
       Forwarder forwarder, TopologyView view, Request request, Consumer<OwnedBytes> then) {
     Topology topology = view.topology();
     ForwardedClient caller = ForwardedClient.of(request.session());
-    String name = request.command().fullName();
-    Merge byKey = mergeByKey(request.command(), true);
-    Merge byNode =
-        WAITS.contains(name) ? ScatterGather::least : BY_NODE.getOrDefault(name, CODE.get(name));
+    Target target = request.command().scatter().target();
+    Merge merge = request.command().scatter().merge();
     boolean isRepeatable = Proxy.isRepeatable(request);
     boolean isWrite = request.isWrite();
     List<Call> calls = new ArrayList<>();
-    if (name.equals(SCAN)) {
+    if (isScan(request)) {
       scan(forwarder, topology, request, then);
-    } else if (byNode != null) {
+    } else if (!isSplitByKey(target, true)) {
       byte[] command = command(request, i -> request.copy(i));
       List<Node> nodes =
-          CODE.containsKey(name) ? nodesNeedingCode(view, request) : primaries(topology);
+          target == Target.SCRIPT_NODES ? nodesNeedingCode(view, request) : primaries(topology);
       Gathering gathering =
-          new Gathering(forwarder, nodes.size(), new int[0], byNode, isWrite, then);
+          new Gathering(forwarder, nodes.size(), new int[0], merge, isWrite, then);
       for (int i = 0; i < nodes.size(); i++) {
         Consumer<OwnedBytes> part = gathering.part(i);
         Node node = nodes.get(i);
         // No retry on failover: a new primary does not track this client's writes.
-        if (WAITS.contains(name)) {
+        if (target == Target.PRIMARIES_AFTER_WRITES) {
           forwarder.ask(caller, node, true, command, reply -> part.accept(OwnedBytes.wrap(reply)));
         } else {
           calls.add(
@@ -197,13 +153,13 @@ final class ScatterGather {
                   caller, Kind.LONG, 0, node, isRepeatable, OwnedBytes.wrap(command), 1, part));
         }
       }
-    } else if (byKey != null) {
+    } else {
       int step = request.command().keyStep();
       int end = request.argc() + request.command().lastKey() + 1;
       int keys = Math.ceilDiv(end - 1, step);
       int[] partOfKey = Copies.make((long) Integer.BYTES * keys, () -> new int[keys]);
       List<Part> parts = split(request, step, end, partOfKey);
-      Gathering gathering = new Gathering(forwarder, parts.size(), partOfKey, byKey, isWrite, then);
+      Gathering gathering = new Gathering(forwarder, parts.size(), partOfKey, merge, isWrite, then);
       for (int i = 0; i < parts.size(); i++) {
         Part part = parts.get(i);
         calls.add(
@@ -361,9 +317,7 @@ final class ScatterGather {
 
   /** Whether a command continues a SCAN that has gone over several nodes. */
   static boolean continuesScan(Request request) {
-    return request.command().name().equals(SCAN)
-        && request.isLong(1)
-        && request.longAt(1) >>> CURSOR_BITS != 0;
+    return isScan(request) && request.isLong(1) && request.longAt(1) >>> CURSOR_BITS != 0;
   }
 
   private static int slotOf(long cursor) {
@@ -418,15 +372,26 @@ final class ScatterGather {
     return Bytes.parseLong(reply.array(), 1, afterLine(reply, 0) - 3);
   }
 
-  private static OwnedBytes first(List<OwnedBytes> replies, int[] partOfKey) {
-    return replies.getFirst();
+  /**
+   * Merges the replies to a scattered command. {@code partOfKey} gives the index of the reply that
+   * covers each key.
+   */
+  private static OwnedBytes merge(Merge merge, List<OwnedBytes> replies, int[] partOfKey) {
+    return switch (merge) {
+      case FIRST -> replies.getFirst();
+      case RANDOM -> any(replies);
+      case SUM -> sum(replies);
+      case MIN -> least(replies);
+      case CONCATENATE -> all(replies);
+      case KEY_ORDER -> inPlace(replies, partOfKey);
+    };
   }
 
   /**
    * Picks one of the nodes' RANDOMKEY replies, using a hash of the returned keys as the source of
    * randomness.
    */
-  private static OwnedBytes any(List<OwnedBytes> replies, int[] partOfKey) {
+  private static OwnedBytes any(List<OwnedBytes> replies) {
     List<OwnedBytes> found =
         replies.stream().filter(r -> r.array()[0] == '$' && r.array()[1] != '-').toList();
     return found.isEmpty()
@@ -438,7 +403,7 @@ final class ScatterGather {
   }
 
   /** Merges integer replies by taking the minimum, element by element for arrays. */
-  private static OwnedBytes least(List<OwnedBytes> replies, int[] partOfKey) {
+  private static OwnedBytes least(List<OwnedBytes> replies) {
     List<String[]> lines =
         replies.stream().map(r -> Bytes.string(r.toBytes()).split("\r\n")).toList();
     StringBuilder out = new StringBuilder();
@@ -452,13 +417,13 @@ final class ScatterGather {
     return OwnedBytes.wrap(Bytes.of(out.toString()));
   }
 
-  private static OwnedBytes sum(List<OwnedBytes> replies, int[] partOfKey) {
+  private static OwnedBytes sum(List<OwnedBytes> replies) {
     RespWriter out = new RespWriter();
     out.integer(replies.stream().mapToLong(ScatterGather::number).sum());
     return out.finish();
   }
 
-  private static OwnedBytes all(List<OwnedBytes> replies, int[] partOfKey) {
+  private static OwnedBytes all(List<OwnedBytes> replies) {
     long count = replies.stream().mapToLong(ScatterGather::number).sum();
     return join(
         "*" + count,
@@ -581,7 +546,7 @@ final class ScatterGather {
           return isWrite && isRefusal(reply) ? outcomeOfRefusedWrite(reply) : reply;
         }
       }
-      return merge.merge(List.of(replies), partOfKey);
+      return merge(merge, List.of(replies), partOfKey);
     }
 
     /**

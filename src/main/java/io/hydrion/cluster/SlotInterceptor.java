@@ -45,13 +45,13 @@ final class SlotInterceptor extends ClusterInterceptor {
   private static boolean mayMissKeys(Request request, TopologyView view) {
     ClusterState.Epoch known = request.session().cluster().peerEpoch();
     return known != null
-        && request.command().name().equals("scan")
+        && ScatterGather.isScan(request)
         && (known.number() != view.topology().epoch() || view.isHolding());
   }
 
   @Override
   public boolean mayReplaceReply(Request request) {
-    return !request.isNested() && request.command().name().equals("scan");
+    return !request.isNested() && ScatterGather.isScan(request);
   }
 
   /** Replaces a forwarded SCAN's reply with TRYAGAIN if slots may have moved away while it ran. */

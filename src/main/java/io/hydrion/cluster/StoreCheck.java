@@ -7,6 +7,9 @@ import io.hydrion.execution.Request;
 import io.hydrion.execution.session.ClusterState;
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.protocol.spec.DatabaseSpec;
 import io.hydrion.store.NamedStore;
 import io.hydrion.store.Stores;
 import java.util.function.IntConsumer;
@@ -115,20 +118,22 @@ final class StoreCheck {
         });
   }
 
-  /** Returns the index of the argument that names a database, or 0 if there is none. */
+  /**
+   * Returns the index of the argument that names a database to select or to put keys in, or 0 if
+   * there is none.
+   */
   private static int databaseArgument(Request request) {
-    return switch (request.command().name()) {
-      case "select" -> 1;
-      case "move" -> 2;
-      case "copy" -> {
-        int i = request.argc() - 2;
-        while (i > 2 && !request.is(i, "db")) {
-          i--;
+    CommandSpec command = request.command();
+    if (!command.namesKeys() && !command.has(CommandTrait.SELECTS_DATABASE)) {
+      return 0;
+    } else if (command.databases() instanceof DatabaseSpec.Keyword keyword) {
+      for (int i = request.argc() - 2; i >= keyword.from(); i--) {
+        if (request.is(i, keyword.word())) {
+          return i + 1;
         }
-        yield i > 2 ? i + 1 : 0;
       }
-      default -> 0;
-    };
+    }
+    return command.databases() instanceof DatabaseSpec.Range range ? range.first() : 0;
   }
 
   /** The database that an argument names in the cluster or on this node; or {@link #UNKNOWN}. */

@@ -26,8 +26,11 @@ import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.AuditPolicy;
 import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTable;
 import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.protocol.spec.DatabaseSpec;
 import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.Replication;
 import io.hydrion.store.Partition;
@@ -52,20 +55,6 @@ public final class ClusterCommands {
   private static final int CHANGES_CLUSTER = ADMIN | STALE | NO_ASYNC_LOADING;
   private static final int WORD_MAX = 128;
   private static final int CALL_BYTES_MAX = 4096;
-
-  /**
-   * The commands that CLUSTER CALL may run. None leaves state on the pooled connection, which other
-   * clients use next.
-   */
-  private static final List<String> CALLABLE =
-      List.of(
-          "cluster|failover",
-          "cluster|leave",
-          "info",
-          "info.history",
-          "info.warnings",
-          "role",
-          "store.info");
 
   private static final int PORT_MAX = 65_535;
   private static final int BUS_PORT_DISTANCE = 10_000;
@@ -122,15 +111,18 @@ public final class ClusterCommands {
     return List.of(
         connection("ASKING", FAST, "Lets the next command use a slot that is still being moved.")
             .trait(CommandTrait.BINDS_CONNECTION)
+            .trait(CommandTrait.NOT_RATE_LIMITED)
             .run(onShardedNode(ClusterCommands::asking)),
         connection(
                 "READONLY",
                 LOADING | STALE | FAST,
                 "Lets this connection read from a replica of a cluster.")
             .trait(CommandTrait.BINDS_CONNECTION)
+            .trait(CommandTrait.NOT_RATE_LIMITED)
             .run(onShardedNode((cluster, request, out) -> readFromReplicas(request, true, out))),
         connection("READWRITE", LOADING | STALE | FAST, "Ends what READONLY began.")
             .trait(CommandTrait.BINDS_CONNECTION)
+            .trait(CommandTrait.NOT_RATE_LIMITED)
             .run(onShardedNode((cluster, request, out) -> readFromReplicas(request, false, out))),
         cluster());
   }
@@ -166,17 +158,20 @@ public final class ClusterCommands {
     container
         .sub("COUNT-FAILURE-REPORTS", 3, "3.0.0", ADMIN | STALE, "node-id")
         .tips("nondeterministic_output")
+        .audit(AuditPolicy.NONE)
         .complexity("O(1)")
         .summary("Tells whether the cluster has agreed that a node has failed, as 1 or 0.")
         .run(onNode(this::countFailureReports));
     container
         .sub("COUNTKEYSINSLOT", 3, "3.0.0", STALE, "slot")
+        .databases(new DatabaseSpec.Selected())
         .complexity("O(1)")
         .summary("Counts the keys of this node in a slot.")
         .run(onShardedNode(ClusterCommands::countKeysInSlot));
     container
         .sub("GETKEYSINSLOT", 4, "3.0.0", STALE, "slot count")
         .tips("nondeterministic_output")
+        .databases(new DatabaseSpec.Selected())
         .complexity("O(N), N = keys asked for")
         .summary("Lists keys of this node in a slot.")
         .run(onShardedNode(ClusterCommands::getKeysInSlot));
@@ -253,6 +248,7 @@ public final class ClusterCommands {
     container
         .sub("REPLICAS", 3, "5.0.0", ADMIN | STALE, "node-id")
         .tips("nondeterministic_output")
+        .audit(AuditPolicy.NONE)
         .complexity("O(N), N = nodes")
         .summary("Describes the replicas of a node.")
         .run(onNode(report::replicas));
@@ -268,6 +264,7 @@ public final class ClusterCommands {
         .sub("SLAVES", 3, "3.0.0", ADMIN | STALE, "node-id")
         .tips("nondeterministic_output")
         .deprecated("5.0.0", "`CLUSTER REPLICAS`")
+        .audit(AuditPolicy.NONE)
         .complexity("O(N), N = nodes")
         .summary("Describes the replicas of a node.")
         .run(onNode(report::replicas));
@@ -366,6 +363,7 @@ public final class ClusterCommands {
                 (cluster, request, out) -> assign(cluster, request, ranges(request), false, out)));
     container
         .sub("FAILOVER", -2, "3.0.0", CHANGES_CLUSTER, "options=[FORCE | TAKEOVER]")
+        .trait(CommandTrait.REMOTELY_CALLABLE)
         .complexity("O(1)")
         .summary("Makes this replica the primary.")
         .run(onNode(this::failOver));
@@ -381,6 +379,7 @@ public final class ClusterCommands {
         .run(onNode(ClusterCommands::forget));
     container
         .sub("LEAVE", 2, "8.0.0", CHANGES_CLUSTER)
+        .trait(CommandTrait.REMOTELY_CALLABLE)
         .complexity("O(N), N = keys")
         .summary("Gives all slots of this node to others, and removes it from the cluster.")
         .run(
@@ -506,12 +505,19 @@ public final class ClusterCommands {
    * forwarded command.
    */
   private static void call(Cluster cluster, Request request, RespWriter out) {
-    CommandSpec command = request.worker().context().commands().find(request.text(3, WORD_MAX));
+    CommandTable commands = request.worker().context().commands();
+    CommandSpec command = commands.find(request.text(3, WORD_MAX));
     if (command != null && !command.subcommands().isEmpty() && request.argc() > 4) {
       command = command.subcommands().get(Bytes.lower(request.text(4, WORD_MAX)));
     }
-    if (command == null || !CALLABLE.contains(command.fullName())) {
-      throw new CommandError("ERR CLUSTER CALL runs only " + String.join(", ", CALLABLE));
+    if (command == null || !command.has(CommandTrait.REMOTELY_CALLABLE)) {
+      List<String> callable =
+          commands.all().stream()
+              .filter(each -> each.has(CommandTrait.REMOTELY_CALLABLE))
+              .map(CommandSpec::fullName)
+              .sorted()
+              .toList();
+      throw new CommandError("ERR CLUSTER CALL runs only " + String.join(", ", callable));
     } else if (request.byteCount() > CALL_BYTES_MAX) {
       throw new CommandError("ERR the command is too long");
     }

@@ -13,6 +13,7 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.AuditPolicy;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.security.acl.AclLog;
@@ -135,6 +136,7 @@ public final class AclCommands {
         .run(this::save);
     acl.sub("SETUSER", -3, "6.0.0", SECRET, "username [rule [rule ...]]")
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
+        .audit(AuditPolicy.WITH_USER)
         .complexity("O(N), N = rules")
         .summary("Creates or changes a user.")
         .history("6.2.0", "takes rules about channels")

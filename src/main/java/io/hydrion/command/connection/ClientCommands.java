@@ -19,6 +19,7 @@ import io.hydrion.execution.state.Pause;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.AuditPolicy;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
@@ -67,6 +68,7 @@ public final class ClientCommands {
   private void own(CommandDefinition container) {
     container
         .sub("ACKS", 3, "8.0.0", NOSCRIPT | LOADING | STALE, "mode=<DEFAULT | ASYNC | IN-SYNC>")
+        .trait(CommandTrait.NOT_RATE_LIMITED)
         .complexity("O(1)")
         .summary("Decides whether this connection's replies wait for the replicas of a cluster.")
         .run(this::acks);
@@ -103,6 +105,7 @@ public final class ClientCommands {
         .run(this::info);
     container
         .sub("NO-EVICT", 3, "7.0.0", ADMIN | NOSCRIPT | LOADING | STALE, "enabled=<ON | OFF>")
+        .audit(AuditPolicy.NONE)
         .complexity("O(1)")
         .summary(
             "Exempts this connection from eviction when clients use too much memory, or stops doing"
@@ -115,6 +118,7 @@ public final class ClientCommands {
         .run(ClientCommands::noTouch);
     container
         .sub("REPLY", 3, "3.2.0", NOSCRIPT | LOADING | STALE, "<ON | OFF | SKIP>")
+        .trait(CommandTrait.NOT_RATE_LIMITED)
         .complexity("O(1)")
         .summary("Turns this connection's replies on, off, or off for one command.")
         .run(ClientCommands::reply);
@@ -160,6 +164,7 @@ public final class ClientCommands {
                 + " ...]]^6.2.0")
         .tips("nondeterministic_output")
         .trait(CommandTrait.MONITORING)
+        .audit(AuditPolicy.NONE)
         .complexity("O(N), N = connections")
         .summary("Lists the connections, one per line.")
         .history("2.8.12", "field id")

@@ -19,6 +19,7 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.protocol.spec.DatabaseSpec;
 import io.hydrion.replication.Replication;
 import io.hydrion.security.acl.NodeLogin;
 import io.hydrion.security.acl.User;
@@ -75,6 +76,7 @@ public final class ConnectionCommands {
             .history("6.0.0", "takes a user name in front of the password")
             .run(this::auth),
         row("ECHO", 2, "connection", "1.0.0", LOADING | STALE | FAST, "message")
+            .trait(CommandTrait.SAFE_FOR_HTTP_GET)
             .complexity("O(1)")
             .summary("Sends the message back.")
             .run(
@@ -97,6 +99,8 @@ public final class ConnectionCommands {
         row("PING", -1, "connection", "1.0.0", FAST | WHILE_SUBSCRIBED, "[message]")
             .tips("request_policy:all_shards", "response_policy:all_succeeded")
             .trait(CommandTrait.HEALTH_CHECK)
+            .trait(CommandTrait.NOT_RATE_LIMITED)
+            .trait(CommandTrait.SAFE_FOR_HTTP_GET)
             .complexity("O(1)")
             .trait(CommandTrait.SENTINEL)
             .trait(CommandTrait.SENTINEL_DISCOVERY)
@@ -138,6 +142,8 @@ public final class ConnectionCommands {
             .run(this::reset),
         row("SELECT", 2, "connection", "1.0.0", LOADING | STALE | FAST, "index")
             .trait(CommandTrait.SELECTS_DATABASE)
+            .databases(new DatabaseSpec.Range(1, 1))
+            .trait(CommandTrait.NOT_RATE_LIMITED)
             .complexity("O(1)")
             .summary("Selects the database for the following commands of this connection.")
             .run(ConnectionCommands::select));

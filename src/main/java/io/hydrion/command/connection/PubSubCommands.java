@@ -11,6 +11,7 @@ import io.hydrion.execution.pubsub.PubSub;
 import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.ChannelAccess;
 import io.hydrion.protocol.spec.CommandTrait;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -37,6 +38,8 @@ public final class PubSubCommands {
                 "2.0.0",
                 PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED)
             .syntax("pattern=<pattern> [...]")
+            .channels(ChannelAccess.SUBSCRIBE_PATTERNS)
+            .trait(CommandTrait.SAFE_FOR_HTTP_GET)
             .complexity("O(N), N = patterns this client has")
             .trait(CommandTrait.BINDS_CONNECTION)
             .trait(CommandTrait.SENTINEL)
@@ -44,6 +47,7 @@ public final class PubSubCommands {
             .run((request, out) -> subscribe(request, PubSub.Kind.PATTERN, out)),
         row("PUBLISH", 3, "pubsub", "2.0.0", PUBSUB | LOADING | STALE | FAST | MAY_REPLICATE)
             .syntax("channel message")
+            .channels(ChannelAccess.PUBLISH)
             .complexity("O(N+M), N = subscribers of the channel, M = patterns of all clients")
             .summary("Publishes a message to a channel.")
             .run(this::publish),
@@ -54,6 +58,7 @@ public final class PubSubCommands {
                 "2.0.0",
                 PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED)
             .syntax("[pattern [pattern ...]]")
+            .trait(CommandTrait.NOT_RATE_LIMITED)
             .complexity("O(N+M), N = patterns this client has, M = patterns of all clients")
             .trait(CommandTrait.BINDS_CONNECTION)
             .trait(CommandTrait.SENTINEL)
@@ -62,6 +67,7 @@ public final class PubSubCommands {
         row("SPUBLISH", 3, "pubsub", "7.0.0", PUBSUB | LOADING | STALE | FAST | MAY_REPLICATE)
             .syntax("shardchannel message")
             .keys(1, 1, 1, "NOT_KEY")
+            .channels(ChannelAccess.PUBLISH)
             .complexity("O(N), N = subscribers of the shard channel")
             .summary("Publishes a message to a shard channel.")
             .run((request, out) -> publish(request, PubSub.Kind.SHARD_CHANNEL, out)),
@@ -73,6 +79,8 @@ public final class PubSubCommands {
                 PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED)
             .syntax("shardchannel [shardchannel ...]")
             .keys(1, -1, 1, "NOT_KEY")
+            .channels(ChannelAccess.SUBSCRIBE)
+            .trait(CommandTrait.SAFE_FOR_HTTP_GET)
             .complexity("O(N), N = shard channels named")
             .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Subscribes to shard channels.")
@@ -84,6 +92,8 @@ public final class PubSubCommands {
                 "2.0.0",
                 PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED)
             .syntax("channel [channel ...]")
+            .channels(ChannelAccess.SUBSCRIBE)
+            .trait(CommandTrait.SAFE_FOR_HTTP_GET)
             .complexity("O(N), N = channels named")
             .trait(CommandTrait.BINDS_CONNECTION)
             .trait(CommandTrait.SENTINEL)
@@ -97,6 +107,7 @@ public final class PubSubCommands {
                 PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED)
             .syntax("[shardchannel [shardchannel ...]]")
             .keys(1, -1, 1, "NOT_KEY")
+            .trait(CommandTrait.NOT_RATE_LIMITED)
             .complexity("O(N), N = shard channels left")
             .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Unsubscribes from shard channels.")
@@ -108,6 +119,7 @@ public final class PubSubCommands {
                 "2.0.0",
                 PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED)
             .syntax("[channel [channel ...]]")
+            .trait(CommandTrait.NOT_RATE_LIMITED)
             .complexity("O(N), N = channels left")
             .trait(CommandTrait.BINDS_CONNECTION)
             .trait(CommandTrait.SENTINEL)
@@ -118,7 +130,10 @@ public final class PubSubCommands {
 
   private CommandDefinition pubsub() {
     CommandDefinition container =
-        row("PUBSUB", -2, "pubsub", "2.8.0", 0).summary("Shows active subscriptions.").container();
+        row("PUBSUB", -2, "pubsub", "2.8.0", 0)
+            .trait(CommandTrait.SAFE_FOR_HTTP_GET)
+            .summary("Shows active subscriptions.")
+            .container();
     container
         .sub("CHANNELS", -2, "2.8.0", PUBSUB | LOADING | STALE, "[pattern]")
         .complexity("O(N), N = channels in use")

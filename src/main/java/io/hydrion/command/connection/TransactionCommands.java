@@ -8,6 +8,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.execution.Transactions;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
 import java.util.List;
 
 /** Transactions: MULTI, EXEC, DISCARD and WATCH. */
@@ -27,6 +28,7 @@ public final class TransactionCommands {
                 "transactions",
                 "2.0.0",
                 NOSCRIPT | LOADING | STALE | FAST | ALLOW_BUSY | NOT_QUEUED)
+            .trait(CommandTrait.NOT_RATE_LIMITED)
             .complexity("O(N), N = queued commands")
             .summary("Discards the queued commands and ends the transaction.")
             .run(this::discard),
@@ -45,10 +47,12 @@ public final class TransactionCommands {
                 "transactions",
                 "1.2.0",
                 NOSCRIPT | LOADING | STALE | FAST | ALLOW_BUSY | NOT_QUEUED)
+            .trait(CommandTrait.NOT_RATE_LIMITED)
             .complexity("O(1)")
             .summary("Starts a transaction: further commands are queued until EXEC.")
             .run(this::multi),
         row("UNWATCH", 1, "transactions", "2.2.0", NOSCRIPT | LOADING | STALE | FAST | ALLOW_BUSY)
+            .trait(CommandTrait.NOT_RATE_LIMITED)
             .complexity("O(1)")
             .summary("Removes all watches of this connection.")
             .run(this::unwatch),
@@ -61,6 +65,7 @@ public final class TransactionCommands {
             .syntax("key [key ...]")
             .keys(1, -1, 1, "RO")
             .ignoresValues()
+            .trait(CommandTrait.NOT_RATE_LIMITED)
             .complexity("O(1) a key")
             .summary("Makes the next EXEC fail if one of the keys changes before.")
             .run(this::watch));

@@ -11,6 +11,7 @@ import io.hydrion.execution.metrics.CommandLog.Kind;
 import io.hydrion.execution.metrics.Telemetry;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.AuditPolicy;
 import io.hydrion.protocol.spec.CommandTrait;
 import java.util.List;
 
@@ -37,6 +38,7 @@ public final class CommandLogCommands {
     container
         .sub("GET", 4, "8.1.0", ADMIN | LOADING | STALE, "count type")
         .tips("request_policy:all_nodes", "nondeterministic_output")
+        .audit(AuditPolicy.NONE)
         .complexity("O(N), N = entries returned")
         .summary("Returns the newest entries of a log.")
         .run(this::get);
@@ -44,6 +46,7 @@ public final class CommandLogCommands {
     container
         .sub("LEN", 3, "8.1.0", ADMIN | LOADING | STALE, "type")
         .tips("request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output")
+        .audit(AuditPolicy.NONE)
         .complexity("O(1)")
         .summary("Counts the entries of a log.")
         .run(this::length);
@@ -63,6 +66,7 @@ public final class CommandLogCommands {
         .sub("GET", -2, "2.2.12", ADMIN | LOADING | STALE, "[count]")
         .tips("request_policy:all_nodes", "nondeterministic_output")
         .trait(CommandTrait.MONITORING)
+        .audit(AuditPolicy.NONE)
         .complexity("O(N), N = entries returned")
         .summary("Returns the newest entries of the slow log.")
         .history("4.0.0", "address and name of the client in each entry")
@@ -71,6 +75,7 @@ public final class CommandLogCommands {
     container
         .sub("LEN", 2, "2.2.12", ADMIN | LOADING | STALE)
         .tips("request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output")
+        .audit(AuditPolicy.NONE)
         .complexity("O(1)")
         .summary("Counts the entries of the slow log.")
         .run((request, out) -> out.integer(log(Kind.SLOW).size()));

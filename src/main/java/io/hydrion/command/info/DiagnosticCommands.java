@@ -13,8 +13,10 @@ import io.hydrion.execution.metrics.StatsSnapshot;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.AuditPolicy;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.protocol.spec.DatabaseSpec;
 import io.hydrion.store.Entry;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
@@ -37,6 +39,7 @@ public final class DiagnosticCommands {
         memory(),
         row("MONITOR", 1, "server", "1.0.0", ADMIN | NOSCRIPT | LOADING | STALE)
             .trait(CommandTrait.BINDS_CONNECTION)
+            .databases(new DatabaseSpec.All())
             .complexity("O(1), but it slows every command down")
             .summary("Streams every command that the server runs.")
             .run(this::monitor));
@@ -54,6 +57,7 @@ public final class DiagnosticCommands {
     container
         .sub("DOCTOR", 2, "2.8.13", flags)
         .tips(tips)
+        .audit(AuditPolicy.NONE)
         .complexity("O(1)")
         .summary("Reports on the recorded latency spikes in plain words.")
         .run(
@@ -62,6 +66,7 @@ public final class DiagnosticCommands {
     container
         .sub("GRAPH", 3, "2.8.13", flags, "event")
         .tips(tips)
+        .audit(AuditPolicy.NONE)
         .complexity("O(1)")
         .summary("Draws a graph of an event's latency spikes.")
         .run(this::latencyGraph);
@@ -69,18 +74,21 @@ public final class DiagnosticCommands {
     container
         .sub("HISTOGRAM", -2, "7.0.0", flags, "[command [command ...]]")
         .tips(tips)
+        .audit(AuditPolicy.NONE)
         .complexity("O(N), N = commands with figures")
         .summary("Returns latency histograms of commands.")
         .run(this::latencyHistogram);
     container
         .sub("HISTORY", 3, "2.8.13", flags, "event")
         .tips(tips)
+        .audit(AuditPolicy.NONE)
         .complexity("O(1)")
         .summary("Returns the latency spikes of an event with their times.")
         .run(this::latencyHistory);
     container
         .sub("LATEST", 2, "2.8.13", flags)
         .tips(tips)
+        .audit(AuditPolicy.NONE)
         .complexity("O(1)")
         .summary("Returns the latest latency spike of every event.")
         .run(this::latencyLatest);

@@ -12,6 +12,7 @@ import io.hydrion.execution.metrics.Telemetry;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.AuditPolicy;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.util.Slots;
 import java.util.List;
@@ -38,6 +39,7 @@ public final class HotKeysCommands {
     container
         .sub("GET", 2, "8.6.0", ADMIN | NOSCRIPT)
         .trait(CommandTrait.MONITORING)
+        .audit(AuditPolicy.NONE)
         .complexity("O(K), K = keys returned")
         .summary("Returns the keys that cost the most, and totals.")
         .run(this::get);

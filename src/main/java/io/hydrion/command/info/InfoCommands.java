@@ -34,6 +34,9 @@ public final class InfoCommands {
             .acl("dangerous")
             .tips("nondeterministic_output", "request_policy:all_shards", "response_policy:special")
             .trait(CommandTrait.MONITORING)
+            .trait(CommandTrait.NOT_RATE_LIMITED)
+            .trait(CommandTrait.SAFE_FOR_HTTP_GET)
+            .trait(CommandTrait.REMOTELY_CALLABLE)
             .complexity("O(1)")
             .trait(CommandTrait.SENTINEL)
             .summary("Returns information about the server, in sections.")
@@ -44,6 +47,7 @@ public final class InfoCommands {
             .acl("dangerous")
             .tips("nondeterministic_output")
             .trait(CommandTrait.MONITORING)
+            .trait(CommandTrait.REMOTELY_CALLABLE)
             .complexity("O(N), N = samples")
             .summary("Returns the traffic, latency and memory use of the last hour.")
             .run(this::history),
@@ -51,6 +55,7 @@ public final class InfoCommands {
             .acl("dangerous")
             .tips("nondeterministic_output")
             .trait(CommandTrait.MONITORING)
+            .trait(CommandTrait.REMOTELY_CALLABLE)
             .complexity("O(N), N = stores and replicas")
             .summary("Returns what is wrong with the server, each problem with its remedy.")
             .run(

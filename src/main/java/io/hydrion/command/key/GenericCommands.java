@@ -17,6 +17,9 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.protocol.spec.DatabaseSpec;
+import io.hydrion.protocol.spec.ScatterPolicy.Merge;
+import io.hydrion.protocol.spec.ScatterPolicy.Target;
 import io.hydrion.store.Entry;
 import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
@@ -38,6 +41,7 @@ public final class GenericCommands {
               .syntax("source destination [DB destination-db] [REPLACE]")
               .keys(1, 1, 1, "RO ACCESS")
               .keys(2, 2, 1, "OW UPDATE")
+              .databases(new DatabaseSpec.Keyword("db", 3))
               .complexity("O(N), N = elements of the value; O(1) for a string")
               .summary("Copies a value to another key.")
               .event("copy_to")
@@ -46,20 +50,25 @@ public final class GenericCommands {
               .keys(1, -1, 1, "RM DELETE")
               .tips("request_policy:multi_shard", "response_policy:agg_sum")
               .ignoresValues()
+              .scatter(Target.KEY_OWNERS, Merge.SUM)
               .complexity(
                   "O(N), N = keys, plus the number of elements of each value that is not a string")
               .summary("Deletes keys.")
-              .run(GenericCommands::delete),
+              .run(
+                  (request, out) ->
+                      delete(request, out, request.settings().get(LAZYFREE_LAZY_USER_DEL))),
           row("EXISTS", -2, "generic", "1.0.0", READONLY | FAST, "key [key ...]")
               .keys(1, -1, 1, "RO")
               .tips("request_policy:multi_shard", "response_policy:agg_sum")
               .ignoresValues()
+              .scatter(Target.KEY_OWNERS, Merge.SUM)
               .complexity("O(N), N = keys")
               .summary("Counts how many of the given keys exist.")
               .history("3.0.3", "takes several keys")
               .run(GenericCommands::exists),
           row("MOVE", 3, "generic", "1.0.0", WRITE | FAST, "key db")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
+              .databases(new DatabaseSpec.Range(2, 2))
               .complexity("O(1)")
               .summary("Moves a key to another database.")
               .event("move_to")
@@ -86,6 +95,7 @@ public final class GenericCommands {
               .tips("request_policy:multi_shard", "response_policy:agg_sum")
               .ignoresValues()
               .trait(CommandTrait.OVERRIDES_NO_TOUCH)
+              .scatter(Target.KEY_OWNERS, Merge.SUM)
               .complexity("O(N), N = keys")
               .trait(CommandTrait.HAS_SIDE_EFFECTS)
               .summary("Updates the last access time of keys and counts those that exist.")
@@ -100,10 +110,11 @@ public final class GenericCommands {
               .keys(1, -1, 1, "RM DELETE")
               .tips("request_policy:multi_shard", "response_policy:agg_sum")
               .ignoresValues()
+              .scatter(Target.KEY_OWNERS, Merge.SUM)
               .complexity("O(1) a key, and O(N) in the background, N = elements")
               .summary("Deletes keys and frees large values in the background.")
               .event("del")
-              .run(GenericCommands::delete));
+              .run((request, out) -> delete(request, out, true)));
 
   private static final int NAME_MAX = 128;
 
@@ -247,10 +258,8 @@ public final class GenericCommands {
     assert found;
   }
 
-  private static void delete(Request request, RespWriter out) {
+  private static void delete(Request request, RespWriter out, boolean lazily) {
     long deleted = 0;
-    boolean lazily =
-        request.command().name().equals("unlink") || request.settings().get(LAZYFREE_LAZY_USER_DEL);
     for (int i = 1; i < request.argc(); i++) {
       Entry entry = request.key(i);
       if (request.db().peek(entry)) {

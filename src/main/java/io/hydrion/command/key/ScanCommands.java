@@ -10,6 +10,8 @@ import io.hydrion.execution.Request;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.ScatterPolicy.Merge;
+import io.hydrion.protocol.spec.ScatterPolicy.Target;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
@@ -26,6 +28,7 @@ public final class ScanCommands {
               .acl("keyspace", "dangerous")
               .tips("request_policy:all_shards", "nondeterministic_output_order")
               .ignoresValues()
+              .scatter(Target.PRIMARIES, Merge.CONCATENATE)
               .complexity("O(N), N = keys of the database")
               .summary("Lists the keys that match a glob pattern.")
               .run(ScanCommands::keys),
@@ -33,6 +36,7 @@ public final class ScanCommands {
               .tips(
                   "request_policy:all_shards", "response_policy:special", "nondeterministic_output")
               .ignoresValues()
+              .scatter(Target.PRIMARIES, Merge.RANDOM)
               .complexity("O(1)")
               .summary("Returns a random key.")
               .run(ScanCommands::randomKey),
@@ -40,6 +44,7 @@ public final class ScanCommands {
               .syntax("cursor [MATCH pattern] [COUNT count] [TYPE type]^6.0.0")
               .tips("nondeterministic_output", "request_policy:special", "response_policy:special")
               .ignoresValues()
+              .scatter(Target.CURSOR_OWNER, Merge.FIRST)
               .complexity("O(1) a call, O(N) for a whole walk, N = keys")
               .summary("Iterates over the keys of the database.")
               .history("6.0.0", "option TYPE")

@@ -20,7 +20,9 @@ import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.AuditPolicy;
 import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.protocol.spec.DatabaseSpec;
 import io.hydrion.replication.Failover;
 import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.Replica;
@@ -70,6 +72,7 @@ public final class ReplicationCommands {
     return List.of(
         row("REPLCONF", -1, "server", "3.0.0", ADMIN | NOSCRIPT | LOADING | STALE | ALLOW_BUSY)
             .syscmd()
+            .audit(AuditPolicy.NONE)
             .complexity("O(1)")
             .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Tells the server what a replica supports and requests.")
@@ -79,6 +82,8 @@ public final class ReplicationCommands {
         row("ROLE", 1, "server", "2.8.12", NOSCRIPT | LOADING | STALE | FAST)
             .acl("admin", "dangerous")
             .trait(CommandTrait.MONITORING)
+            .trait(CommandTrait.SAFE_FOR_HTTP_GET)
+            .trait(CommandTrait.REMOTELY_CALLABLE)
             .complexity("O(1)")
             .trait(CommandTrait.SENTINEL)
             .summary("Returns the server's replication role.")
@@ -89,6 +94,7 @@ public final class ReplicationCommands {
             .summary("Hands the role of the primary over to one of its replicas.")
             .run(this::failOver),
         row("SYNC", 1, "server", "1.0.0", SYNCHRONIZES)
+            .databases(new DatabaseSpec.All())
             .complexity("O(N), N = keys")
             .summary("Sends a snapshot of all databases, and then all changes.")
             .run(
@@ -98,6 +104,7 @@ public final class ReplicationCommands {
                   }
                 }),
         row("PSYNC", -3, "server", "2.8.0", SYNCHRONIZES, "replicationid offset")
+            .databases(new DatabaseSpec.All())
             .complexity("O(N), N = changes sent, or keys for a full sync")
             .summary("Sends all changes since an earlier connection, or as SYNC does.")
             .run(this::synchronize));

@@ -16,6 +16,8 @@ import io.hydrion.persistence.log.LogWaiter;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.ScatterPolicy.Merge;
+import io.hydrion.protocol.spec.ScatterPolicy.Target;
 import io.hydrion.replication.Replica;
 import io.hydrion.replication.Replicas;
 import io.hydrion.replication.Replication;
@@ -44,12 +46,14 @@ public final class WaitCommands {
         row("WAIT", 3, "generic", "3.0.0", BLOCKING, "numreplicas timeout")
             .acl("connection")
             .tips("request_policy:all_shards", "response_policy:agg_min")
+            .scatter(Target.PRIMARIES_AFTER_WRITES, Merge.MIN)
             .complexity("O(1)")
             .summary("Waits until enough replicas have received this connection's writes.")
             .run(this::waitForReplicas),
         row("WAITAOF", 4, "generic", "7.2.0", BLOCKING, "numlocal numreplicas timeout")
             .acl("connection")
             .tips("request_policy:all_shards", "response_policy:agg_min")
+            .scatter(Target.PRIMARIES_AFTER_WRITES, Merge.MIN)
             .complexity("O(1)")
             .summary("Waits until enough append logs have this connection's writes on disk.")
             .run(this::waitForLogs));

@@ -11,8 +11,12 @@ import io.hydrion.persistence.rdb.FunctionDump;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.AuditPolicy;
 import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.protocol.spec.DatabaseSpec;
 import io.hydrion.protocol.spec.KeySpec;
+import io.hydrion.protocol.spec.ScatterPolicy.Merge;
+import io.hydrion.protocol.spec.ScatterPolicy.Target;
 import io.hydrion.script.FunctionLibrary;
 import io.hydrion.script.FunctionLibrary.Function;
 import io.hydrion.script.Functions;
@@ -71,14 +75,17 @@ public final class FunctionCommands {
             .summary("Manages function libraries.")
             .container();
     changes(command, "DELETE", 3, 0, "library-name")
+        .scatter(Target.SCRIPT_NODES, Merge.FIRST)
         .summary("Deletes a library.")
         .run(this::delete);
     command
         .sub("DUMP", 2, "7.0.0", NOSCRIPT)
+        .trait(CommandTrait.READS_FUNCTIONS)
         .complexity("O(N), N = libraries")
         .summary("Serializes all libraries in a form that FUNCTION RESTORE accepts.")
         .run((request, out) -> out.bulk(FunctionDump.of(functions().codes())));
     changes(command, "FLUSH", -2, 0, "[ASYNC | SYNC]")
+        .scatter(Target.SCRIPT_NODES, Merge.FIRST)
         .summary("Deletes all libraries.")
         .run(this::flush);
     command.help("7.0.0").run(Help::subcommands);
@@ -91,10 +98,12 @@ public final class FunctionCommands {
     command
         .sub("LIST", -2, "7.0.0", NOSCRIPT, "[LIBRARYNAME library-name-pattern] [WITHCODE]")
         .tips("nondeterministic_output_order")
+        .trait(CommandTrait.READS_FUNCTIONS)
         .complexity("O(N), N = functions")
         .summary("Lists libraries and their functions.")
         .run(this::list);
     changes(command, "LOAD", -3, DENYOOM, "[REPLACE] function-code")
+        .scatter(Target.SCRIPT_NODES, Merge.FIRST)
         .summary("Loads a library.")
         .run(this::load);
     changes(command, "RESTORE", -3, DENYOOM, "serialized-value [FLUSH | APPEND | REPLACE]")
@@ -113,6 +122,9 @@ public final class FunctionCommands {
       CommandDefinition command, String name, int arity, int flags, String syntax) {
     return command
         .sub(name, arity, "7.0.0", CHANGES_LIBRARIES | flags, syntax)
+        // A function runs with its caller's permissions in any database.
+        .databases(new DatabaseSpec.All())
+        .audit(AuditPolicy.COMMAND)
         .tips("request_policy:all_shards", "response_policy:all_succeeded")
         .complexity("O(N), N = functions");
   }

@@ -11,6 +11,8 @@ import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.KeySpec;
+import io.hydrion.protocol.spec.ScatterPolicy.Merge;
+import io.hydrion.protocol.spec.ScatterPolicy.Target;
 import io.hydrion.script.InvalidScriptException;
 import io.hydrion.script.Scripts;
 import java.util.List;
@@ -77,6 +79,7 @@ public final class ScriptCommands {
     command
         .sub("EXISTS", -3, "2.6.0", NOSCRIPT, "sha1 [sha1 ...]")
         .tips("request_policy:all_shards", "response_policy:agg_logical_and")
+        .scatter(Target.SCRIPT_NODES, Merge.MIN)
         .complexity("O(N), N = scripts named")
         .summary("Checks which scripts are cached.")
         .run(this::exists);
@@ -84,6 +87,7 @@ public final class ScriptCommands {
         .sub("FLUSH", -2, "2.6.0", NOSCRIPT, "[ASYNC | SYNC]")
         .history("6.2.0", "Added the modifiers `ASYNC` and `SYNC`.")
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
+        .scatter(Target.SCRIPT_NODES, Merge.FIRST)
         .complexity("O(N), N = scripts")
         .summary("Clears the script cache.")
         .run(this::flush);
@@ -97,6 +101,7 @@ public final class ScriptCommands {
     command
         .sub("LOAD", 3, "2.6.0", NOSCRIPT | STALE, "script")
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
+        .scatter(Target.SCRIPT_NODES, Merge.FIRST)
         .complexity("O(N), N = length of the script")
         .summary("Caches a script without running it, and returns its SHA-1.")
         .run(this::load);

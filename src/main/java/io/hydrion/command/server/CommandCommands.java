@@ -32,6 +32,7 @@ public final class CommandCommands {
         row("COMMAND", -1, "server", "2.8.13", LOADING | STALE)
             .acl("connection")
             .tips("nondeterministic_output_order")
+            .trait(CommandTrait.SAFE_FOR_HTTP_GET)
             .complexity("O(N), N = commands")
             .summary("Describes all commands in machine-readable form.")
             .run(CommandCommands::all);
@@ -165,46 +166,10 @@ public final class CommandCommands {
         inner.keys(
             (position, flags) -> {
               found[0]++;
-              to.accept(inner.copy(position), keyFlags(inner, flags));
+              to.accept(inner.copy(position), inner.command().keyFlags(inner, flags));
             });
     boolean isEnough = found[0] == 0 ? command.has(NO_MANDATORY_KEYS) : fits;
     return isEnough ? null : "ERR Invalid arguments specified for command";
-  }
-
-  /** Returns a key's access flags, which for SET and BITFIELD depend on the options. */
-  private static String keyFlags(Request inner, String flags) {
-    if (!flags.contains("VARIABLE_FLAGS")) {
-      return flags;
-    }
-    return switch (inner.command().fullName()) {
-      case "set" -> setReads(inner) ? "RW ACCESS UPDATE" : "OW UPDATE";
-      case "bitfield" -> bitfieldWrites(inner) ? "RW ACCESS UPDATE" : "RO ACCESS";
-      default -> flags.replace(" VARIABLE_FLAGS", "");
-    };
-  }
-
-  private static boolean setReads(Request inner) {
-    for (int i = 3; i < inner.argc(); i++) {
-      if (inner.is(i, "get")) {
-        return true;
-      }
-    }
-    return false;
-  }
-
-  private static boolean bitfieldWrites(Request inner) {
-    int i = 2;
-    while (i < inner.argc()) {
-      int rest = inner.argc() - i - 1;
-      if (inner.is(i, "get") && rest >= 2) {
-        i += 3;
-      } else if (inner.is(i, "overflow") && rest >= 1) {
-        i += 2;
-      } else {
-        return true;
-      }
-    }
-    return false;
   }
 
   private static void info(Request request, RespWriter out) {

@@ -17,6 +17,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.AuditPolicy;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.util.text.ConfigText;
 import java.util.ArrayList;
@@ -59,6 +60,7 @@ public final class ConfigCommands {
     container
         .sub("GET", -3, "2.0.0", ADMIN | NOSCRIPT | LOADING | STALE, "parameter=<parameter> [...]")
         .trait(CommandTrait.MONITORING)
+        .audit(AuditPolicy.NONE)
         .complexity("O(N), N = parameters")
         .summary("Returns the parameters that match the given patterns.")
         .history("7.0.0", "takes several patterns")
@@ -80,6 +82,7 @@ public final class ConfigCommands {
         .sub("SET", -4, "2.0.0", ADMIN | NOSCRIPT | LOADING | STALE)
         .syntax("parameter value [parameter value ...]")
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
+        .audit(AuditPolicy.WITH_DIRECTIVES)
         .complexity("O(N), N = parameters")
         .summary("Changes parameters at runtime, either all or none of them.")
         .history("7.0.0", "takes several parameters")

@@ -23,6 +23,7 @@ import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.DatabaseSpec;
 import io.hydrion.replication.Replication;
 import io.hydrion.store.ColdKeys;
 import io.hydrion.store.ColdRecord;
@@ -73,6 +74,7 @@ public final class DebugCommands {
   public List<CommandDefinition> table() {
     return List.of(
         row("DEBUG", -2, "server", "1.0.0", ADMIN | NOSCRIPT | LOADING | STALE | PROTECTED)
+            .databases(new DatabaseSpec.All())
             .complexity("by subcommand")
             .summary("Provides tools for testing the server.")
             .syscmd()

@@ -11,6 +11,8 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.AuditPolicy;
+import io.hydrion.protocol.spec.CommandTrait;
 import java.util.List;
 
 /** SAVE, BGSAVE, LASTSAVE, BGREWRITEAOF and DISK.PURGE. */
@@ -49,6 +51,8 @@ public final class PersistenceCommands {
         row("LASTSAVE", 1, "server", "1.0.0", LOADING | STALE | FAST)
             .acl("admin", "dangerous")
             .tips("nondeterministic_output")
+            .audit(AuditPolicy.NONE)
+            .trait(CommandTrait.SAFE_FOR_HTTP_GET)
             .complexity("O(1)")
             .summary("Returns the Unix time of the last successful save.")
             .run((request, out) -> out.integer(persistence.rdbSaver().stats().lastSaveSeconds())),

@@ -14,7 +14,11 @@ import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.AuditPolicy;
 import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.protocol.spec.DatabaseSpec;
+import io.hydrion.protocol.spec.ScatterPolicy.Merge;
+import io.hydrion.protocol.spec.ScatterPolicy.Target;
 import io.hydrion.store.ColdKeys;
 import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
@@ -36,12 +40,16 @@ public final class ServerCommands {
         row("DBSIZE", 1, "server", "1.0.0", READONLY | FAST)
             .acl("keyspace")
             .tips("request_policy:all_shards", "response_policy:agg_sum")
+            .scatter(Target.PRIMARIES, Merge.SUM)
             .complexity("O(1)")
             .summary("Counts the keys of the current database.")
             .run(ServerCommands::size),
         row("FLUSHALL", -1, "server", "1.0.0", WRITE | ALL_SHARDS, "[ASYNC^4.0.0 | SYNC^6.2.0]")
             .acl("keyspace", "dangerous")
             .tips("request_policy:all_shards", "response_policy:all_succeeded")
+            .scatter(Target.PRIMARIES, Merge.FIRST)
+            .databases(new DatabaseSpec.All())
+            .audit(AuditPolicy.COMMAND)
             .complexity("O(N), N = keys of all databases")
             .summary("Deletes all keys of all databases.")
             .history("4.0.0", "mode ASYNC")
@@ -51,6 +59,8 @@ public final class ServerCommands {
             .acl("keyspace", "dangerous")
             .tips("request_policy:all_shards", "response_policy:all_succeeded")
             .trait(CommandTrait.USES_DATABASE)
+            .scatter(Target.PRIMARIES, Merge.FIRST)
+            .audit(AuditPolicy.COMMAND)
             .complexity("O(N), N = keys of the database")
             .summary("Deletes all keys of the current database.")
             .history("4.0.0", "mode ASYNC")
@@ -63,11 +73,14 @@ public final class ServerCommands {
         module(),
         row("SWAPDB", 3, "server", "4.0.0", WRITE | FAST | ALL_SHARDS, "index1 index2")
             .acl("keyspace", "dangerous")
+            .databases(new DatabaseSpec.Range(1, 2))
+            .audit(AuditPolicy.COMMAND)
             .complexity("O(N), N = clients that watch or wait for keys in them")
             .summary("Swaps two databases.")
             .run(ServerCommands::swap),
         row("TIME", 1, "server", "2.6.0", LOADING | STALE | FAST)
             .tips("nondeterministic_output")
+            .trait(CommandTrait.SAFE_FOR_HTTP_GET)
             .complexity("O(1)")
             .summary("Returns the server's time.")
             .run(ServerCommands::time));

@@ -18,7 +18,9 @@ import io.hydrion.execution.Request;
 import io.hydrion.execution.metrics.StoreReport;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.AuditPolicy;
 import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.protocol.spec.DatabaseSpec;
 import io.hydrion.store.ColdKeys;
 import io.hydrion.store.Entry;
 import io.hydrion.store.NamedStore;
@@ -56,16 +58,22 @@ public final class StoreCommands {
     return List.of(
         row("STORE.CREATE", -2, "server", "1.0.0", changes, "name [NUMBER database]" + OPTIONS)
             .acl("write")
+            .databases(new DatabaseSpec.All())
+            .audit(AuditPolicy.WITH_STORE)
             .complexity("O(N), N = stores")
             .summary("Creates a named store, and returns the number of its database.")
             .run(withTier(this::create)),
         row("STORE.ALTER", -4, "server", "1.0.0", changes, "name" + OPTIONS)
             .acl("write")
+            .databases(new DatabaseSpec.Range(1, 1))
+            .audit(AuditPolicy.WITH_STORE)
             .complexity("O(N), N = stores")
             .summary("Changes settings of a named store.")
             .run(withTier(this::alter)),
         row("STORE.DROP", 2, "server", "1.0.0", changes, "name")
             .acl("write")
+            .databases(new DatabaseSpec.Range(1, 1))
+            .audit(AuditPolicy.WITH_STORE)
             .complexity("O(N), N = keys of the store")
             .summary("Deletes a named store with all its keys.")
             .run(this::drop),
@@ -73,6 +81,7 @@ public final class StoreCommands {
             .acl("keyspace")
             .trait(CommandTrait.READS_STORES)
             .trait(CommandTrait.MONITORING)
+            .trait(CommandTrait.SAFE_FOR_HTTP_GET)
             .complexity("O(N), N = stores")
             .summary("Lists the names and numbers of the stores.")
             .run(StoreCommands::list),
@@ -81,6 +90,9 @@ public final class StoreCommands {
             .trait(CommandTrait.READS_STORES)
             .tips("nondeterministic_output")
             .trait(CommandTrait.MONITORING)
+            .databases(new DatabaseSpec.Range(1, 1))
+            .trait(CommandTrait.SAFE_FOR_HTTP_GET)
+            .trait(CommandTrait.REMOTELY_CALLABLE)
             .complexity("O(1)")
             .summary("Returns the settings and statistics of a store.")
             .run(StoreCommands::info),
@@ -88,6 +100,7 @@ public final class StoreCommands {
             .acl("keyspace", "dangerous")
             .trait(CommandTrait.READS_STORES)
             .tips("nondeterministic_output")
+            .databases(new DatabaseSpec.Range(1, 1))
             .complexity("O(1)")
             .summary("Tells whether a store's cuckoo filter may have a key that is only on disk.")
             .run(StoreCommands::filter));

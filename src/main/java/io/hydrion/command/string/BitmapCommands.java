@@ -10,6 +10,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.Arguments;
 import io.hydrion.protocol.spec.KeyFinders;
 import io.hydrion.store.ElementVisitor;
 import io.hydrion.store.Encoding;
@@ -44,6 +45,7 @@ public final class BitmapCommands {
                       + " write_operation=<SET encoding offset value:integer | INCRBY encoding"
                       + " offset increment>>] [...]")
               .keys(1, 1, 1, "RW ACCESS UPDATE VARIABLE_FLAGS")
+              .keyFlagsBy(call -> bitfieldWrites(call) ? "RW ACCESS UPDATE" : "RO ACCESS")
               .note("its operations can read and write")
               .keysBy(KeyFinders::bitfield)
               .complexity("O(1) an operation")
@@ -556,5 +558,21 @@ public final class BitmapCommands {
       request.db().changedValue(entry);
     }
     out.integer(old);
+  }
+
+  /** Whether a call of BITFIELD has an operation other than GET and OVERFLOW. */
+  private static boolean bitfieldWrites(Arguments call) {
+    int i = 2;
+    while (i < call.argc()) {
+      int rest = call.argc() - i - 1;
+      if (call.is(i, "get") && rest >= 2) {
+        i += 3;
+      } else if (call.is(i, "overflow") && rest >= 1) {
+        i += 2;
+      } else {
+        return true;
+      }
+    }
+    return false;
   }
 }

@@ -15,8 +15,9 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.Arguments;
-import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.KeyFinders;
+import io.hydrion.protocol.spec.ScatterPolicy.Merge;
+import io.hydrion.protocol.spec.ScatterPolicy.Target;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
@@ -104,7 +105,7 @@ public final class StringCommands {
               .keys(1, -1, 1, "RO ACCESS")
               .tips("request_policy:multi_shard")
               .complexity("O(N), N = keys")
-              .trait(CommandTrait.GATHERS_KEYS)
+              .scatter(Target.KEY_OWNERS, Merge.KEY_ORDER)
               .summary("Reads several strings.")
               .run(StringCommands::mget),
           row(
@@ -118,7 +119,7 @@ public final class StringCommands {
               .tips("request_policy:multi_shard", "response_policy:all_succeeded")
               .ignoresValues()
               .complexity("O(N), N = keys")
-              .trait(CommandTrait.SPLITS_ON_REQUEST)
+              .scatter(Target.KEY_OWNERS_IF_ALLOWED, Merge.FIRST)
               .summary("Sets several strings at once.")
               .event("set")
               .run(StringCommands::mset),
@@ -157,6 +158,7 @@ public final class StringCommands {
                       + " milliseconds^2.6.12 | EXAT unix-time-seconds^6.2.0 | PXAT"
                       + " unix-time-milliseconds^6.2.0 | KEEPTTL^6.0.0]")
               .keys(1, 1, 1, "RW ACCESS UPDATE VARIABLE_FLAGS")
+              .keyFlagsBy(call -> setReads(call) ? "RW ACCESS UPDATE" : "OW UPDATE")
               .note("GET reads the old value")
               .keysBy(KeyFinders::set)
               .ignoresValuesIf(StringCommands::isPlainSet)
@@ -584,5 +586,15 @@ public final class StringCommands {
     } else {
       out.integer(entry.valueLength());
     }
+  }
+
+  /** Whether a call of SET returns the old value. */
+  private static boolean setReads(Arguments call) {
+    for (int i = 3; i < call.argc(); i++) {
+      if (call.is(i, "get")) {
+        return true;
+      }
+    }
+    return false;
   }
 }

@@ -3,6 +3,7 @@ package io.hydrion.execution.dispatch;
 import io.hydrion.config.Directive;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.spec.AuditPolicy;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.security.audit.Actor;
@@ -10,45 +11,11 @@ import io.hydrion.security.audit.AuditLog;
 import io.hydrion.security.audit.AuditLog.Outcome;
 import io.hydrion.security.audit.LogTags;
 import java.util.Objects;
-import java.util.Set;
 import java.util.StringJoiner;
 import org.jspecify.annotations.Nullable;
 
 /** Records administrative commands in the audit log, with no argument that could be secret. */
 public final class AuditedCommands {
-  /** Administrative commands that monitoring tools and replicas send all the time. */
-  private static final Set<String> ROUTINE =
-      Set.of(
-          "client|list",
-          "client|no-evict",
-          "cluster|count-failure-reports",
-          "cluster|replicas",
-          "cluster|slaves",
-          "commandlog|get",
-          "commandlog|len",
-          "config|get",
-          "hotkeys|get",
-          "lastsave",
-          "latency|doctor",
-          "latency|graph",
-          "latency|histogram",
-          "latency|history",
-          "latency|latest",
-          "replconf",
-          "role",
-          "slowlog|get",
-          "slowlog|len");
-
-  /** Commands that change the server as a whole, although Redis does not call them admin. */
-  private static final Set<String> SWEEPING =
-      Set.of(
-          "flushall",
-          "flushdb",
-          "function|delete",
-          "function|flush",
-          "function|load",
-          "function|restore",
-          "swapdb");
 
   private static final int NAMES_MAX = 64;
   private static final int NAME_MAX = 256;
@@ -60,7 +27,7 @@ public final class AuditedCommands {
    * if the command is not audited.
    */
   public static CommandHandler wrap(AuditLog audit, CommandSpec command, CommandHandler handler) {
-    if (!audit.isOn() || !isAudited(command)) {
+    if (!audit.isOn() || command.audit() == AuditPolicy.NONE) {
       return handler;
     }
     return (request, out) -> {
@@ -92,24 +59,18 @@ public final class AuditedCommands {
     }
   }
 
-  private static boolean isAudited(CommandSpec command) {
-    return command.has(CommandFlags.ADMIN)
-        ? !ROUTINE.contains(command.fullName())
-        : SWEEPING.contains(command.fullName());
-  }
-
   private static @Nullable String target(Request request, Outcome outcome) {
     StringJoiner names = new StringJoiner(" ");
     int end = Math.min(request.argc(), 2 * NAMES_MAX);
-    String command = request.command().fullName();
-    if (command.equals("config|set")) {
+    AuditPolicy policy = request.command().audit();
+    if (policy == AuditPolicy.WITH_DIRECTIVES) {
       for (int i = 2; i < end; i += 2) {
         Directive<?> directive = Directive.find(request.text(i, NAME_MAX));
         names.add(directive == null ? "?" : directive.name());
       }
-    } else if (outcome == Outcome.SUCCESS && command.equals("acl|setuser")) {
+    } else if (outcome == Outcome.SUCCESS && policy == AuditPolicy.WITH_USER) {
       names.add(request.text(2, NAME_MAX));
-    } else if (outcome != Outcome.FAILURE && command.startsWith("store.")) {
+    } else if (outcome != Outcome.FAILURE && policy == AuditPolicy.WITH_STORE) {
       names.add(request.text(1, NAME_MAX));
     }
     return names.length() == 0 ? null : names.toString();

@@ -5,37 +5,16 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.security.acl.User;
 import io.hydrion.security.acl.Users;
 import io.hydrion.security.limits.Logins;
 import io.hydrion.security.limits.RateLimiter;
 import io.hydrion.util.Scheduler;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Applies the rate limits and the back-off of logins to commands. Thread-safe. */
 final class Throttle {
-  /**
-   * Commands that are never rate-limited, in addition to administrative ones. Later commands in a
-   * pipeline depend on most of these, and monitoring depends on PING and INFO.
-   */
-  private static final Set<String> ESSENTIAL =
-      Set.of(
-          "asking",
-          "client|acks",
-          "client|reply",
-          "discard",
-          "info",
-          "multi",
-          "ping",
-          "punsubscribe",
-          "readonly",
-          "readwrite",
-          "select",
-          "sunsubscribe",
-          "unsubscribe",
-          "unwatch",
-          "watch");
 
   private final RateLimiter limiter;
   private final Logins logins;
@@ -59,7 +38,7 @@ final class Throttle {
         || session.isCharged
         || session.peer() != Session.Peer.CLIENT
         || command.has(CommandFlags.NO_AUTH | CommandFlags.ADMIN)
-        || ESSENTIAL.contains(command.fullName())) {
+        || command.has(CommandTrait.NOT_RATE_LIMITED)) {
       return null;
     }
     if (session.isHttp

@@ -221,7 +221,7 @@ public final class Tracking implements KeyListener {
   private static boolean readsMoreThanItsKeys(CommandSpec command, Arguments arguments) {
     if (command.runsScript()) {
       return (command.flags(arguments) & CommandFlags.UNDECLARED_KEYS) != 0;
-    } else if (command.name().equals("sort_ro")) {
+    } else if (command.readsUnknownKeys()) {
       for (int i = 2; i < arguments.argc(); i++) {
         for (int at = 0; at < arguments.length(i); at++) {
           if (arguments.bytes(i)[arguments.offset(i) + at] == '*') {

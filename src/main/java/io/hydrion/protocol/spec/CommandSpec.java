@@ -8,6 +8,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -27,6 +28,11 @@ public final class CommandSpec {
   private final @Nullable KeyFinder keyFinder;
   private final @Nullable FlagFinder flagFinder;
   private final Predicate<Arguments> ignoresValues;
+  private final ScatterPolicy scatter;
+  private final ChannelAccess channels;
+  private final @Nullable DatabaseSpec databases;
+  private final AuditPolicy audit;
+  private final @Nullable Function<Arguments, String> keyFlagFinder;
   private final List<String> categories;
   private final Set<CommandTrait> traits;
   private final List<String> tips;
@@ -46,6 +52,7 @@ public final class CommandSpec {
   private final int keyStep;
   private final boolean oneKey;
   private final boolean namesKeys;
+  private final boolean readsUnknownKeys;
   private int id = -1;
 
   /** A version in which a command's behaviour changed, and how. */
@@ -63,6 +70,11 @@ public final class CommandSpec {
     keyFinder = b.keyFinder;
     flagFinder = b.flagFinder;
     ignoresValues = b.ignoresValues;
+    scatter = b.scatter;
+    channels = b.channels;
+    databases = b.databases;
+    audit = b.audit;
+    keyFlagFinder = b.keyFlagFinder;
     syscmd = b.syscmd;
     flags = b.flags | (movable(keySpecs) ? CommandFlags.MOVABLEKEYS : 0);
     traits = EnumSet.noneOf(CommandTrait.class);
@@ -96,6 +108,10 @@ public final class CommandSpec {
     lastKey = last;
     keyStep = step;
     namesKeys = keySpecs.stream().anyMatch(KeySpec::isKey);
+    readsUnknownKeys =
+        keySpecs.stream()
+            .anyMatch(
+                spec -> spec.begin() == KeySpec.Begin.UNKNOWN && spec.flags().contains("ACCESS"));
     oneKey =
         first == 1
             && last == 1
@@ -286,6 +302,33 @@ public final class CommandSpec {
     return !ignoresValues.test(arguments);
   }
 
+  public ScatterPolicy scatter() {
+    return scatter;
+  }
+
+  public ChannelAccess channels() {
+    return channels;
+  }
+
+  /** Whether the command's {@link #channels} are shard channels, which are routed like keys. */
+  public boolean usesShardChannels() {
+    return channels != ChannelAccess.NONE && !keySpecs.isEmpty();
+  }
+
+  /** The databases that the command uses, or null if they follow from its flags and keys. */
+  public @Nullable DatabaseSpec databases() {
+    return databases;
+  }
+
+  public AuditPolicy audit() {
+    return audit;
+  }
+
+  /** Returns the access flags of a key in a call, given the flags that its key spec declares. */
+  public String keyFlags(Arguments arguments, String declared) {
+    return keyFlagFinder == null ? declared : keyFlagFinder.apply(arguments);
+  }
+
   public boolean hasSubcommands() {
     return !subcommands.isEmpty();
   }
@@ -365,6 +408,21 @@ public final class CommandSpec {
     return has(CommandFlags.UNDECLARED_KEYS) && has(CommandFlags.NO_MANDATORY_KEYS);
   }
 
+  /** Whether the command is WATCH, the only command with keys that a transaction does not queue. */
+  public boolean watchesKeys() {
+    return namesKeys && has(CommandFlags.NOT_QUEUED);
+  }
+
+  /** Whether any of the command's arguments can be keys. */
+  public boolean namesKeys() {
+    return namesKeys;
+  }
+
+  /** Whether the command can read keys whose names it builds from patterns, as SORT does. */
+  public boolean readsUnknownKeys() {
+    return readsUnknownKeys;
+  }
+
   /** Whether the first argument is the only key that the command can touch. */
   public boolean hasOneKey() {
     return oneKey;
@@ -415,6 +473,11 @@ public final class CommandSpec {
     private @Nullable KeyFinder keyFinder;
     private @Nullable FlagFinder flagFinder;
     private Predicate<Arguments> ignoresValues = arguments -> false;
+    private ScatterPolicy scatter = ScatterPolicy.NONE;
+    private ChannelAccess channels = ChannelAccess.NONE;
+    private @Nullable DatabaseSpec databases;
+    private AuditPolicy audit;
+    private @Nullable Function<Arguments, String> keyFlagFinder;
     private boolean syscmd;
     private String complexity = "";
     private String summary = "";
@@ -439,6 +502,7 @@ public final class CommandSpec {
       this.group = group;
       this.since = since;
       this.flags = flags;
+      audit = (flags & CommandFlags.ADMIN) != 0 ? AuditPolicy.COMMAND : AuditPolicy.NONE;
       event = Bytes.lower(name);
       categories =
           List.of(
@@ -512,6 +576,36 @@ public final class CommandSpec {
     /** Declares that calls with certain arguments {@linkplain #ignoresValues() ignore values}. */
     public B ignoresValuesIf(Predicate<Arguments> condition) {
       ignoresValues = condition;
+      return self();
+    }
+
+    /** Declares that a cluster runs the command on several nodes, and merges their replies. */
+    public B scatter(ScatterPolicy.Target target, ScatterPolicy.Merge merge) {
+      scatter = new ScatterPolicy(target, merge);
+      return self();
+    }
+
+    /** Declares that the command publishes or subscribes to the channels in its arguments. */
+    public B channels(ChannelAccess access) {
+      channels = access;
+      return self();
+    }
+
+    /** Declares which databases the command uses, for ACL checks and cluster routing. */
+    public B databases(DatabaseSpec spec) {
+      databases = spec;
+      return self();
+    }
+
+    /** Sets what the audit log records. By default, only administrative commands are recorded. */
+    public B audit(AuditPolicy policy) {
+      audit = policy;
+      return self();
+    }
+
+    /** Sets how COMMAND GETKEYSANDFLAGS finds the access flags of a key with VARIABLE_FLAGS. */
+    public B keyFlagsBy(Function<Arguments, String> finder) {
+      keyFlagFinder = finder;
       return self();
     }
 

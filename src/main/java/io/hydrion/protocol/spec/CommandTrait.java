@@ -51,6 +51,30 @@ public enum CommandTrait {
   REPLACEABLE_CODE,
 
   /**
+   * CLUSTER CALL may run the command on another node. The command must leave no state on the pooled
+   * connection, which other clients use next.
+   */
+  REMOTELY_CALLABLE,
+
+  /**
+   * An HTTP GET may run the command although it lacks the read-only flag, which only commands that
+   * read keys have.
+   */
+  SAFE_FOR_HTTP_GET,
+
+  /**
+   * The command is exempt from rate limits, as administrative commands are, because later commands
+   * in a pipeline or monitoring tools depend on it.
+   */
+  NOT_RATE_LIMITED,
+
+  /** The command moves keys to another node, so it runs on either node of a migrating slot. */
+  MIGRATES_KEYS,
+
+  /** The command reads the function libraries, which a replica receives from its primary. */
+  READS_FUNCTIONS,
+
+  /**
    * Clients use the command to check the server's health, so it fails while changes cannot be
    * persisted.
    */
@@ -78,17 +102,5 @@ public enum CommandTrait {
    * Clients use the command to choose a Sentinel or to find the primary, so a node without a lease
    * refuses it on {@code sentinel-port}.
    */
-  SENTINEL_DISCOVERY,
-
-  /**
-   * The command replies with one element per key, so a cluster can gather the reply from keys in
-   * different slots.
-   */
-  GATHERS_KEYS,
-
-  /**
-   * The command writes all its keys atomically. A cluster splits it across slots only if
-   * cluster-split-commands is enabled.
-   */
-  SPLITS_ON_REQUEST
+  SENTINEL_DISCOVERY
 }

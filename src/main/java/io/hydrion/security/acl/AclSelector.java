@@ -1,6 +1,7 @@
 package io.hydrion.security.acl;
 
 import io.hydrion.protocol.spec.Arguments;
+import io.hydrion.protocol.spec.ChannelAccess;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTable;
@@ -322,14 +323,8 @@ final class AclSelector {
   }
 
   private @Nullable Denial checkChannels(CommandSpec command, Arguments arguments) {
-    boolean isPattern = command.name().equals("psubscribe");
-    int end =
-        switch (command.name()) {
-          case "publish", "spublish" -> 2;
-          case "subscribe", "ssubscribe", "psubscribe" -> arguments.argc();
-          default -> 0;
-        };
-    for (int i = 1; i < end; i++) {
+    boolean isPattern = command.channels() == ChannelAccess.SUBSCRIBE_PATTERNS;
+    for (int i = 1; i <= command.channels().count(arguments); i++) {
       String name = Bytes.string(arguments.bytes(i), arguments.offset(i), arguments.length(i));
       if (!allowsChannel(channels, name, isPattern)) {
         return new Denial(Denial.Reason.CHANNEL, i);

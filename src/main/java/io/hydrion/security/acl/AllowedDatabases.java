@@ -2,10 +2,11 @@ package io.hydrion.security.acl;
 
 import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.protocol.spec.Arguments;
+import io.hydrion.protocol.spec.ChannelAccess;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTrait;
-import io.hydrion.protocol.spec.KeySpec;
+import io.hydrion.protocol.spec.DatabaseSpec;
 import io.hydrion.util.Bytes;
 import java.math.BigInteger;
 import java.util.Set;
@@ -92,35 +93,25 @@ record AllowedDatabases(
       return null;
     } else if (command.has(CommandTrait.EXTERNAL_STATE)) {
       return unless(has(0));
+    } else if (command.namesKeys() && !has(selected)) {
+      return Denial.DATABASE;
+    } else if (command.channels() != ChannelAccess.NONE) {
+      return checkChannels(command, arguments);
     }
-    return switch (command.fullName()) {
-      case "select", "store.info", "store.filter", "store.alter", "store.drop" ->
-          checkArgument(arguments, 1);
-      case "swapdb" -> {
-        Denial first = checkArgument(arguments, 1);
-        yield first != null ? first : checkArgument(arguments, 2);
-      }
-      case "move" -> has(selected) ? checkArgument(arguments, 2) : Denial.DATABASE;
-      case "copy" -> has(selected) ? checkCopy(arguments) : Denial.DATABASE;
-      case "publish" -> checkChannels(arguments, 2);
-      case "subscribe" -> checkChannels(arguments, arguments.argc());
-      case "flushall", "store.create", "debug", "monitor", "sync", "psync" -> Denial.DATABASE;
-      // Changing functions requires access to all databases, because a function runs with its
-      // caller's permissions in any database.
-      case "function|load", "function|restore", "function|delete", "function|flush" ->
-          Denial.DATABASE;
-      case "cluster|countkeysinslot", "cluster|getkeysinslot" -> unless(has(selected));
-      default -> unless(has(selected) || !usesKeys(command));
+    DatabaseSpec databases = command.databases();
+    if (databases == null) {
+      return unless(has(selected) || !command.has(CommandFlags.READONLY | CommandFlags.WRITE));
+    }
+    return switch (databases) {
+      case DatabaseSpec.Selected() -> unless(has(selected));
+      case DatabaseSpec.All() -> Denial.DATABASE;
+      case DatabaseSpec.Range range -> checkRange(arguments, range);
+      case DatabaseSpec.Keyword keyword -> checkKeyword(arguments, keyword);
     };
   }
 
   private static @Nullable Denial unless(boolean isAllowed) {
     return isAllowed ? null : Denial.DATABASE;
-  }
-
-  private static boolean usesKeys(CommandSpec command) {
-    return command.has(CommandFlags.READONLY | CommandFlags.WRITE)
-        || command.keySpecs().stream().anyMatch(KeySpec::isKey);
   }
 
   /**
@@ -142,9 +133,9 @@ record AllowedDatabases(
     return isAllowed ? null : new Denial(Denial.Reason.DATABASE, i);
   }
 
-  private @Nullable Denial checkCopy(Arguments arguments) {
-    for (int i = 3; i < arguments.argc(); i++) {
-      Denial denial = arguments.is(i, "db") ? checkArgument(arguments, ++i) : null;
+  private @Nullable Denial checkRange(Arguments arguments, DatabaseSpec.Range range) {
+    for (int i = range.first(); i <= range.last(); i++) {
+      Denial denial = checkArgument(arguments, i);
       if (denial != null) {
         return denial;
       }
@@ -152,8 +143,22 @@ record AllowedDatabases(
     return null;
   }
 
-  private @Nullable Denial checkChannels(Arguments arguments, int end) {
-    for (int i = 1; i < Math.min(end, arguments.argc()); i++) {
+  private @Nullable Denial checkKeyword(Arguments arguments, DatabaseSpec.Keyword keyword) {
+    for (int i = keyword.from(); i < arguments.argc(); i++) {
+      Denial denial = arguments.is(i, keyword.word()) ? checkArgument(arguments, ++i) : null;
+      if (denial != null) {
+        return denial;
+      }
+    }
+    return null;
+  }
+
+  private @Nullable Denial checkChannels(CommandSpec command, Arguments arguments) {
+    // Shard channels carry no keyspace notifications, and a pattern names no particular database.
+    if (command.usesShardChannels() || command.channels() == ChannelAccess.SUBSCRIBE_PATTERNS) {
+      return null;
+    }
+    for (int i = 1; i <= command.channels().count(arguments); i++) {
       if (!hasChannel(arguments.bytes(i), arguments.offset(i), arguments.length(i))) {
         return new Denial(Denial.Reason.DATABASE, i);
       }

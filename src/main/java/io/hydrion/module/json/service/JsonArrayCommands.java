@@ -56,7 +56,16 @@ public final class JsonArrayCommands {
 
   private static void append(JsonCall call) {
     Json values = values(call, 3);
-    resize(call, values, array -> JsonOperations.concat(array, values, call.budget));
+    JsonPath path = call.path(2);
+    // Unlike Redis's other JSON commands, this one reports a missing path in its legacy form.
+    List<@Nullable Json> sizes =
+        call.update(
+            path,
+            UnaryOperator.identity(),
+            Wanted.ARRAY,
+            values,
+            array -> call.withSize(JsonOperations.concat(array, values, call.budget)));
+    call.replyEach(path, sizes, JsonReplies::plain);
   }
 
   private static void insert(JsonCall call) {

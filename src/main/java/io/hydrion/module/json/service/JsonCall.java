@@ -326,13 +326,26 @@ final class JsonCall {
    */
   List<@Nullable Json> update(
       JsonPath path, Wanted wanted, @Nullable Json inserted, Function<Json, Updated> change) {
+    return update(path, JsonPath::modern, wanted, inserted, change);
+  }
+
+  /**
+   * Updates each match of an accepted type in the document at the command's key.
+   *
+   * @param inError converts a legacy path without a match to the form that the error shows
+   */
+  List<@Nullable Json> update(
+      JsonPath path,
+      UnaryOperator<JsonPath> inError,
+      Wanted wanted,
+      @Nullable Json inserted,
+      Function<Json, Updated> change) {
     Entry entry = request.writeKey(1);
     Json document = existingDocument(entry);
     Insertion insertion = new Insertion();
     PathEdit matches = find(document, path, wanted, insertion);
     if (path.isLegacy() && matches.size() == 0) {
-      boolean isAppend = request.command().name().equals("json.arrappend");
-      throw noMatch(isAppend ? path : path.modern(), wanted);
+      throw noMatch(inError.apply(path), wanted);
     }
     if (inserted != null) {
       insertion.check(request, inserted);

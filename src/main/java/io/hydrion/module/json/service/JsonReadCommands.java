@@ -19,7 +19,8 @@ import io.hydrion.module.json.JsonOperations;
 import io.hydrion.module.json.JsonStrings;
 import io.hydrion.module.json.path.JsonPath;
 import io.hydrion.module.json.service.JsonCall.Wanted;
-import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.protocol.spec.ScatterPolicy.Merge;
+import io.hydrion.protocol.spec.ScatterPolicy.Target;
 import io.hydrion.store.Entry;
 import io.hydrion.util.Bytes;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
@@ -42,7 +43,7 @@ public final class JsonReadCommands {
           rowWithoutKey("JSON.MGET", -3, "1.0.0", READONLY)
               .syntax("key [key ...] path")
               .keys(1, -2, 1, "RO ACCESS")
-              .trait(CommandTrait.GATHERS_KEYS)
+              .scatter(Target.KEY_OWNERS, Merge.KEY_ORDER)
               .summary("Returns the values at one path in several JSON documents.")
               .run(handler(JsonReadCommands::getMany)),
           row("JSON.RESP", -2, "1.0.0", READONLY)

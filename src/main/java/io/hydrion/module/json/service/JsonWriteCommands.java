@@ -21,7 +21,8 @@ import io.hydrion.module.json.service.JsonCall.Insertion;
 import io.hydrion.module.json.service.JsonCall.Wanted;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
-import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.protocol.spec.ScatterPolicy.Merge;
+import io.hydrion.protocol.spec.ScatterPolicy.Target;
 import io.hydrion.store.Entry;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
@@ -45,7 +46,7 @@ public final class JsonWriteCommands {
           rowWithoutKey("JSON.MSET", -4, "2.6.0", WRITE | DENYOOM)
               .syntax("key path value [key path value ...]")
               .keys(1, -1, 3, "RW ACCESS UPDATE")
-              .trait(CommandTrait.SPLITS_ON_REQUEST)
+              .scatter(Target.KEY_OWNERS_IF_ALLOWED, Merge.FIRST)
               .summary("Sets values in several JSON documents, all or none.")
               .run(handler(JsonWriteCommands::setMany)),
           row("JSON.MERGE", -4, "2.6.0", WRITE | DENYOOM)

@@ -70,25 +70,36 @@ final class IndexQueries {
 
   /** The index that the first argument names, if the user may read it. */
   LiveIndex index(Request request) {
+    return index(request, IndexQueries::noSuchIndex);
+  }
+
+  private LiveIndex index(Request request, Function<String, CommandError> ifMissing) {
     String name = request.text(1);
     Indexes.Registration found = indexes.find(request, name, false);
     if (found != null) {
       return found.require();
     }
+    throw ifMissing.apply(name);
+  }
+
+  private static CommandError noSuchIndex(String name) {
     // Client frameworks detect a missing index by either Redis 8's error message or the older one,
     // so the message contains both.
-    CommandError older = IndexCatalog.noSuchIndex(name);
-    throw request.command().name().equals("ft.info")
-        ? older
-        : new CommandError("No such index " + older.getMessage());
+    return new CommandError("No such index " + IndexCatalog.noSuchIndex(name).getMessage());
   }
 
   /** Creates the handler for a search command that fans out to all cluster shards. */
   CommandHandler onAllShards(Function<QueryCall, QueryJob> parser) {
+    return onAllShards(parser, IndexQueries::noSuchIndex);
+  }
+
+  /** Like {@link #onAllShards(Function)}, with the command's own error for an unknown index. */
+  CommandHandler onAllShards(
+      Function<QueryCall, QueryJob> parser, Function<String, CommandError> ifMissing) {
     return (request, out) -> {
       Cluster cluster = context.cluster();
       FanOut.Part part = cluster == null ? null : FanOut.part(request, cluster);
-      LiveIndex live = index(request);
+      LiveIndex live = index(request, ifMissing);
       live.uses().add(request.isRetry() ? 0 : 1);
       FanOut fanOut =
           cluster == null || part != null || FanOut.canRunLocally(request, cluster)
@@ -102,7 +113,7 @@ final class IndexQueries {
             }
             return fanOut == null ? job.whole() : job.finish(gather(job, fanOut, call));
           };
-      run(request, out, live, part, fanOut == null, task, onAllShards(parser));
+      run(request, out, live, part, fanOut == null, task, onAllShards(parser, ifMissing));
     };
   }
 

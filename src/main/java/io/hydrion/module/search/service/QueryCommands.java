@@ -102,7 +102,9 @@ final class QueryCommands {
         query("FT.INFO", -2, "index")
             .complexity("O(1)")
             .summary("Returns the definition of an index, its size, and how far it has been built.")
-            .run(runner.onAllShards(call -> new IndexInfoJob(call, cursors))),
+            .run(
+                runner.onAllShards(
+                    call -> new IndexInfoJob(call, cursors), IndexCatalog::noSuchIndex)),
         query("FT.TAGVALS", -3, "index field")
             .complexity("O(N), N = tags")
             .summary("Lists the distinct tags of a field.")

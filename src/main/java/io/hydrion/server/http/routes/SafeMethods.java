@@ -10,32 +10,12 @@ import io.hydrion.util.Bytes;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
-import java.util.Set;
 
 /**
  * Keeps GET and HEAD safe (RFC 9110, 9.2.1) for requests without a password: links, images,
  * previews and crawlers send them without anybody's consent.
  */
 final class SafeMethods {
-  /**
-   * Commands that are safe for HTTP GET although they lack the read-only flag, which only commands
-   * that read keys have.
-   */
-  private static final Set<String> HARMLESS =
-      Set.of(
-          "ping",
-          "echo",
-          "time",
-          "info",
-          "role",
-          "lastsave",
-          "command",
-          "pubsub",
-          "store.list",
-          "store.info",
-          "subscribe",
-          "psubscribe",
-          "ssubscribe");
 
   private SafeMethods() {}
 
@@ -55,7 +35,7 @@ final class SafeMethods {
   private static boolean isSafe(String[] words, CommandTable commands) {
     byte[] name = PathCommand.decode(words[0], false);
     CommandSpec command = commands.find(name, 0, name.length);
-    if (command == null || HARMLESS.contains(command.name())) {
+    if (command == null || command.has(CommandTrait.SAFE_FOR_HTTP_GET)) {
       return true; // an unknown command gets its usual error
     } else if (command.has(CommandTrait.HAS_SIDE_EFFECTS)) {
       return false;
