@@ -9,8 +9,8 @@ import io.hydrion.execution.session.Session;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.BudgetException;
 import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.hydrion.util.time.Clock;
 import java.util.ArrayList;
@@ -158,15 +158,12 @@ public final class FanOut {
       pending.add(sender.apply(owner, command.toBytes()));
     }
     for (CompletableFuture<byte[]> each : pending) {
-      String error = errorOf(await(each, budget));
+      byte[] reply = await(each, budget);
+      String error = Replies.errorText(reply, reply.length);
       if (error != null) {
         throw new CommandError(Proxy.isRedirection(error) ? SlotInterceptor.SLOTS_MOVING : error);
       }
     }
-  }
-
-  private static @Nullable String errorOf(byte[] reply) {
-    return reply[0] == '-' ? Bytes.string(reply, 1, reply.length - 3) : null;
   }
 
   /** Waits for another node's reply until the command's budget times out or is cancelled. */
@@ -228,7 +225,7 @@ public final class FanOut {
       long replyBytes = 0;
       for (int i = 0; i < nodes.size(); i++) {
         byte[] reply = await(pending.get(i), budget);
-        String error = errorOf(reply);
+        String error = Replies.errorText(reply, reply.length);
         if (error == null) {
           replyBytes += reply.length;
           replies.add(reply);

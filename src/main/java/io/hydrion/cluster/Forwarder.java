@@ -429,7 +429,7 @@ final class Forwarder implements ClusterState.Forwarding {
 
   /** The text of an error reply; empty for any other reply. */
   static String errorOf(OwnedBytes reply) {
-    return reply.array()[0] == '-' ? Bytes.string(reply.array(), 1, reply.length() - 3) : "";
+    return Objects.requireNonNullElse(Replies.errorText(reply.array(), reply.length()), "");
   }
 
   /** Removes the second minus sign with which the remote node escapes a script's error reply. */

@@ -1,8 +1,9 @@
 package io.hydrion.protocol;
 
 import io.hydrion.util.Bytes;
+import org.jspecify.annotations.Nullable;
 
-/** Finds where replies end. */
+/** Inspects encoded replies without decoding them: finds where they end, and reads errors. */
 public final class Replies {
   private Replies() {}
 
@@ -79,5 +80,10 @@ public final class Replies {
     return reply.length > end
         && reply[end] == ' '
         && Bytes.equalIgnoreCase(reply, 1, code.length(), Bytes.lower(code));
+  }
+
+  /** The text of a one-line error reply of the given length; null for any other reply. */
+  public static @Nullable String errorText(byte[] reply, int length) {
+    return reply[0] == '-' ? Bytes.string(reply, 1, length - 3) : null;
   }
 }

@@ -23,6 +23,7 @@ import io.hydrion.module.table.service.TableChanges.Loaded;
 import io.hydrion.module.timeseries.command.LabelIndex;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -255,8 +256,9 @@ final class CacheTables {
       fields.forEach(command::bulk);
       byte[] reply =
           FanOut.await(Objects.requireNonNull(sender).apply(node, command.toBytes()), memory);
-      if (reply[0] == '-') {
-        throw new CommandError(Bytes.string(reply, 1, reply.length - 3));
+      String error = Replies.errorText(reply, reply.length);
+      if (error != null) {
+        throw new CommandError(error);
       }
       memory.reserve(2L * reply.length);
       RespReader reader = new RespReader(reply, reply.length);

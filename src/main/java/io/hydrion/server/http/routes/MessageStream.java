@@ -2,6 +2,7 @@ package io.hydrion.server.http.routes;
 
 import io.hydrion.execution.session.OutputBufferLimiter;
 import io.hydrion.memory.Heap;
+import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
@@ -79,8 +80,11 @@ final class MessageStream implements LocalConnection.User {
   private void begin(byte @Nullable [] replies) {
     if (replies == null || replies.length == 0) {
       HttpErrors.send(response, 503, "ERR the client has been closed");
-    } else if (replies[0] == '-') {
-      HttpErrors.send(response, 400, Bytes.string(replies, 1, replies.length - 3));
+      return;
+    }
+    String error = Replies.errorText(replies, replies.length);
+    if (error != null) {
+      HttpErrors.send(response, 400, error);
     } else if (!response.closed()) {
       ServerSentEvents.begin(context, gateway, this::canWrite);
       unsentBytes.addAndGet(replies.length);
