@@ -20,6 +20,9 @@ import static io.hydrion.config.Directives.REPLICA_PRIORITY;
 import static io.hydrion.config.Directives.TLS_PORT;
 import static io.hydrion.config.Directives.TLS_REPLICATION;
 
+import io.hydrion.cluster.proxy.FailoverWait;
+import io.hydrion.cluster.proxy.ForwardingTransport;
+import io.hydrion.cluster.proxy.Proxy;
 import io.hydrion.cluster.topology.Announcement;
 import io.hydrion.cluster.topology.ChangeRefusedException;
 import io.hydrion.cluster.topology.MetadataQuorum;
@@ -42,6 +45,7 @@ import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.Sessions;
 import io.hydrion.execution.state.Pause;
 import io.hydrion.execution.tracking.Cause;
+import io.hydrion.protocol.Errors;
 import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.Replication;
 import io.hydrion.store.Keyspace;
@@ -74,9 +78,6 @@ import org.slf4j.LoggerFactory;
 /** This server as a node of a cluster: applies each new topology. Thread-safe. */
 public final class Cluster implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Cluster.class);
-
-  /** The error reply while slots are not served or no majority of voters is reachable. */
-  public static final String DOWN = "CLUSTERDOWN The cluster is down";
 
   /** The error of a replica that lacks its primary's data. */
   static final String NOT_SYNCED = "LOADING This replica is not in sync with its primary";
@@ -176,7 +177,7 @@ public final class Cluster implements AutoCloseable {
     announced = announcement.info();
     log = new ServiceLog(this, context.clock());
     pubSub = context.pubSub();
-    proxy = new Proxy(this, context, transport);
+    proxy = new Proxy(this::view, this::hasMajority, quorum, context, transport);
     stores = new ClusterStores(this, context, executor);
     catalog = new ClusterCatalog(this, context);
     group =
@@ -422,7 +423,7 @@ public final class Cluster implements AutoCloseable {
   public @Nullable String unready() {
     TopologyView current = view;
     if (!isUp()) {
-      return DOWN;
+      return Errors.CLUSTER_DOWN;
     }
     Node self = current.self();
     if (self == null) {
@@ -613,7 +614,8 @@ public final class Cluster implements AutoCloseable {
     Node self = checked.self();
     Topology topology = checked.topology();
     if (!hasMajority() && !topology.replicas(id).isEmpty()) {
-      return DOWN; // this primary may have restarted without keys that its replicas still have
+      // This primary may have restarted without keys that its replicas still have.
+      return Errors.CLUSTER_DOWN;
     }
     String error =
         change(
@@ -957,7 +959,7 @@ public final class Cluster implements AutoCloseable {
         String error = interceptor.refuseWaiting(session, slot);
         if (error == null) {
           continue;
-        } else if (!proxy.serves(session) || error.equals(SlotInterceptor.NOT_SERVED)) {
+        } else if (!proxy.serves(session) || error.equals(Errors.SLOT_NOT_SERVED)) {
           executor.blocking().refuse(session, error);
         } else if (executor.blocking().forget(session)) {
           proxy.forwardBlocked(session, waiter.command, slot);

@@ -1,5 +1,8 @@
 package io.hydrion.cluster;
 
+import io.hydrion.cluster.proxy.FailoverWait;
+import io.hydrion.cluster.proxy.Forwarder;
+import io.hydrion.cluster.proxy.Proxy;
 import io.hydrion.cluster.topology.Endpoint;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.TopologyView;
@@ -8,6 +11,7 @@ import io.hydrion.execution.CommandInterceptor;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.session.ClusterState;
 import io.hydrion.execution.session.Session;
+import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
 import java.util.Arrays;
@@ -64,7 +68,7 @@ abstract sealed class ClusterInterceptor implements CommandInterceptor
     }
     if (request.mayOffload() && !request.isRetry()) {
       if (forwarder.hasAbandonedWait()) {
-        return Cluster.DOWN; // the client has disconnected, so never run its held command
+        return Errors.CLUSTER_DOWN; // the client has disconnected, so never run its held command
       }
       // A published message may announce an earlier write, so pub/sub commands wait for all of the
       // client's forwarded commands.

@@ -1,5 +1,9 @@
 package io.hydrion.cluster;
 
+import io.hydrion.cluster.proxy.FailoverWait;
+import io.hydrion.cluster.proxy.Forwarder;
+import io.hydrion.cluster.proxy.ForwardingTransport;
+import io.hydrion.cluster.proxy.Proxy;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyView;
@@ -9,6 +13,7 @@ import io.hydrion.execution.session.Session;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.BudgetException;
 import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Slots;
@@ -149,7 +154,7 @@ public final class FanOut {
     for (byte[] key : keys) {
       Node owner = topology.owner(Slots.of(key, 0, key.length));
       if (owner == null) {
-        throw new CommandError(Cluster.DOWN);
+        throw new CommandError(Errors.CLUSTER_DOWN);
       }
       RespWriter command = new RespWriter();
       command.array(2);
@@ -183,14 +188,14 @@ public final class FanOut {
   }
 
   private static List<Node> owners(Topology topology) {
-    List<Node> owners = ScatterGather.primaries(topology);
+    List<Node> owners = topology.slotOwners();
     int covered =
         owners.stream()
             .filter(node -> !node.hasFailed())
             .mapToInt(node -> topology.slots(node.id()).cardinality())
             .sum();
     if (covered < Slots.COUNT) {
-      throw new CommandError(Cluster.DOWN);
+      throw new CommandError(Errors.CLUSTER_DOWN);
     }
     return owners;
   }
@@ -325,7 +330,7 @@ public final class FanOut {
     public void confirm() {
       TopologyView view = cluster.view();
       if (!cluster.hasMajority() && !cluster.quorum().isInGracePeriod()) {
-        throw new CommandError(Cluster.DOWN);
+        throw new CommandError(Errors.CLUSTER_DOWN);
       } else if (view.topology().epoch() != epoch || view.isHolding() || !cluster.hasMajority()) {
         throw new CommandError(SlotInterceptor.SLOTS_MOVING);
       }

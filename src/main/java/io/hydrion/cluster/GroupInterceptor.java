@@ -3,6 +3,8 @@ package io.hydrion.cluster;
 import static io.hydrion.config.Directives.CLUSTER_WITNESS;
 import static io.hydrion.config.Directives.DATABASES;
 
+import io.hydrion.cluster.proxy.Proxy;
+import io.hydrion.cluster.proxy.ScatterGather;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.execution.CommandInterceptor;
@@ -58,7 +60,7 @@ final class GroupInterceptor extends ClusterInterceptor {
               || request.isRetry()
               || !request.command().has(CommandTrait.SENTINEL_DISCOVERY)
           ? null
-          : Cluster.DOWN;
+          : Errors.CLUSTER_DOWN;
     }
     boolean serves = group.serves(view);
     request.worker().admission = serves && request.worker().locks().held() == 0 ? UNLOCKED : null;
@@ -104,7 +106,7 @@ final class GroupInterceptor extends ClusterInterceptor {
     } else if (group.isDemoting() || (flags.restrictions() & ServerFlags.READ_ONLY) == 0) {
       return NO_LEASE; // this node's role is changing
     } else if (group.expectsPrimary(request.session())) {
-      return Cluster.DOWN;
+      return Errors.CLUSTER_DOWN;
     } else if (request.isWrite()) {
       return Errors.READ_ONLY;
     }
@@ -141,7 +143,7 @@ final class GroupInterceptor extends ClusterInterceptor {
     if (view.topology().owner(0) == null) {
       return Errors.LOADING;
     }
-    return view.isUp() && !group.isCutOff() ? NO_LEASE : Cluster.DOWN;
+    return view.isUp() && !group.isCutOff() ? NO_LEASE : Errors.CLUSTER_DOWN;
   }
 
   /** Whether a command or a transaction reads or changes anything that is replicated. */
@@ -165,7 +167,7 @@ final class GroupInterceptor extends ClusterInterceptor {
    */
   @Override
   public boolean forward(Request request, String refusal) {
-    if (request.session().isRespClient() && refusal.equals(Cluster.DOWN)) {
+    if (request.session().isRespClient() && refusal.equals(Errors.CLUSTER_DOWN)) {
       request.session().closeAfterReply();
       if (request.session().isSentinel()) {
         // Close without a reply: after an error, some libraries skip the other Sentinels.

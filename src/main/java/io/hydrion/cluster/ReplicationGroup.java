@@ -1,6 +1,7 @@
 package io.hydrion.cluster;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.cluster.proxy.FailoverWait;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyView;

@@ -1,5 +1,6 @@
 package io.hydrion.cluster;
 
+import io.hydrion.cluster.proxy.DatabaseArguments;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.execution.Request;
@@ -153,10 +154,10 @@ final class Routing implements Request.Route {
   private boolean usesOtherDatabase(Request request) {
     int selected = request.db().index();
     boolean[] found = {false};
-    StoreCheck.forEachNamed(
+    DatabaseArguments.forEachNamed(
         request,
         view.topology().stores(),
-        named -> found[0] |= named != StoreCheck.UNKNOWN && named != selected);
+        named -> found[0] |= named != DatabaseArguments.UNKNOWN && named != selected);
     return found[0];
   }
 

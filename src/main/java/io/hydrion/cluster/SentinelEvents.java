@@ -4,7 +4,6 @@ import static io.hydrion.config.Directives.SENTINEL_PRIMARY_NAME;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.topology.Node;
-import io.hydrion.cluster.topology.SentinelAddress;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.pubsub.PubSub;

@@ -3,6 +3,9 @@ package io.hydrion.cluster;
 import static io.hydrion.config.Directives.CLUSTER_ALLOW_PUBSUBSHARD_WHEN_DOWN;
 import static io.hydrion.config.Directives.CLUSTER_ALLOW_READS_WHEN_DOWN;
 
+import io.hydrion.cluster.proxy.Forwarder;
+import io.hydrion.cluster.proxy.Proxy;
+import io.hydrion.cluster.proxy.ScatterGather;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.execution.CommandInterceptor;
@@ -21,9 +24,6 @@ import org.jspecify.annotations.Nullable;
 /** Lets commands run only where their keys are, and redirects them otherwise. Thread-safe. */
 final class SlotInterceptor extends ClusterInterceptor {
   static final String SLOTS_MOVING = "TRYAGAIN Slots are moving";
-
-  static final String CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
-  static final String NOT_SERVED = "CLUSTERDOWN Hash slot not served";
 
   /**
    * The topology view with which a script or transaction started, and the slot of its declared keys
@@ -147,14 +147,15 @@ final class SlotInterceptor extends ClusterInterceptor {
       } else if (view.hasAllSlots()
           ? ScatterGather.continuesScan(request)
           : ScatterGather.isForAll(request)) {
-        return CROSS_SLOT; // makes the proxy scatter the command, or fails it inside a transaction
+        // This error makes the proxy scatter the command, or fails it inside a transaction.
+        return Errors.CROSS_SLOT;
       }
     }
     if (transaction != null
         && request.command().has(CommandFlags.LOCKS_QUEUED)
         && request.session().cluster().forwarding() instanceof Forwarder forwarder
         && forwarder.watchedSlot() >= 0) {
-      return CROSS_SLOT; // makes the proxy try EXEC on the node that has the watched keys
+      return Errors.CROSS_SLOT; // makes the proxy try EXEC on the node that has the watched keys
     }
     if (mayMissKeys(request, view)) {
       return SLOTS_MOVING;
@@ -197,10 +198,10 @@ final class SlotInterceptor extends ClusterInterceptor {
               + address(request.session(), routing.slot(), view.topology().target(routing.slot()));
       case TRY_AGAIN -> "TRYAGAIN Multiple keys request during rehashing of slot";
       case NOT_SYNCED -> Cluster.NOT_SYNCED;
-      case CROSS_SLOT -> CROSS_SLOT;
-      case NOT_SERVED -> NOT_SERVED;
-      case DOWN -> Cluster.DOWN;
-      case READS_ONLY -> Cluster.DOWN + " and only accepts read commands";
+      case CROSS_SLOT -> Errors.CROSS_SLOT;
+      case NOT_SERVED -> Errors.SLOT_NOT_SERVED;
+      case DOWN -> Errors.CLUSTER_DOWN;
+      case READS_ONLY -> Errors.CLUSTER_DOWN + " and only accepts read commands";
     };
   }
 
@@ -287,9 +288,9 @@ final class SlotInterceptor extends ClusterInterceptor {
     if (!view.isUp() || !(cluster.hasMajority() || cluster.quorum().isInGracePeriod())) {
       return redirectsWithoutLease(view, slot)
           ? "MOVED " + address(session, slot, owner)
-          : Cluster.DOWN;
+          : Errors.CLUSTER_DOWN;
     } else if (owner == null) {
-      return NOT_SERVED;
+      return Errors.SLOT_NOT_SERVED;
     }
     Node self = view.self();
     boolean isReplica =

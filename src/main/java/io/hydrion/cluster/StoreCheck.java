@@ -1,5 +1,6 @@
 package io.hydrion.cluster;
 
+import io.hydrion.cluster.proxy.DatabaseArguments;
 import io.hydrion.cluster.topology.StoreCatalog;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.config.value.StoreDefinition;
@@ -7,12 +8,8 @@ import io.hydrion.execution.Request;
 import io.hydrion.execution.session.ClusterState;
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.spec.CommandFlags;
-import io.hydrion.protocol.spec.CommandSpec;
-import io.hydrion.protocol.spec.CommandTrait;
-import io.hydrion.protocol.spec.DatabaseSpec;
 import io.hydrion.store.NamedStore;
 import io.hydrion.store.Stores;
-import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,11 +22,6 @@ final class StoreCheck {
    * because later commands may have run meanwhile.
    */
   private static final String NOT_READY = "CLUSTERDOWN The store is not ready on this node";
-
-  private static final int NAME_MAX = 128;
-
-  /** The result for an argument that does not name an existing database. */
-  static final int UNKNOWN = -1;
 
   private final Cluster cluster;
   private final Stores stores;
@@ -59,9 +51,9 @@ final class StoreCheck {
           int selected = command.db().index();
           boolean mayBeOwn = mayUseOwnStore(request, command);
           isReady[0] &= command.isGlobal() || isReady(request, topology, selected, mayBeOwn);
-          int i = databaseArgument(command);
+          int i = DatabaseArguments.databaseArgument(command);
           if (i > 0) {
-            int named = databaseAt(command, i, topology.stores());
+            int named = DatabaseArguments.databaseAt(command, i, topology.stores());
             isReady[0] &= isReady(request, topology, named, mayBeOwn && command.isLong(i));
           }
         });
@@ -105,50 +97,5 @@ final class StoreCheck {
     return cluster.hasMajority()
         && !cluster.stores().isDeclaring()
         && (known == null || known.number() <= topology.epoch());
-  }
-
-  /** Passes on the databases that SELECT, MOVE and COPY name, in a command or its transaction. */
-  static void forEachNamed(Request request, StoreCatalog catalog, IntConsumer to) {
-    request.forEachCommand(
-        command -> {
-          int i = databaseArgument(command);
-          if (i > 0) {
-            to.accept(databaseAt(command, i, catalog));
-          }
-        });
-  }
-
-  /**
-   * Returns the index of the argument that names a database to select or to put keys in, or 0 if
-   * there is none.
-   */
-  private static int databaseArgument(Request request) {
-    CommandSpec command = request.command();
-    if (!command.namesKeys() && !command.has(CommandTrait.SELECTS_DATABASE)) {
-      return 0;
-    } else if (command.databases() instanceof DatabaseSpec.Keyword keyword) {
-      for (int i = request.argc() - 2; i >= keyword.from(); i--) {
-        if (request.is(i, keyword.word())) {
-          return i + 1;
-        }
-      }
-    }
-    return command.databases() instanceof DatabaseSpec.Range range ? range.first() : 0;
-  }
-
-  /** The database that an argument names in the cluster or on this node; or {@link #UNKNOWN}. */
-  static int databaseAt(Request request, int i, StoreCatalog catalog) {
-    Stores stores = request.keyspace().stores();
-    if (request.isLong(i)) {
-      int number = Math.clamp(request.longAt(i), UNKNOWN, Integer.MAX_VALUE);
-      return stores.exists(number) || catalog.at(number) != null ? number : UNKNOWN;
-    }
-    String name = request.text(i, NAME_MAX);
-    StoreDefinition store = catalog.find(name);
-    if (store != null) {
-      return store.number();
-    }
-    NamedStore own = stores.find(name);
-    return own != null ? own.database() : UNKNOWN;
   }
 }

@@ -1,7 +1,7 @@
 /**
  * This server as a node of a cluster. {@code Cluster} applies each new topology, {@code
- * SlotInterceptor} lets commands run only where their keys are, and {@code Proxy} forwards the
- * commands of cluster-unaware clients.
+ * SlotInterceptor} lets commands run only where their keys are, and {@code FanOut} runs a read on
+ * all cluster shards.
  */
 @NullMarked
 package io.hydrion.cluster;

@@ -19,11 +19,11 @@ import static java.util.Objects.requireNonNull;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import io.hydrion.cluster.Cluster;
-import io.hydrion.cluster.ForwardingTransport;
 import io.hydrion.cluster.ReplicationGroup;
 import io.hydrion.cluster.SharedState;
 import io.hydrion.cluster.migration.MigrationContext;
 import io.hydrion.cluster.migration.SlotMigrations;
+import io.hydrion.cluster.proxy.ForwardingTransport;
 import io.hydrion.cluster.topology.Announcement;
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.Node;

@@ -34,6 +34,9 @@ public final class Errors {
           + " (stop-writes-on-bgsave-error option). Please check the Redis logs for details about"
           + " the RDB error.";
   public static final String LOADING = "LOADING Redis is loading the dataset in memory";
+  public static final String CLUSTER_DOWN = "CLUSTERDOWN The cluster is down";
+  public static final String SLOT_NOT_SERVED = "CLUSTERDOWN Hash slot not served";
+  public static final String CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
   public static final String DB_INDEX = "ERR DB index is out of range";
   public static final String SAME_OBJECT = "ERR source and destination objects are the same";
   public static final String STRING_TOO_LONG =

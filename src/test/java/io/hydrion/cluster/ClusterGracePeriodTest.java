@@ -10,6 +10,7 @@ import io.hydrion.cluster.topology.LocalQuorum;
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
+import io.hydrion.protocol.Errors;
 import java.lang.reflect.Proxy;
 import java.util.BitSet;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -73,7 +74,7 @@ class ClusterGracePeriodTest {
   @Test
   void command_waitsForTheLease_alsoIfTheSlotMapIsEmpty() {
     call(client, "CLUSTER FLUSHSLOTS");
-    assertThat(callWithoutLease("INCR a")).isEqualTo(SlotInterceptor.NOT_SERVED);
+    assertThat(callWithoutLease("INCR a")).isEqualTo(Errors.SLOT_NOT_SERVED);
   }
 
   @Test
@@ -86,7 +87,7 @@ class ClusterGracePeriodTest {
   @Test
   void command_doesNotRun_unlessTheLeaseIsRenewed() {
     isRenewed = false;
-    assertThat(callWithoutLease("INCR a")).isEqualTo(Cluster.DOWN);
+    assertThat(callWithoutLease("INCR a")).isEqualTo(Errors.CLUSTER_DOWN);
     isRenewed = true;
     assertThat(call(client, "EXISTS a")).isEqualTo("0");
   }
@@ -108,9 +109,11 @@ class ClusterGracePeriodTest {
       assertThatThrownBy(blocked.getConnection()::getOne).hasMessageStartingWith("MOVED");
       assertThat(call(client, "INCR a")).startsWith("MOVED");
       assertThat(call(node, "INCR a")).as("on the proxy port").isEqualTo("1");
-      assertThat(call(client, "INCR b")).isEqualTo(Cluster.DOWN);
+      assertThat(call(client, "INCR b")).isEqualTo(Errors.CLUSTER_DOWN);
       isStopping = false;
-      assertThat(call(client, "INCR a")).as("when cut off, as in Redis").isEqualTo(Cluster.DOWN);
+      assertThat(call(client, "INCR a"))
+          .as("when cut off, as in Redis")
+          .isEqualTo(Errors.CLUSTER_DOWN);
     }
   }
 }

@@ -5,10 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.TestServers;
+import io.hydrion.cluster.proxy.Forwarder;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
 import io.hydrion.execution.session.Session;
+import io.hydrion.protocol.Errors;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.TestSocket;
 import java.io.BufferedReader;
@@ -31,7 +33,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** A client of the first node's proxy port, while the owner of key a fails and is replaced. */
 class ClusterProxyFailoverTest extends TwoNodes {
-  private static final String DOWN = "-" + Cluster.DOWN;
+  private static final String DOWN = "-" + Errors.CLUSTER_DOWN;
 
   @AutoClose private TestSocket client;
   private String owner;
@@ -217,12 +219,12 @@ class ClusterProxyFailoverTest extends TwoNodes {
     try (ScriptedOwner node = new ScriptedOwner()) {
       send("SET a old; SET a new");
       node.expect("SET a old", "SET a new").reply(DOWN, "+OK");
-      assertThat(replies(2)).isEqualTo("[" + Cluster.DOWN + ", OK]");
+      assertThat(replies(2)).isEqualTo("[" + Errors.CLUSTER_DOWN + ", OK]");
     }
   }
 
   @ParameterizedTest
-  @CsvSource({"-UNCONFIRMED late, UNCONFIRMED late", "-" + DOWN + ", " + Cluster.DOWN})
+  @CsvSource({"-UNCONFIRMED late, UNCONFIRMED late", "-" + DOWN + ", " + Errors.CLUSTER_DOWN})
   void errorOfAWriteOrScriptThatHasRun_isPassedOn(String sent, String error) throws IOException {
     try (ScriptedOwner node = new ScriptedOwner()) {
       send("EVAL script 1 a");

@@ -8,6 +8,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.memory.Allocations;
+import io.hydrion.protocol.Errors;
 import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.TestSocket;
@@ -326,7 +327,12 @@ class ClusterProxyTest extends TwoNodes {
     try (Jedis client = connect(first)) {
       for (String error :
           List.of(
-              "MOVED 1 x:1", "ASK 1 x:1", "TRYAGAIN later", Cluster.DOWN, "LOADING x", "-X y")) {
+              "MOVED 1 x:1",
+              "ASK 1 x:1",
+              "TRYAGAIN later",
+              Errors.CLUSTER_DOWN,
+              "LOADING x",
+              "-X y")) {
         for (String end : List.of("return {err = ARGV[1]}", "error({err = ARGV[1]})")) {
           client.del("a");
           String script = "redis.call('incr', KEYS[1]) " + end;

@@ -13,6 +13,7 @@ import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
 import io.hydrion.engine.EngineParts;
+import io.hydrion.protocol.Errors;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.TestPorts;
@@ -481,7 +482,7 @@ class ReplicationGroupTest {
             "TS.MGET FILTER a=b")) {
       assertThat(wire(primary.port).send(command + "\r\n").ending(20_000))
           .as(command)
-          .isEqualTo(new WireClient.Ending("-" + Cluster.DOWN + "\r\n", true));
+          .isEqualTo(new WireClient.Ending("-" + Errors.CLUSTER_DOWN + "\r\n", true));
     }
     Jedis sentinel = jedis(primary.sentinelPort);
     assertThat(
@@ -513,7 +514,7 @@ class ReplicationGroupTest {
     assertThat(local.line()).isEqualTo(":1");
     witness.run("CONFIG SET cluster-node-timeout 10");
     change(new TopologyChange.Failed(replica.id, true));
-    assertThat(wire(witness.proxyPort).ask("GET a")).isEqualTo("-" + Cluster.DOWN);
+    assertThat(wire(witness.proxyPort).ask("GET a")).isEqualTo("-" + Errors.CLUSTER_DOWN);
   }
 
   @Integration

@@ -320,6 +320,13 @@ public final class Topology {
     return nodes.values().stream().filter(node -> id.equals(node.primary())).toList();
   }
 
+  /** The primaries that own at least one slot, including failed ones. */
+  public List<Node> slotOwners() {
+    return nodes().stream()
+        .filter(node -> node.isPrimary() && !slots(node.id()).isEmpty())
+        .toList();
+  }
+
   /**
    * Whether a replica is surplus: its primary is healthy, and could fail over equally well without
    * it.

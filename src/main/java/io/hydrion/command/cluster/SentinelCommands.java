@@ -8,10 +8,10 @@ import static io.hydrion.protocol.spec.CommandFlags.NOSCRIPT;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.SentinelAddress;
 import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.NodeInfo;
-import io.hydrion.cluster.topology.SentinelAddress;
 import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.command.Help;
 import io.hydrion.command.Offload;

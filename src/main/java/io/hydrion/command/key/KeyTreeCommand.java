@@ -92,7 +92,7 @@ public final class KeyTreeCommand {
     if (cluster != null && request.session().peer() != Session.Peer.NODE) {
       Node owner = cluster.view().topology().owner(walk.slotOf(cursor));
       if (owner == null || owner.hasFailed()) {
-        throw new CommandError(Cluster.DOWN);
+        throw new CommandError(Errors.CLUSTER_DOWN);
       } else if (!cluster.view().isSelf(owner)) {
         Offload.toNode(request, cluster, owner, 0);
         return;

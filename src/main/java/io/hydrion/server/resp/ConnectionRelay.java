@@ -1,9 +1,8 @@
 package io.hydrion.server.resp;
 
-import io.hydrion.cluster.Cluster;
-import io.hydrion.cluster.ForwardedClient;
-import io.hydrion.cluster.ForwardingTransport;
 import io.hydrion.cluster.ReplicationGroup;
+import io.hydrion.cluster.proxy.ForwardedClient;
+import io.hydrion.cluster.proxy.ForwardingTransport;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.SessionAddresses;
@@ -127,7 +126,7 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
       wait = group.beginWait(session);
     }
     if (!wait.getAsBoolean()) {
-      refuse(Cluster.DOWN);
+      refuse(Errors.CLUSTER_DOWN);
     }
   }
 

@@ -1,8 +1,8 @@
 package io.hydrion.server.resp;
 
-import static io.hydrion.cluster.ForwardingTransport.NOT_SENT;
+import static io.hydrion.cluster.proxy.ForwardingTransport.NOT_SENT;
 
-import io.hydrion.cluster.ForwardedClient;
+import io.hydrion.cluster.proxy.ForwardedClient;
 import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.ClusterState;

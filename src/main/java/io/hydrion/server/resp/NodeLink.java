@@ -1,11 +1,11 @@
 package io.hydrion.server.resp;
 
-import static io.hydrion.cluster.ForwardingTransport.NOT_SENT;
+import static io.hydrion.cluster.proxy.ForwardingTransport.NOT_SENT;
 import static io.hydrion.config.Directives.REQUIREPASS;
 import static io.hydrion.protocol.RespWriter.command;
 
-import io.hydrion.cluster.ForwardedClient;
-import io.hydrion.cluster.ForwardingTransport;
+import io.hydrion.cluster.proxy.ForwardedClient;
+import io.hydrion.cluster.proxy.ForwardingTransport;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.session.AdmissionControl;
 import io.hydrion.execution.session.ClusterState;

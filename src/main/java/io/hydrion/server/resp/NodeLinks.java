@@ -1,7 +1,7 @@
 package io.hydrion.server.resp;
 
-import io.hydrion.cluster.ForwardedClient;
-import io.hydrion.cluster.ForwardingTransport;
+import io.hydrion.cluster.proxy.ForwardedClient;
+import io.hydrion.cluster.proxy.ForwardingTransport;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.security.tls.Tls;

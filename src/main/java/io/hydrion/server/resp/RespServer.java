@@ -14,7 +14,7 @@ import static io.hydrion.config.Directives.UNIXSOCKET;
 import static io.hydrion.config.Directives.UNIXSOCKETPERM;
 import static java.util.Objects.requireNonNull;
 
-import io.hydrion.cluster.ForwardingTransport;
+import io.hydrion.cluster.proxy.ForwardingTransport;
 import io.hydrion.config.ApplyHook;
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.Transport;

@@ -236,7 +236,7 @@ final class CacheTables {
         Topology topology = nodes.view().topology();
         Node owner = topology.owner(slot);
         if (owner == null || owner.hasFailed()) {
-          throw new CommandError(Cluster.DOWN);
+          throw new CommandError(Errors.CLUSTER_DOWN);
         } else if (topology.target(slot) != null) {
           throw new CommandError(KeyWalk.MOVING);
         }

@@ -1,4 +1,4 @@
-package io.hydrion.cluster;
+package io.hydrion.cluster.proxy;
 
 import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.ClusterState;

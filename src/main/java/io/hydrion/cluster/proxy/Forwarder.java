@@ -1,6 +1,6 @@
-package io.hydrion.cluster;
+package io.hydrion.cluster.proxy;
 
-import static io.hydrion.cluster.ForwardingTransport.NOT_SENT;
+import static io.hydrion.cluster.proxy.ForwardingTransport.NOT_SENT;
 
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
@@ -31,7 +31,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Sends one client's commands to the nodes that own their slots, in order. Thread-safe. */
-final class Forwarder implements ClusterState.Forwarding {
+public final class Forwarder implements ClusterState.Forwarding {
   /*
    * Commands on one slot must not overtake each other while the slot moves. Three rules ensure it:
    *
@@ -71,7 +71,7 @@ final class Forwarder implements ClusterState.Forwarding {
    * The error for a forwarded command whose outcome is unknown. It is not CLUSTERDOWN, which some
    * client libraries retry automatically.
    */
-  static final String IN_DOUBT =
+  public static final String IN_DOUBT =
       "INDOUBT The connection to the other node broke. The command may or may not have run";
 
   private static final OwnedBytes NO_REPLY = OwnedBytes.wrap(Bytes.of("-" + IN_DOUBT + "\r\n"));
@@ -271,7 +271,7 @@ final class Forwarder implements ClusterState.Forwarding {
   // ---- command ordering
 
   /** Whether all of the client's forwarded commands have been answered. */
-  synchronized boolean isIdle() {
+  public synchronized boolean isIdle() {
     return inFlight == 0 && !isRetrying;
   }
 
@@ -279,7 +279,7 @@ final class Forwarder implements ClusterState.Forwarding {
    * Whether a command routed with this topology is certain not to overtake an in-flight command on
    * the same slot.
    */
-  synchronized boolean keepsOrder(Topology topology) {
+  public synchronized boolean keepsOrder(Topology topology) {
     return isIdle() || (epoch == topology.epoch() && !isRetrying);
   }
 
@@ -287,7 +287,7 @@ final class Forwarder implements ClusterState.Forwarding {
    * Postpones the client's current command until all its earlier forwarded commands have been
    * answered.
    */
-  void postpone() {
+  public void postpone() {
     session.setHalt(Session.Halt.POSTPONED);
     synchronized (this) {
       if (!isIdle()) {
@@ -309,7 +309,7 @@ final class Forwarder implements ClusterState.Forwarding {
   }
 
   /** Ends the client's wait for a failover, because one of its commands now runs on this node. */
-  void endWait() {
+  public void endWait() {
     if (wait != null) {
       synchronized (this) {
         if (isIdle()) {
@@ -320,7 +320,7 @@ final class Forwarder implements ClusterState.Forwarding {
   }
 
   /** Whether the client disconnected while its command was waiting for a failover. */
-  boolean hasAbandonedWait() {
+  public boolean hasAbandonedWait() {
     FailoverWait.Wait current = wait;
     return current != null && current.isAbandoned();
   }
@@ -570,7 +570,7 @@ final class Forwarder implements ClusterState.Forwarding {
   // ---- watched keys
 
   /** The slot of the keys that the client watches on another node; negative if there are none. */
-  int watchedSlot() {
+  public int watchedSlot() {
     Watch current = watch;
     return current == null ? -1 : current.slot;
   }

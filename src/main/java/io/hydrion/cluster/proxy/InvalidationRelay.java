@@ -1,4 +1,4 @@
-package io.hydrion.cluster;
+package io.hydrion.cluster.proxy;
 
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;

@@ -1,17 +1,18 @@
-package io.hydrion.cluster;
+package io.hydrion.cluster.proxy;
 
 import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.session.Session;
+import io.hydrion.protocol.Errors;
 import io.hydrion.util.time.Clock;
 import java.util.function.LongSupplier;
 
 /**
  * Decides how long the proxy holds commands during an outage, waiting for a failover. Thread-safe.
  */
-final class FailoverWait {
+public final class FailoverWait {
   /*
    * The time limit for holding commands applies to each command, and also to the outage as a whole,
    * as in a circuit breaker. Otherwise a shard that stays down would delay every command by the
@@ -24,7 +25,7 @@ final class FailoverWait {
    * The retry interval for a command held during a failover. It is not shorter because all clients
    * retry at once, and the election needs CPU time.
    */
-  static final long POLL_MILLIS = 20;
+  public static final long POLL_MILLIS = 20;
 
   /**
    * The longest wait for a failover, in multiples of cluster-node-timeout. A failover takes two
@@ -60,15 +61,15 @@ final class FailoverWait {
    * Whether an error means that the command did not run, and may succeed once a failover or restart
    * completes.
    */
-  static boolean isOutage(String error) {
-    return error.startsWith(Cluster.DOWN)
-        || error.startsWith(SlotInterceptor.NOT_SERVED)
+  public static boolean isOutage(String error) {
+    return error.startsWith(Errors.CLUSTER_DOWN)
+        || error.startsWith(Errors.SLOT_NOT_SERVED)
         || error.startsWith(ForwardingTransport.UNREACHABLE)
         || error.startsWith("LOADING ");
   }
 
   /** Starts timing a client's wait for a failover. */
-  Wait begin(Session session) {
+  public Wait begin(Session session) {
     return new Wait(session, clock.monotonicMillis());
   }
 
@@ -84,7 +85,7 @@ final class FailoverWait {
   }
 
   /** Tracks how long one client has been waiting for a failover. */
-  final class Wait {
+  public final class Wait {
     private final Session session;
     private final long beganMillis;
 
@@ -102,7 +103,7 @@ final class FailoverWait {
     }
 
     /** Records a failed attempt to run the held command, and returns whether to retry. */
-    boolean mayRetry() {
+    public boolean mayRetry() {
       long now = clock.monotonicMillis();
       long timeout = settings.get(CLUSTER_NODE_TIMEOUT);
       long began = Math.min(beganMillis, recordOutage(now, timeout));

@@ -1,7 +1,7 @@
-package io.hydrion.cluster;
+package io.hydrion.cluster.proxy;
 
-import io.hydrion.cluster.Forwarder.Call;
-import io.hydrion.cluster.Forwarder.Kind;
+import io.hydrion.cluster.proxy.Forwarder.Call;
+import io.hydrion.cluster.proxy.Forwarder.Kind;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyView;
@@ -32,7 +32,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Runs commands that span several nodes: each node does its part, and the replies are merged. */
-final class ScatterGather {
+public final class ScatterGather {
 
   /**
    * The estimated memory overhead of forwarding one slot's part of a split command, excluding its
@@ -65,7 +65,7 @@ final class ScatterGather {
   private ScatterGather() {}
 
   /** Whether a command applies to all nodes with slots, and so must not run on just one. */
-  static boolean isForAll(Request request) {
+  public static boolean isForAll(Request request) {
     return switch (request.command().scatter().target()) {
       case ONE_NODE, KEY_OWNERS, KEY_OWNERS_IF_ALLOWED -> false;
       case PRIMARIES, CURSOR_OWNER -> true;
@@ -91,14 +91,14 @@ final class ScatterGather {
   }
 
   /** Whether a command iterates over the whole cluster with a cursor. */
-  static boolean isScan(Request request) {
+  public static boolean isScan(Request request) {
     return request.command().scatter().target() == Target.CURSOR_OWNER;
   }
 
   /** Whether a part of a command is for slots that are known to be down. */
   static boolean needsFailedNode(Topology topology, Request request) {
     if (isForAll(request)) {
-      return primaries(topology).stream().anyMatch(Node::hasFailed);
+      return topology.slotOwners().stream().anyMatch(Node::hasFailed);
     }
     BitSet slots = new BitSet();
     request.route((each, i) -> slots.set(each.slot(i)));
@@ -138,7 +138,7 @@ final class ScatterGather {
     } else if (!isSplitByKey(target, true)) {
       byte[] command = command(request, i -> request.copy(i));
       List<Node> nodes =
-          target == Target.SCRIPT_NODES ? nodesNeedingCode(view, request) : primaries(topology);
+          target == Target.SCRIPT_NODES ? nodesNeedingCode(view, request) : topology.slotOwners();
       Gathering gathering =
           new Gathering(forwarder, nodes.size(), new int[0], merge, isWrite, then);
       for (int i = 0; i < nodes.size(); i++) {
@@ -246,12 +246,6 @@ final class ScatterGather {
     return parts;
   }
 
-  static List<Node> primaries(Topology topology) {
-    return topology.nodes().stream()
-        .filter(node -> node.isPrimary() && !topology.slots(node.id()).isEmpty())
-        .toList();
-  }
-
   /**
    * Returns the nodes to which a SCRIPT or FUNCTION command is sent. Functions must reach every
    * primary with slots, whereas clients resend a missing script. Scripts also go to this node, even
@@ -259,7 +253,7 @@ final class ScatterGather {
    */
   private static List<Node> nodesNeedingCode(TopologyView view, Request request) {
     boolean isFunction = request.command().has(CommandFlags.WRITE);
-    List<Node> serving = primaries(view.topology());
+    List<Node> serving = view.topology().slotOwners();
     List<Node> nodes =
         view.topology().nodes().stream()
             .filter(
@@ -316,7 +310,7 @@ final class ScatterGather {
   }
 
   /** Whether a command continues a SCAN that has gone over several nodes. */
-  static boolean continuesScan(Request request) {
+  public static boolean continuesScan(Request request) {
     return isScan(request) && request.isLong(1) && request.longAt(1) >>> CURSOR_BITS != 0;
   }
 

@@ -1,4 +1,4 @@
-package io.hydrion.cluster;
+package io.hydrion.cluster.proxy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,7 +1,10 @@
-package io.hydrion.cluster.topology;
+package io.hydrion.cluster;
 
 import static io.hydrion.config.Directives.TLS_PORT;
 
+import io.hydrion.cluster.topology.Endpoint;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.config.Settings;
 import io.hydrion.util.io.Addresses;
 

@@ -1,7 +1,8 @@
-package io.hydrion.cluster;
+package io.hydrion.cluster.proxy;
 
-import io.hydrion.cluster.Forwarder.Call;
-import io.hydrion.cluster.Forwarder.Kind;
+import io.hydrion.cluster.proxy.Forwarder.Call;
+import io.hydrion.cluster.proxy.Forwarder.Kind;
+import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyView;
@@ -32,20 +33,22 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiFunction;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Forwards commands from cluster-unaware clients to other nodes. Thread-safe. */
-final class Proxy {
+public final class Proxy {
   /*
    * A client may continue while other nodes run its commands: its connection reserves a placeholder
    * for each reply, and sends all replies in order. Each node gets a client's commands in order,
    * but different nodes work concurrently. If placeholders are unavailable, or the command may
    * block, the client is suspended until the reply arrives.
    */
-  private static final byte[] CROSS_SLOT = Bytes.of("-" + SlotInterceptor.CROSS_SLOT + "\r\n");
+  private static final byte[] CROSS_SLOT = Bytes.of("-" + Errors.CROSS_SLOT + "\r\n");
 
-  private static final byte[] DOWN = Bytes.of("-" + Cluster.DOWN + "\r\n");
+  private static final byte[] DOWN = Bytes.of("-" + Errors.CLUSTER_DOWN + "\r\n");
 
   /** A forwarded command with more arguments than this is treated as slow, even MGET. */
   private static final int FAST_ARGUMENTS_MAX = 8;
@@ -53,7 +56,9 @@ final class Proxy {
   /** How long a publishing client waits for another node to confirm its pub/sub message. */
   private static final long BROADCAST_MILLIS_MAX = 1000;
 
-  private final Cluster cluster;
+  private final Supplier<TopologyView> currentView;
+  private final BooleanSupplier hasMajority;
+  private final MetadataQuorum quorum;
   private final Scheduler timers;
   private final ClientMemory memory;
   private final FailoverWait failover;
@@ -65,29 +70,42 @@ final class Proxy {
   private final @Nullable Feeds notifications;
   private final @Nullable Feeds invalidations;
 
-  Proxy(Cluster cluster, ServerContext context, @Nullable ForwardingTransport transport) {
+  /**
+   * Creates the proxy of a node.
+   *
+   * @param hasMajority whether this node has a lease for its current view
+   * @param transport null if clients must contact other nodes directly
+   */
+  public Proxy(
+      Supplier<TopologyView> currentView,
+      BooleanSupplier hasMajority,
+      MetadataQuorum quorum,
+      ServerContext context,
+      @Nullable ForwardingTransport transport) {
     timers = context.timers();
     this.transport = transport;
-    this.cluster = cluster;
+    this.currentView = currentView;
+    this.hasMajority = hasMajority;
+    this.quorum = quorum;
     memory = context.clientMemory();
     isSharded = !context.settings().isReplicationGroup();
     failover =
         new FailoverWait(
-            context.settings(), context.clock(), () -> cluster.view().topology().epoch());
+            context.settings(), context.clock(), () -> currentView.get().topology().epoch());
     tracking = context.tracking();
     notifications = feeds(new NotificationRelay(context), context.clock());
-    invalidations = feeds(new InvalidationRelay(tracking, cluster::view), context.clock());
+    invalidations = feeds(new InvalidationRelay(tracking, currentView), context.clock());
   }
 
   private @Nullable Feeds feeds(Feeds.Relay relay, Clock clock) {
-    return transport == null ? null : new Feeds(relay, clock, transport, cluster::view, timers);
+    return transport == null ? null : new Feeds(relay, clock, transport, currentView, timers);
   }
 
-  FailoverWait failover() {
+  public FailoverWait failover() {
     return failover;
   }
 
-  void setMaySplit(boolean value) {
+  public void setMaySplit(boolean value) {
     maySplit = value;
   }
 
@@ -95,7 +113,7 @@ final class Proxy {
    * Whether this proxy routes the client's commands, which is the case for the proxy port, HTTP and
    * in-process calls. The proxy port of a replication group relays whole connections instead.
    */
-  boolean serves(Session session) {
+  public boolean serves(Session session) {
     return transport != null
         && !session.cluster().isDirect()
         && (isSharded || !session.isRespClient())
@@ -106,35 +124,32 @@ final class Proxy {
    * Whether a command that this node would refuse may still be queued after MULTI, so that EXEC
    * routes the whole transaction.
    */
-  boolean mayQueue(Request request, String refusal) {
+  public boolean mayQueue(Request request, String refusal) {
     return request.session().peer() == Session.Peer.NODE
         || (serves(request.session()) && isRedirection(refusal));
   }
 
-  static boolean isRedirection(String refusal) {
+  public static boolean isRedirection(String refusal) {
     return refusal.startsWith("MOVED ")
         || refusal.startsWith("ASK ")
         || refusal.startsWith("TRYAGAIN ");
   }
 
   /** Returns a proxy client's {@link Forwarder}, creating it on first use. */
-  Forwarder forwarder(Session session) {
+  public Forwarder forwarder(Session session) {
     if (session.cluster().forwarding() instanceof Forwarder known) {
       return known;
     }
     assert transport != null;
     Forwarder made =
         new Forwarder(
-            session, transport, () -> cluster.view().topology(), timers, memory, failover);
+            session, transport, () -> currentView.get().topology(), timers, memory, failover);
     session.cluster().setForwarding(made);
     return made;
   }
 
-  /**
-   * Returns a function that sends commands to other nodes on a client's behalf; see {@link
-   * Cluster#senderFor}.
-   */
-  BiFunction<Node, byte[], CompletableFuture<byte[]>> senderFor(Session session) {
+  /** Returns a function that sends commands to other nodes on a client's behalf. */
+  public BiFunction<Node, byte[], CompletableFuture<byte[]>> senderFor(Session session) {
     if (transport == null) {
       return (node, command) -> CompletableFuture.completedFuture(DOWN);
     }
@@ -151,7 +166,7 @@ final class Proxy {
    * Whether a subscription or CLIENT TRACKING must wait until this node has subscribed to the other
    * nodes' notifications or invalidations.
    */
-  boolean awaitsFeeds(Request request) {
+  public boolean awaitsFeeds(Request request) {
     Session session = request.session();
     Feeds needed = null;
     if (!serves(session)) {
@@ -166,7 +181,7 @@ final class Proxy {
   }
 
   /** Retries the client's current command after the given delay. */
-  void postponeBy(long millis, Session session) {
+  public void postponeBy(long millis, Session session) {
     session.setHalt(Session.Halt.POSTPONED);
     timers.after(millis, session.output()::resume);
   }
@@ -175,7 +190,7 @@ final class Proxy {
    * Starts timing a command's wait for a failover. Returns null for a client that does its own
    * routing.
    */
-  FailoverWait.@Nullable Wait beginWait(Session session) {
+  public FailoverWait.@Nullable Wait beginWait(Session session) {
     return serves(session) ? failover.begin(session) : null;
   }
 
@@ -207,9 +222,9 @@ final class Proxy {
    */
   private boolean lacksOnlyAssignments() {
     // Read the lease first, since it is granted after the slot map.
-    boolean hasLease = cluster.hasMajority();
-    Topology topology = cluster.view().topology();
-    List<Node> owners = ScatterGather.primaries(topology);
+    boolean hasLease = hasMajority.getAsBoolean();
+    Topology topology = currentView.get().topology();
+    List<Node> owners = topology.slotOwners();
     return hasLease
         && owners.stream().noneMatch(Node::hasFailed)
         && owners.stream().mapToInt(node -> topology.slots(node.id()).cardinality()).sum()
@@ -220,7 +235,7 @@ final class Proxy {
    * Forwards a locally refused command to the node that can run it, or holds it. Returns false if
    * the client should get the refusal instead.
    */
-  boolean forward(Request request, String refusal) {
+  public boolean forward(Request request, String refusal) {
     Session session = request.session();
     if (FailoverWait.isOutage(refusal)) {
       return (refusal.equals(Errors.LOADING) || !lacksOnlyAssignments()) && hold(request);
@@ -230,7 +245,7 @@ final class Proxy {
       return false;
     }
     Forwarder forwarder = forwarder(session);
-    boolean isCrossing = refusal.equals(SlotInterceptor.CROSS_SLOT);
+    boolean isCrossing = refusal.equals(Errors.CROSS_SLOT);
     boolean isWatched =
         session.isInTransaction()
             && (forwarder.watchedSlot() >= 0 || session.watched().watchedKeys() > 0);
@@ -250,26 +265,26 @@ final class Proxy {
     } else if (isWatched) {
       execWatched(request, forwarder);
     } else if (request.isWrite()
-        && (isCutOff() || ScatterGather.needsFailedNode(cluster.view().topology(), request))) {
+        && (isCutOff() || ScatterGather.needsFailedNode(currentView.get().topology(), request))) {
       if (!hold(request)) { // sending the write now would apply it on only some nodes
         delivery(request, true).accept(OwnedBytes.wrap(DOWN));
       }
     } else {
       track(request);
-      ScatterGather.run(forwarder, cluster.view(), request, delivery(request, true));
+      ScatterGather.run(forwarder, currentView.get(), request, delivery(request, true));
     }
     return true;
   }
 
   /** Whether this node lacks a lease, and does not expect one. Its slot map may be old then. */
   private boolean isCutOff() {
-    return !cluster.hasMajority()
-        && !cluster.quorum().isInGracePeriod()
-        && !cluster.quorum().isStartingOrStopping();
+    return !hasMajority.getAsBoolean()
+        && !quorum.isInGracePeriod()
+        && !quorum.isStartingOrStopping();
   }
 
   private void forward(Request request, Forwarder forwarder, boolean asks) {
-    TopologyView view = cluster.view();
+    TopologyView view = currentView.get();
     Topology topology = view.topology();
     int[] found = {0};
     request.route((each, i) -> found[0] = slot(each, i));
@@ -346,7 +361,7 @@ final class Proxy {
     track(request);
     int selected = selectedAfter(request);
     boolean isRepeatable = isRepeatable(request);
-    if (selected == StoreCheck.UNKNOWN) {
+    if (selected == DatabaseArguments.UNKNOWN) {
       Consumer<OwnedBytes> then = delivery(request, suspends);
       return new Call(
           ForwardedClient.of(session), kind, slot, null, isRepeatable, bytes, count, then);
@@ -399,16 +414,17 @@ final class Proxy {
    */
   private int selectedAfter(Request request) {
     if (!request.session().isInTransaction()) {
-      return StoreCheck.UNKNOWN;
+      return DatabaseArguments.UNKNOWN;
     }
-    int[] selected = {StoreCheck.UNKNOWN};
+    int[] selected = {DatabaseArguments.UNKNOWN};
     request.forEachCommand(
         command -> {
           if (command.command().has(CommandTrait.SELECTS_DATABASE)) {
-            int named = StoreCheck.databaseAt(command, 1, cluster.view().topology().stores());
-            if (named != StoreCheck.UNKNOWN) {
+            int named =
+                DatabaseArguments.databaseAt(command, 1, currentView.get().topology().stores());
+            if (named != DatabaseArguments.UNKNOWN) {
               selected[0] = named;
-            } else if (selected[0] == StoreCheck.UNKNOWN
+            } else if (selected[0] == DatabaseArguments.UNKNOWN
                 && !request.keyspace().stores().isSingle()) {
               // The remote node may know a store that we do not.
               selected[0] = request.session().database();
@@ -433,7 +449,7 @@ final class Proxy {
    * Applies a topology change: disconnects from failed nodes and updates the subscriptions to other
    * nodes.
    */
-  void adopt(Topology before, Topology next) {
+  public void adopt(Topology before, Topology next) {
     disconnectFailed(before, next);
     if (notifications != null && invalidations != null) {
       notifications.refresh();
@@ -477,7 +493,7 @@ final class Proxy {
   }
 
   /** Moves a blocked client's wait to the node that now has the slot, or will serve it. */
-  void forwardBlocked(Session session, QueuedCommand command, int slot) {
+  public void forwardBlocked(Session session, QueuedCommand command, int slot) {
     Consumer<OwnedBytes> then = reply -> Blocking.release(session, reply, 0, null);
     Call call;
     try {
@@ -488,7 +504,7 @@ final class Proxy {
       then.accept(OwnedBytes.wrap(Forwarder.NO_MEMORY));
       return;
     }
-    forwarder(session).send(call, cluster.view().topology(), false);
+    forwarder(session).send(call, currentView.get().topology(), false);
   }
 
   /**
@@ -507,7 +523,7 @@ final class Proxy {
   }
 
   /** Sends a command of a client to all other nodes without waiting. */
-  void broadcast(Request request) {
+  public void broadcast(Request request) {
     ForwardingTransport current = transport;
     Session.Peer peer = request.session().peer();
     // A PUBLISH from another node is already being broadcast by that node, unless it is part of a
@@ -529,7 +545,7 @@ final class Proxy {
           }
         };
     ForwardedClient caller = ForwardedClient.of(request.session());
-    TopologyView view = cluster.view();
+    TopologyView view = currentView.get();
     for (Node node : view.topology().nodes()) {
       if (!view.isSelf(node) && !node.hasFailed()) {
         pending.incrementAndGet();

@@ -1,0 +1,66 @@
+package io.hydrion.cluster.proxy;
+
+import io.hydrion.cluster.topology.StoreCatalog;
+import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.protocol.spec.DatabaseSpec;
+import io.hydrion.store.NamedStore;
+import io.hydrion.store.Stores;
+import java.util.function.IntConsumer;
+
+/** Finds the databases that a command names, which affect where the command can run. */
+public final class DatabaseArguments {
+  private static final int NAME_MAX = 128;
+
+  /** The result for an argument that does not name an existing database. */
+  public static final int UNKNOWN = -1;
+
+  private DatabaseArguments() {}
+
+  /** Passes on the databases that SELECT, MOVE and COPY name, in a command or its transaction. */
+  public static void forEachNamed(Request request, StoreCatalog catalog, IntConsumer to) {
+    request.forEachCommand(
+        command -> {
+          int i = databaseArgument(command);
+          if (i > 0) {
+            to.accept(databaseAt(command, i, catalog));
+          }
+        });
+  }
+
+  /**
+   * Returns the index of the argument that names a database to select or to put keys in, or 0 if
+   * there is none.
+   */
+  public static int databaseArgument(Request request) {
+    CommandSpec command = request.command();
+    if (!command.namesKeys() && !command.has(CommandTrait.SELECTS_DATABASE)) {
+      return 0;
+    } else if (command.databases() instanceof DatabaseSpec.Keyword keyword) {
+      for (int i = request.argc() - 2; i >= keyword.from(); i--) {
+        if (request.is(i, keyword.word())) {
+          return i + 1;
+        }
+      }
+    }
+    return command.databases() instanceof DatabaseSpec.Range range ? range.first() : 0;
+  }
+
+  /** The database that an argument names in the cluster or on this node; or {@link #UNKNOWN}. */
+  public static int databaseAt(Request request, int i, StoreCatalog catalog) {
+    Stores stores = request.keyspace().stores();
+    if (request.isLong(i)) {
+      int number = Math.clamp(request.longAt(i), UNKNOWN, Integer.MAX_VALUE);
+      return stores.exists(number) || catalog.at(number) != null ? number : UNKNOWN;
+    }
+    String name = request.text(i, NAME_MAX);
+    StoreDefinition store = catalog.find(name);
+    if (store != null) {
+      return store.number();
+    }
+    NamedStore own = stores.find(name);
+    return own != null ? own.database() : UNKNOWN;
+  }
+}
