@@ -15,14 +15,23 @@ import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 
 /** The real file system. */
 public class FileDisk implements Disk {
   /** The size of a thread's off-heap buffer, through which writes pass. */
   private static final int PIECE = 256 * 1024;
+
+  /**
+   * The lock files that this process holds, by inode. Such a file must not be opened again: on
+   * POSIX, closing any descriptor of a file releases the process's lock on it.
+   */
+  private static final Map<Object, FileChannel> LOCKS = new HashMap<>();
 
   /** Deletes a directory with all that is in it, if it exists. */
   public static void deleteTree(Path root) throws IOException {
@@ -117,20 +126,45 @@ public class FileDisk implements Disk {
 
   @Override
   public Closeable lock(Path file) throws IOException {
+    synchronized (LOCKS) {
+      LOCKS.values().removeIf(channel -> !channel.isOpen());
+      if (Files.exists(file) && LOCKS.containsKey(identity(file))) {
+        throw inUse(file);
+      }
+      FileChannel channel = openLocked(file);
+      LOCKS.put(identity(file), channel);
+      return () -> {
+        synchronized (LOCKS) {
+          channel.close();
+        }
+      };
+    }
+  }
+
+  private static Object identity(Path file) throws IOException {
+    Object inode = Files.readAttributes(file, BasicFileAttributes.class).fileKey();
+    return inode != null ? inode : file.toRealPath();
+  }
+
+  private static FileSystemException inUse(Path file) {
+    return new FileSystemException(file.toString(), null, "another server uses this directory");
+  }
+
+  private static FileChannel openLocked(Path file) throws IOException {
     FileChannel channel =
         FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
     FileLock lock = null;
     try {
       lock = channel.tryLock();
     } catch (OverlappingFileLockException e) {
-      // Another server in this process holds the lock.
+      // A server that another class loader has loaded holds the lock.
     } finally {
       if (lock == null) {
         channel.close();
       }
     }
     if (lock == null) {
-      throw new FileSystemException(file.toString(), null, "another server uses this directory");
+      throw inUse(file);
     }
     return channel;
   }

@@ -1,0 +1,46 @@
+package io.hydrion.util.io;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.hydrion.util.Bytes;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class FileDiskTest {
+  @TempDir Path directory;
+
+  @Test
+  void lock_afterARefusalInTheSameProcess_stillKeepsOtherProcessesOut() throws Exception {
+    Path file = directory.resolve("lock");
+    try (Closeable held = new FileDisk().lock(file)) {
+      assertThatThrownBy(() -> new FileDisk().lock(directory.resolve("./lock")))
+          .hasMessageContaining("another server");
+      assertThat(lockInAnotherProcess(file)).contains("another server");
+    }
+    new FileDisk().lock(file).close();
+  }
+
+  private static String lockInAnotherProcess(Path file) throws IOException {
+    String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
+    Process process =
+        new ProcessBuilder(
+                java,
+                "-cp",
+                System.getProperty("java.class.path"),
+                Locker.class.getName(),
+                file.toString())
+            .redirectErrorStream(true)
+            .start();
+    return Bytes.string(process.getInputStream().readAllBytes());
+  }
+
+  static final class Locker {
+    static void main(String[] arguments) throws IOException {
+      new FileDisk().lock(Path.of(arguments[0])).close();
+    }
+  }
+}
