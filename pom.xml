@@ -44,11 +44,6 @@
     <vertx.version>5.0.7</vertx.version>
     <zstd.version>1.5.7-28</zstd.version>
 
-    <!-- The groups of the jars that stay off the class path until DeferredJars adds them. -->
-    <deferred.groups>
-      org.rocksdb,org.bytedeco,org.apache.ratis,io.scalecube,io.projectreactor,org.apache.calcite,org.codehaus.janino,org.apache.commons,org.apache.httpcomponents,org.locationtech,com.yahoo.datasketches,com.jayway.jsonpath,net.minidev,org.jooq,dev.hardwood,org.xerial.snappy,org.webjars,org.mvnpm
-    </deferred.groups>
-
     <!-- Which tests run, as a tag expression of JUnit. Those of the first tier have no tag. -->
     <groups>none()</groups>
     <forkCount>2</forkCount>
@@ -651,7 +646,7 @@
           </archive>
         </configuration>
       </plugin>
-      <!-- Every jar in lib/deferred is loaded, so none of an earlier build may stay. -->
+      <!-- Some scripts put lib/* on their class path, so the jars of an earlier build must be deleted. -->
       <plugin>
         <artifactId>maven-clean-plugin</artifactId>
         <version>3.5.0</version>
@@ -677,20 +672,7 @@
             <goals><goal>copy-dependencies</goal></goals>
             <configuration>
               <includeScope>runtime</includeScope>
-              <excludeGroupIds>${deferred.groups}</excludeGroupIds>
               <outputDirectory>${project.build.directory}/lib</outputDirectory>
-              <silent>true</silent>
-            </configuration>
-          </execution>
-          <!-- The manifest names these too, but in lib, where the JVM finds none of them. -->
-          <execution>
-            <id>deferred-jars</id>
-            <phase>package</phase>
-            <goals><goal>copy-dependencies</goal></goals>
-            <configuration>
-              <includeScope>runtime</includeScope>
-              <includeGroupIds>${deferred.groups}</includeGroupIds>
-              <outputDirectory>${project.build.directory}/lib/deferred</outputDirectory>
               <silent>true</silent>
             </configuration>
           </execution>

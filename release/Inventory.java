@@ -29,7 +29,7 @@ void main(String[] folders) throws IOException {
           .orElseThrow();
   components.removeIf(server::equals);
   sbom.withObject("/metadata").set("component", ((ObjectNode) server).put("type", "application"));
-  Files.createDirectories(to.resolve("lib/deferred"));
+  Files.createDirectories(to.resolve("lib"));
   for (JsonNode component : components) {
     String purl = component.get("purl").asText();
     String classifier =
@@ -40,8 +40,7 @@ void main(String[] folders) throws IOException {
             + component.get("version").asText()
             + classifier
             + ".jar";
-    String jar =
-        (Files.exists(from.resolve("lib/deferred/" + name)) ? "lib/deferred/" : "lib/") + name;
+    String jar = "lib/" + name;
     collect(Files.copy(from.resolve(jar), to.resolve(jar)), name);
   }
   add(

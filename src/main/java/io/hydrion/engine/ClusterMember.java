@@ -43,7 +43,6 @@ import io.hydrion.security.audit.Actor;
 import io.hydrion.security.limits.Logins;
 import io.hydrion.server.resp.RespServer;
 import io.hydrion.store.Keyspace;
-import io.hydrion.util.DeferredJars;
 import io.hydrion.util.OptionalDependency;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.Addresses;
@@ -96,7 +95,6 @@ final class ClusterMember implements AutoCloseable {
     checkSettings(engine);
     boolean isAnywhere = settings.isEphemeral(PORT) && settings.get(CLUSTER_PORT) == 0;
     Path directory = settings.resolve(DIRECTORY);
-    DeferredJars.load();
     try {
       Announcement announcement = new Announcement(settings, () -> Seeds.hosts(settings));
       UncleanShutdownMarker marker =

@@ -1,6 +1,5 @@
 package io.hydrion.store.tier;
 
-import io.hydrion.util.DeferredJars;
 import io.hydrion.util.OptionalDependency;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -14,7 +13,6 @@ public final class RocksProvider implements StorageEngine.Provider {
 
   @Override
   public StorageEngine open(Path directory, long memoryBytes) throws IOException {
-    DeferredJars.load();
     try {
       return RocksEngine.open(directory, memoryBytes);
     } catch (LinkageError | RuntimeException e) {

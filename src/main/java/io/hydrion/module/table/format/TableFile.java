@@ -4,7 +4,6 @@ import io.hydrion.memory.Budget;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.TableException;
-import io.hydrion.util.DeferredJars;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -46,10 +45,7 @@ public interface TableFile {
     return switch (format) {
       case CSV -> new CsvReader(source, options, memory, check);
       case ARROW -> new ArrowReader(source, memory, check);
-      case PARQUET -> {
-        DeferredJars.load();
-        yield new ParquetReader(source, memory, check);
-      }
+      case PARQUET -> new ParquetReader(source, memory, check);
     };
   }
 

@@ -2,7 +2,6 @@ package io.hydrion.module.table.gpu;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.module.table.gpu.DeviceException.Kind;
-import io.hydrion.util.DeferredJars;
 import io.hydrion.util.OptionalDependency;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
@@ -29,7 +28,6 @@ final class Driver {
 
   /** Opens the first CUDA device. */
   static synchronized Device open() throws DeviceException {
-    DeferredJars.load();
     if (failure == null) {
       try {
         return Cuda.open();

@@ -12,7 +12,6 @@ import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.sql.text.Description;
 import io.hydrion.module.table.sql.text.Parameterized;
 import io.hydrion.module.table.sql.text.SourceText;
-import io.hydrion.util.DeferredJars;
 import io.hydrion.util.OptionalDependency;
 import java.util.HashMap;
 import java.util.List;
@@ -163,7 +162,6 @@ public final class Sql {
   }
 
   private static Statement prepare(String text, Map<String, Scan> tables, Runnable check) {
-    DeferredJars.load();
     try {
       return Planner.plan(SourceText.withoutComments(text), tables, check);
     } catch (NoClassDefFoundError e) {

@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.hydrion.server.http.HttpAuthenticator;
 import io.hydrion.server.http.HttpClientConnection;
 import io.hydrion.server.http.Routes;
-import io.hydrion.util.DeferredJars;
 import io.netty.buffer.Unpooled;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerResponse;
@@ -128,9 +127,6 @@ public final class ConsoleRoutes implements Routes {
 
   private static @Nullable Content read(String name) {
     String library = LIBRARIES.get(name);
-    if (library != null) {
-      DeferredJars.load();
-    }
     String resource = library == null ? "console/" + name : "/" + library;
     try (InputStream in = ConsoleRoutes.class.getResourceAsStream(resource)) {
       return in == null ? null : new Content(in.readAllBytes());
