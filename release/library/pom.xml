@@ -23,12 +23,6 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <server>${project.basedir}/../..</server>
-    <!-- Only the part for HTTP can serve these files, so they are in its jar. -->
-    <console>io/hydrion/server/http/routes/console/**</console>
-    <!-- So are these classes, which need Protobuf. -->
-    <messages>io/hydrion/module/event/proto/**</messages>
-    <!-- These need Calcite, so they are in the jar for SQL. -->
-    <planner>%regex[io/hydrion/module/table/sql/(?!Sql[.$])[^/]*[.]class]</planner>
   </properties>
 
   <!-- The server's libraries, in the versions that its own build has. -->
@@ -243,17 +237,13 @@
                   <include>org.slf4j:*</include>
                 </includes>
               </artifactSet>
-              <!-- Only the classes that we use, but all of those that reflection or a part needs. -->
+              <!-- Drops unused classes, mostly those of fastutil. The filters keep a library whole
+                   if reflection or an optional part needs its classes. -->
               <minimizeJar>true</minimizeJar>
               <filters combine.children="append">
                 <filter>
                   <artifact>io.hydrion:*</artifact>
                   <includes><include>**</include></includes>
-                  <excludes>
-                    <exclude>${console}</exclude>
-                    <exclude>${messages}</exclude>
-                    <exclude>${planner}</exclude>
-                  </excludes>
                 </filter>
                 <filter>
                   <artifact>org.slf4j:*</artifact>
@@ -262,20 +252,10 @@
                 <filter>
                   <artifact>io.netty:*</artifact>
                   <includes><include>**</include></includes>
-                  <!-- Neither we nor the libraries of any part use these. -->
-                  <excludes>
-                    <exclude>%regex[io/netty/channel/(local|oio|pool|socket/oio)/.*]</exclude>
-                    <exclude>%regex[io/netty/handler/(codec/serialization|ipfilter|pcap)/.*]</exclude>
-                    <exclude>%regex[io/netty/util/collection/(Byte|Short).*]</exclude>
-                  </excludes>
                 </filter>
                 <filter>
                   <artifact>com.github.ben-manes.caffeine:*</artifact>
                   <includes><include>**</include></includes>
-                  <!-- It has a class for each mix of options. We use only bounds, listeners and weak keys. -->
-                  <excludes>
-                    <exclude>%regex[.*/cache/(?![SWPF]SL?(M[SW])?[.]class)[A-Z]+[.]class]</exclude>
-                  </excludes>
                 </filter>
               </filters>
             </configuration>
@@ -287,7 +267,6 @@
               <shadedClassifierName>http</shadedClassifierName>
               <artifactSet>
                 <includes>
-                  <include>io.hydrion:hydrion-server</include>
                   <include>io.vertx:*</include>
                   <include>org.mvnpm:*</include>
                   <include>org.webjars.npm:*</include>
@@ -303,17 +282,8 @@
                   <include>com.google.guava:*</include>
                   <include>com.google.protobuf:*</include>
                 </includes>
-                <excludes><exclude>io.hydrion:hydrion</exclude></excludes>
+                <excludes><exclude>io.hydrion:*</exclude></excludes>
               </artifactSet>
-              <filters combine.children="append">
-                <filter>
-                  <artifact>io.hydrion:hydrion-server</artifact>
-                  <includes>
-                    <include>${console}</include>
-                    <include>${messages}</include>
-                  </includes>
-                </filter>
-              </filters>
             </configuration>
           </execution>
           <execution>
@@ -323,7 +293,6 @@
               <shadedClassifierName>sql</shadedClassifierName>
               <artifactSet>
                 <includes>
-                  <include>io.hydrion:hydrion-server</include>
                   <include>org.apache.calcite*:*</include>
                   <include>com.fasterxml.*:*</include>
                   <include>org.yaml:*</include>
@@ -342,14 +311,8 @@
                   <include>org.locationtech.*:*</include>
                   <include>org.ow2.asm:*</include>
                 </includes>
-                <excludes><exclude>io.hydrion:hydrion</exclude></excludes>
+                <excludes><exclude>io.hydrion:*</exclude></excludes>
               </artifactSet>
-              <filters combine.children="append">
-                <filter>
-                  <artifact>io.hydrion:hydrion-server</artifact>
-                  <includes><include>${planner}</include></includes>
-                </filter>
-              </filters>
             </configuration>
           </execution>
           <execution>

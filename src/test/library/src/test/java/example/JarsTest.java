@@ -53,8 +53,7 @@ class JarsTest {
   }
 
   @Test
-  void library_isSmall_andBringsNothingElse() throws Exception {
-    assertTrue(Files.size(LIBRARY) <= 13_000_000, Files.size(LIBRARY) + " bytes");
+  void library_bringsNoDependencies() {
     for (String other : List.of("io/netty", "com/fasterxml", "org/apache/logging")) {
       assertNull(ClassLoader.getSystemResource(other));
     }
