@@ -23,6 +23,7 @@ import io.hydrion.memory.Budget;
 import io.hydrion.memory.Copies;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.Reservation;
+import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ShardLocks;
@@ -272,6 +273,39 @@ class ArchitectureTest {
       }
     }
     assertThat(leaks).isEmpty();
+  }
+
+  /** Facts about a command belong in its row, not in lists of names elsewhere. */
+  @Test
+  void commandNames_areComparedOnlyByTheListedClasses() {
+    assertThat(
+            classes.get(CommandSpec.class).getMethodCallsToSelf().stream()
+                .filter(call -> call.getName().matches("name|fullName") && isCompared(call))
+                .map(call -> call.getOriginOwner().getSimpleName()))
+        .containsOnly(
+            // These look commands up by name.
+            "AclSelector",
+            "CommandTable",
+            // These interpret a replication stream.
+            "IndexCommands",
+            "ReplicationApplier",
+            "SlotFilter",
+            // These implement a part of specific commands.
+            "Authorization", // REPLCONF
+            "InfoSections", // SHUTDOWN and XREADGROUP
+            "InvalidationRelay", // CLIENT TRACKING
+            "Throttle", // AUTH and HELLO
+            "Tracker"); // CLIENT CACHING
+  }
+
+  /**
+   * Whether the line of a call, or the next line, has a comparison, a string switch or a lookup.
+   */
+  private static boolean isCompared(JavaMethodCall call) {
+    return call.getOrigin().getMethodCallsFromSelf().stream()
+        .filter(other -> other.getName().matches("equals.*|contains.*|(starts|ends)With"))
+        .map(other -> other.getLineNumber() - call.getLineNumber())
+        .anyMatch(distance -> distance == 0 || distance == 1);
   }
 
   @Test

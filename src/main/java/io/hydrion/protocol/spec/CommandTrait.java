@@ -2,11 +2,13 @@ package io.hydrion.protocol.spec;
 
 /** Internal properties of a command beyond its flags. COMMAND does not show them. */
 public enum CommandTrait {
-  /**
-   * The command changes connection state, so a cluster node does not forward it over a pooled
-   * connection.
-   */
-  BINDS_CONNECTION,
+  // ---- data
+
+  /** The command switches the connection to the database that its first argument names. */
+  SELECTS_DATABASE,
+
+  /** The command names no key, but modifies the contents of the selected database. */
+  USES_DATABASE,
 
   /**
    * The command's keys name data outside the keyspace, which all databases share. Clients cannot
@@ -14,11 +16,16 @@ public enum CommandTrait {
    */
   EXTERNAL_STATE,
 
-  /** The command names no key, but modifies the contents of the selected database. */
-  USES_DATABASE,
+  /** The command marks its keys as used even if the client has CLIENT NO-TOUCH on. */
+  OVERRIDES_NO_TOUCH,
 
-  /** The command reads the definitions of named stores, which a node receives from its cluster. */
-  READS_STORES,
+  // ---- admission and execution
+
+  /**
+   * The command can increase memory use without bound, although Redis allows it when memory is
+   * full.
+   */
+  GROWS_WITHOUT_DENYOOM,
 
   /**
    * The command frees disk space and needs neither the AOF nor a snapshot, so it is allowed even
@@ -27,9 +34,16 @@ public enum CommandTrait {
   FREES_DISK,
 
   /**
-   * The command is read-only, but changes idle times or cursors, so an HTTP GET must not run it.
+   * Clients use the command to check the server's health, so it fails while changes cannot be
+   * persisted.
    */
-  HAS_SIDE_EFFECTS,
+  HEALTH_CHECK,
+
+  /**
+   * The command is exempt from rate limits, as administrative commands are, because later commands
+   * in a pipeline or monitoring tools depend on it.
+   */
+  NOT_RATE_LIMITED,
 
   /**
    * The command reports server status and is polled by monitoring tools. INFO.HISTORY counts it
@@ -50,11 +64,12 @@ public enum CommandTrait {
    */
   REPLACEABLE_CODE,
 
+  // ---- HTTP
+
   /**
-   * CLUSTER CALL may run the command on another node. The command must leave no state on the pooled
-   * connection, which other clients use next.
+   * The command is read-only, but changes idle times or cursors, so an HTTP GET must not run it.
    */
-  REMOTELY_CALLABLE,
+  HAS_SIDE_EFFECTS,
 
   /**
    * An HTTP GET may run the command although it lacks the read-only flag, which only commands that
@@ -62,35 +77,30 @@ public enum CommandTrait {
    */
   SAFE_FOR_HTTP_GET,
 
-  /**
-   * The command is exempt from rate limits, as administrative commands are, because later commands
-   * in a pipeline or monitoring tools depend on it.
-   */
-  NOT_RATE_LIMITED,
+  // ---- clusters
 
-  /** The command moves keys to another node, so it runs on either node of a migrating slot. */
-  MIGRATES_KEYS,
+  /**
+   * The command changes connection state, so a cluster node does not forward it over a pooled
+   * connection.
+   */
+  BINDS_CONNECTION,
+
+  /** The command reads the definitions of named stores, which a node receives from its cluster. */
+  READS_STORES,
 
   /** The command reads the function libraries, which a replica receives from its primary. */
   READS_FUNCTIONS,
 
-  /**
-   * Clients use the command to check the server's health, so it fails while changes cannot be
-   * persisted.
-   */
-  HEALTH_CHECK,
-
-  /** The command switches the connection to the database that its first argument names. */
-  SELECTS_DATABASE,
-
-  /** The command marks its keys as used even if the client has CLIENT NO-TOUCH on. */
-  OVERRIDES_NO_TOUCH,
+  /** The command moves keys to another node, so it runs on either node of a migrating slot. */
+  MIGRATES_KEYS,
 
   /**
-   * The command can increase memory use without bound, although Redis allows it when memory is
-   * full.
+   * CLUSTER CALL may run the command on another node. The command must leave no state on the pooled
+   * connection, which other clients use next.
    */
-  GROWS_WITHOUT_DENYOOM,
+  REMOTELY_CALLABLE,
+
+  // ---- Sentinel
 
   /** The command is also available on {@code sentinel-port}. */
   SENTINEL,
