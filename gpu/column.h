@@ -14,7 +14,7 @@ enum Encoding {
   FLOATS     // 32-bit floating-point numbers, read as doubles
 };
 
-// What a table of values has for a NULL: as a double it is a NaN that no operation makes.
+// The NULL marker in a value table: as a double it is a NaN that no operation produces.
 constexpr i64 NOTHING = 0x7ff4000000c0ffeeLL;
 
 // A column of one row group. All integers are 64 bits wide: the host writes this structure.
@@ -36,7 +36,7 @@ struct Values {
   u32 nulls;
 };
 
-// Does something for each of a thread's rows, whose values stay in registers.
+// Applies a function to each of a thread's rows, whose values stay in registers.
 template <class Function>
 __device__ __forceinline__ void each(Function function) {
 #pragma unroll

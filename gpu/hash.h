@@ -5,7 +5,7 @@
 
 constexpr i64 EMPTY = -1;  // no key: keys are not negative
 
-// Looks at no more slots than this, so that a full table ends a kernel instead of stopping it.
+// The probe limit, so that a kernel exits on a full table instead of hanging.
 constexpr int PROBES_MAX = 4096;
 
 // The seed is secret, so that nobody can choose keys that collide.
@@ -34,7 +34,7 @@ __device__ inline i64 findKey(const i64* keys, i64 mask, u64 seed, i64 key) {
   return -1;
 }
 
-// The slot of a key, which is put into the table when it is new; -1 when there is no room.
+// The slot of a key, which is put into the table when it is new; -1 when no free slot is found.
 __device__ inline i64 claimKey(i64* keys, i64 mask, u64 seed, i64 key) {
   i64 slot = (i64)hashOf(key, seed) & mask;
   for (int i = 0; i < PROBES_MAX; i++) {

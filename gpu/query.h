@@ -1,5 +1,5 @@
 // One pass over a table: filters, probes of joins, and in the end groups or the rows that are left.
-// What to do stands in a short program that each block runs for one tile of rows after the other,
+// The query is a short program that each block runs for one tile of rows after the other,
 // in the manner of Crystal (Shanbhag et al., SIGMOD 2020). An instruction works on eight rows of
 // each thread, which stay in registers; all threads run the same instruction.
 #pragma once
@@ -88,12 +88,12 @@ struct Query {
   const Join* joins;
   i64* cells;              // the results: `width` cells for each group, or each emitted row
   i64 width;
-  i64 slots;               // groups there is room for
+  i64 slots;               // capacity, in groups
   i64 few;                 // whether the rows of a warp are put together group by group
   i64* keys;               // of the groups in their slots, or null when a key is a slot
   i64* emittedKeys;
   u32* emittedRows;
-  u32* emitted;            // how many there are, more than there is room for perhaps
+  u32* emitted;            // the number of emitted rows; may exceed the capacity
   i64 room;
   int* failure;
   u64 seed;
@@ -140,7 +140,7 @@ __device__ inline i64 orderOf(i64 bits) {
   return one ^ (i64)((u64)(one >> 63) >> 1);
 }
 
-// A program at work on the rows that a thread has in a tile. Groups are in shared memory or, when
+// Executes a program on the rows that a thread has in a tile. Groups are in shared memory or, when
 // they are too many, in the device's.
 template <bool IS_SHARED>
 struct Run {
@@ -519,7 +519,7 @@ struct Reset {
   unsigned char kinds[CELLS_MAX];
 };
 
-// Makes cells that no row has been added to.
+// Initializes the cells of empty groups.
 KERNEL(resetCells, Reset) {
   for (i64 i = (i64)blockIdx.x * BLOCK + threadIdx.x; i < arguments.size;
        i += (i64)gridDim.x * BLOCK) {

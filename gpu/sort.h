@@ -14,7 +14,7 @@ struct Sort {
   const u32* rows;
   u64* sortedKeys;
   u32* sortedRows;
-  u32* counts;  // for each digit, one of each block
+  u32* counts;  // one count per digit and block
   i64 size;
   i64 part;     // keys of each block, a multiple of TILE
   i64 blocks;

@@ -1,5 +1,5 @@
 // Runs kernels without a GPU, behind the functions of CUDA's driver that Hydrion uses. See
-// emulator.h for what it checks. Memory has marks on both sides, which tell when a kernel has
+// emulator.h for what it checks. Memory has guard bytes on both sides, which show when a kernel has
 // written beyond its end. One thread may launch at a time.
 #include "../kernels.cu"
 
@@ -43,7 +43,7 @@ static const void* arguments;
 static std::minstd_rand randomness(1);
 static std::string broken;  // see emulatorBreak
 static size_t copies;
-static u64 operations, encodings;  // a bit for each that a query has had
+static u64 operations, encodings;  // a bit for each one that a query has used
 static int processors = 2;
 
 Kernel::Kernel(const char* name, void (*run)(const void*)) : name(name), run(run), next(kernels) {
@@ -113,7 +113,7 @@ static void resume(int thread) {
   _longjmp(threads[thread].at, 1);
 }
 
-// Lets threads go on that all wait for the same; false when some wait for others that never come.
+// Releases threads that all wait at the same barrier or exchange; returns false on a deadlock.
 static bool release(int from, int n, State state) {
   for (int i = from; i < from + n; i++) {
     if (threads[i].state != state) {
@@ -210,7 +210,7 @@ void emulatorSetProcessors(size_t count) { processors = (int)count; }
 // Not in the driver: decides the order of threads and blocks.
 void emulatorSetSeed(u64 seed) { randomness.seed((u32)(seed ^ seed >> 32)); }
 
-// Not in the driver: breaks what has this name, and repairs all else. A kernel does nothing, an
+// Not in the driver: injects a fault into the named function only. A kernel does nothing, an
 // atomic function loses updates, cuMemcpyDtoH flips a bit, and cuCtxSynchronize fails.
 void emulatorBreak(const char* name) { broken = name; }
 

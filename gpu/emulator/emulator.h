@@ -93,7 +93,7 @@ inline int __popc(u32 bits) { return __builtin_popcount(bits); }
 inline i64 __double_as_longlong(double value) { return emulator::valueOf<i64>(emulator::bitsOf(value)); }
 inline double __longlong_as_double(i64 value) { return emulator::valueOf<double>((u64)value); }
 
-// One thread runs at a time, so reading and writing in turn is atomic.
+// One thread runs at a time, so reading and then writing is atomic.
 template <class T>
 T atomicAdd(T* at, T value) {
   T old = *at;

@@ -42,7 +42,7 @@ public final class BackupTool extends Tool {
 
   @Option(
       names = "--attempts",
-      description = "how often to begin when the cluster changes; default: ${DEFAULT-VALUE}")
+      description = "maximum attempts if the cluster changes; default: ${DEFAULT-VALUE}")
   private int attempts = 10;
 
   public BackupTool(PrintStream out) {

@@ -41,8 +41,8 @@ import picocli.CommandLine.Parameters;
     name = "check-log",
     sortOptions = false,
     description =
-        "Reads a whole log, and reports damage with its file and offset. The exit status is 0 if"
-            + " the log is valid, otherwise 1.")
+        "Reads a whole AOF, WAL or event log, and reports damage with its file and offset. The exit"
+            + " status is 0 if the log is valid, otherwise 1.")
 public final class CheckLog extends Tool {
 
   private static final String MANIFEST = ".manifest";
@@ -70,7 +70,8 @@ public final class CheckLog extends Tool {
       names = "--fix",
       description =
           "truncates the log before the first damage: everything after it is lost. Keep a copy. The"
-              + " server must not run meanwhile. Of events, only the damaged ones are lost.")
+              + " server must not run meanwhile. In an event log, only the damaged events are"
+              + " lost.")
   private boolean wantsFix;
 
   @Option(names = "--yes", description = "skips the confirmation of --fix")
@@ -105,7 +106,7 @@ public final class CheckLog extends Tool {
       return "SECONDS cannot be negative";
     }
     return wantsFix && timestamp != Long.MAX_VALUE
-        ? "--fix does not go with --truncate-to-timestamp"
+        ? "--fix cannot be used with --truncate-to-timestamp"
         : null;
   }
 
@@ -163,7 +164,7 @@ public final class CheckLog extends Tool {
       if (events.check()) {
         return 0;
       }
-      out.print("--fix gives up the lost records and keeps all others. A replica may have them.\n");
+      out.print("--fix discards the lost records and keeps all others. A replica may have them.\n");
       if (!fixes || !(isSure || isAgreed())) {
         return 1;
       }

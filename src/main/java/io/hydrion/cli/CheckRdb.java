@@ -39,8 +39,8 @@ import picocli.CommandLine.Parameters;
       "Reads a whole RDB file, decodes every value, verifies the checksum, and prints a summary of"
           + " its content. If the file is damaged, it prints the offset and what it was reading."
           + " The exit status is 0 if the file is valid, otherwise 1.",
-      "An RDB file cannot be repaired by truncating it, as a log can. Use another copy, or the"
-          + " append log."
+      "An RDB file cannot be repaired by truncating it, as an AOF can. Use another copy, or the"
+          + " AOF."
     })
 public final class CheckRdb extends Tool {
 
@@ -138,7 +138,9 @@ public final class CheckRdb extends Tool {
         fail(e.offset(), e.reason());
         return false;
       } catch (NoMemoryException e) {
-        fail(reader.offset(), "Not enough memory for the value: raise it with HYDRION_JAVA_OPTS");
+        fail(
+            reader.offset(),
+            "Not enough memory for the value: raise the heap size with HYDRION_JAVA_OPTS");
         return false;
       }
       if (reader.isChecked()) {

@@ -41,9 +41,9 @@ import picocli.CommandLine.Parameters;
     sortOptions = false,
     description = {
       "Shows the state of a cluster, removes a node, or repairs the cluster.",
-      "status: shows the nodes of a cluster, with their slots, and slots on their way.",
+      "status: shows the nodes of a cluster, with their slots, and slots being migrated.",
       "leave: the server gives its slots to the other nodes, and leaves the cluster.",
-      "recover: goes on with the nodes that answer, also if they are no majority. Replicas replace"
+      "recover: continues with the nodes that answer, even without a majority. Replicas replace"
           + " lost primaries. First make sure that the other nodes are stopped.",
       "reimport: sends the keys, functions and events of a FILE that a node has quarantined to the"
           + " cluster."
@@ -94,7 +94,9 @@ public final class ClusterAdmin extends Tool {
     } else if (task.equals("reimport") == (file == null)) {
       return "reimport needs a FILE, and other tasks take none";
     }
-    return forgets && !task.equals("recover") ? "--forget belongs to recover" : server.validate();
+    return forgets && !task.equals("recover")
+        ? "--forget is only valid with recover"
+        : server.validate();
   }
 
   @Override
@@ -289,7 +291,7 @@ public final class ClusterAdmin extends Tool {
                           })
                       .collect(Collectors.joining(", "))));
       out.println(
-          "Replicas in sync: %s. Further failures that the voters can take: %s; %s: %s."
+          "Replicas in sync: %s. Further failures that the voters can tolerate: %s; %s: %s."
               .formatted(
                   info.get("cluster_replicas_in_sync"),
                   info.get("cluster_quorum_tolerance"),

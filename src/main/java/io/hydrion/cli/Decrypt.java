@@ -20,8 +20,8 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "decrypt",
     description =
-        "Writes the plaintext of an encrypted file, such as a snapshot for Redis, to a new file"
-            + " that only its owner can read.")
+        "Writes the plaintext of an encrypted file, such as an RDB snapshot for Redis, to a new"
+            + " file that only its owner can read.")
 public final class Decrypt extends Tool {
   private static final int BUFFER = 64 * 1024;
 

@@ -23,10 +23,10 @@ import picocli.CommandLine.Option;
       "Only this machine can reach it. Ctrl-C stops it, and deletes its data."
     })
 final class Demo extends Tool {
-  @Option(names = "--port", description = "for Redis clients; default: a free one")
+  @Option(names = "--port", description = "for Redis clients; default: a free port")
   private int port;
 
-  @Option(names = "--http-port", description = "for the console; default: a free one")
+  @Option(names = "--http-port", description = "for the console; default: a free port")
   private int httpPort;
 
   @Option(names = "--cluster", description = "three shards, each with a replica")

@@ -56,7 +56,7 @@ public final class ImportTool extends Tool {
   @Option(
       names = "--from-sentinel-password",
       paramLabel = "PASSWORD",
-      description = "if the Sentinel has a password of its own")
+      description = "the Sentinel's password, if it has its own")
   private @Nullable String fromSentinelPassword;
 
   @Option(names = "--from-tls", description = "as --tls, for the source")
@@ -79,7 +79,7 @@ public final class ImportTool extends Tool {
   @Option(
       names = "--idle-seconds",
       paramLabel = "N",
-      description = "also end when the source has had no writes for so long")
+      description = "also end when the source has had no writes for this long")
   private int idleSeconds;
 
   private final InputStream in;

@@ -30,7 +30,8 @@ import picocli.CommandLine.Parameters;
         "Checks a backup, and puts it into a running server or cluster of any size that is empty.")
 public final class RestoreTool extends Tool {
   static final String USERS =
-      "add: create those that the target lacks (default); replace: also change its own; skip";
+      "add: create the users that the target lacks (default); replace: also overwrite existing"
+          + " users; skip";
 
   @Parameters(index = "0", paramLabel = "FOLDER")
   private Path folder = Path.of("");
@@ -40,7 +41,10 @@ public final class RestoreTool extends Tool {
 
   @Mixin private ConnectionOptions server = new ConnectionOptions();
 
-  @Option(names = "--key-file", paramLabel = "FILE", description = "of an encrypted backup")
+  @Option(
+      names = "--key-file",
+      paramLabel = "FILE",
+      description = "the key file of an encrypted backup")
   private @Nullable Path keyFile;
 
   @Option(names = "--users", paramLabel = "add|replace|skip", description = USERS)

@@ -437,7 +437,7 @@ public final class Cluster implements AutoCloseable {
       return "LOADING This node is waiting for its role";
     }
     return quorum.awaitsRedundancy()
-        ? "LOADING This node is waiting until the cluster can lose another one"
+        ? "LOADING This node is waiting until the cluster can tolerate another node failure"
         : null;
   }
 

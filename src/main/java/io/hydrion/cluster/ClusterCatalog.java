@@ -61,7 +61,7 @@ public final class ClusterCatalog {
             try {
               change(UnaryOperator.identity());
             } catch (CommandError e) {
-              LOG.warn("The cluster has not taken this node's indexes: {}", e.getMessage());
+              LOG.warn("The cluster has not accepted this node's indexes: {}", e.getMessage());
             }
           });
     }

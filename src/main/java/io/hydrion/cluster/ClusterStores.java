@@ -358,7 +358,7 @@ public final class ClusterStores {
             drop(worker, own);
           } else if (isInTheWay) {
             found.add(
-                "has keys in its own store '%s', database %d, whose name or number another store has in the cluster. Drop that one; or give these keys up with SELECT %d and FLUSHDB on its main port."
+                "has keys in its own store '%s', database %d, whose name or number another store has in the cluster. Drop that store, or discard these keys with SELECT %d and FLUSHDB on its main port."
                     .formatted(own.name(), own.number(), own.number()));
           }
         }

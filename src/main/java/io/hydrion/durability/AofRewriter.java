@@ -223,7 +223,7 @@ public final class AofRewriter {
     }
     try {
       if (!finish(snapshot, AofRewriter::purge)) {
-        throw new IOException("the append log was not rewritten, see the server's log");
+        throw new IOException("the AOF was not rewritten, see the server's log");
       }
     } catch (UncheckedIOException e) {
       throw e.getCause();

@@ -313,7 +313,7 @@ public final class AppendLogService implements AutoCloseable {
   private void startWithSnapshot() throws IOException {
     wanted = true;
     if (!aofRewriter.rewrite()) {
-      throw new IOException("The append log cannot be started, see the server's log");
+      throw new IOException("The AOF cannot be started, see the server's log");
     }
   }
 
@@ -501,7 +501,7 @@ public final class AppendLogService implements AutoCloseable {
   /** Applies a change of the {@code dir} setting. Returns an error message, or null on success. */
   private @Nullable String move() {
     return wanted || log() != null
-        ? "Changing directory: the append log is open in this one, turn appendonly off before"
+        ? "Changing directory: the AOF is open in the current directory, turn appendonly off first"
         : directoryLock.move();
   }
 

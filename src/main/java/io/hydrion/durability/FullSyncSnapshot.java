@@ -264,7 +264,7 @@ final class FullSyncSnapshot {
   }
 
   private synchronized void beginRelay(IOException why) {
-    LOG.warn("A full sync goes on without the disk: {}", why.toString());
+    LOG.warn("A full sync continues as a diskless sync: {}", why.toString());
     diskError = why;
   }
 
@@ -349,7 +349,8 @@ final class FullSyncSnapshot {
       }
       IOException why = diskError;
       if (!marksEnd && why != null) {
-        throw new IOException("it needs the length first, and so a file: " + why.getMessage(), why);
+        throw new IOException(
+            "the receiver does not support diskless sync: " + why.getMessage(), why);
       }
       begins.run();
       ClientOutput clientOutput = to.output();
@@ -363,7 +364,7 @@ final class FullSyncSnapshot {
           before = pending;
           movedNanos = clock.nanos();
         } else if (clock.nanos() - movedNanos > timeoutNanos) {
-          throw new IOException("it takes nothing any more");
+          throw new IOException("the receiver has stopped reading");
         }
         byte[] piece = pending > SENT_MAX ? null : next();
         if (piece == null) {
@@ -408,7 +409,8 @@ final class FullSyncSnapshot {
       if (why != null) {
         throw new IOException("the copy has failed: " + why.getMessage(), why);
       } else if (isDropped) {
-        throw new IOException("it is too slow for a copy that the disk has no space for");
+        throw new IOException(
+            "the receiver is too slow, and the disk has no space for the snapshot");
       }
     }
 

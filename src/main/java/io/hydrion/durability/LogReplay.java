@@ -142,7 +142,7 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
       executor.replay(worker, request);
     } catch (NoMemoryException e) {
       throw new IOException(
-          "Out of memory while running the append only file again. Its files are unchanged. Start"
+          "Out of memory while replaying the append only file. Its files are unchanged. Start"
               + " with more memory; a lower maxmemory applies after loading.",
           e);
     }

@@ -111,7 +111,7 @@ public final class Quarantine {
     Failure last = recentFailure(3 * RETRY_MILLIS);
     return last == null
         ? null
-        : "has data that no other may have, and cannot quarantine it (%s). Free space in its directory, or give the data up with CONFIG SET cluster-quarantine-seconds 0."
+        : "has data that no other node may have, and cannot quarantine it (%s). Free space in its directory, or discard the data with CONFIG SET cluster-quarantine-seconds 0."
             .formatted(last.reason);
   }
 

@@ -282,7 +282,7 @@ public final class SnapshotService {
               at[0] = replicationOffset.get();
               libraries.addAll(functions.codes());
             });
-    assert snapshot != null : "more snapshots than there are rights to";
+    assert snapshot != null : "more snapshots than permits";
     snapshot.setReplicationOffset(at[0]);
     snapshot.setFunctions(libraries);
     snapshot.delayKeys(() -> settings.get(RDB_KEY_SAVE_DELAY));
@@ -580,7 +580,7 @@ public final class SnapshotService {
     } catch (IOException e) {
       failure = e;
     } catch (RuntimeException | Error e) {
-      LOG.error("A copy for other servers has failed", e);
+      LOG.error("A snapshot for a full sync has failed", e);
       failure = new IOException(e);
     }
     copy.end(failure);

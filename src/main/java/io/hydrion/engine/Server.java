@@ -215,7 +215,7 @@ public final class Server implements AutoCloseable {
       directory.toFile().deleteOnExit(); // removes it if left empty by an unclosed server
       return directory;
     } catch (IOException e) {
-      LOG.warn("Whatever needs files will fail: {}", OsErrors.textWithFile(e));
+      LOG.warn("Operations that need files will fail: {}", OsErrors.textWithFile(e));
       return Path.of(System.getProperty("java.io.tmpdir"), "hydrion-data" + UUID.randomUUID());
     }
   }
@@ -437,7 +437,7 @@ public final class Server implements AutoCloseable {
             if (isConfigured) {
               throw e;
             }
-            LOG.warn("{}; going on without HTTP", e.getMessage());
+            LOG.warn("{}; continuing without HTTP", e.getMessage());
           } catch (NoClassDefFoundError e) {
             throw HTTP_PORT.error(OptionalDependency.HTTP.neededBy("http-port"));
           }

@@ -557,7 +557,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
         overflow.dropBefore(first() / BLOCK);
       }
     } catch (IOException | RuntimeException e) {
-      LOG.warn("Replicas that are far behind need all keys: {}", e.toString());
+      LOG.warn("Replicas that are far behind need a full sync: {}", e.toString());
       diskLimit = 0;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

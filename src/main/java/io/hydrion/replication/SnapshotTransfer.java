@@ -52,7 +52,7 @@ public final class SnapshotTransfer {
     }
     byte[] size = Bytes.of(head.substring(1));
     if (!head.startsWith("$") || !Bytes.isLong(size, 0, size.length) || head.startsWith("$-")) {
-      throw new IOException("Bad protocol from MASTER, a copy was expected: " + head);
+      throw new IOException("Bad protocol from MASTER, an RDB snapshot was expected: " + head);
     }
     return new SnapshotTransfer(client, counter, Long.parseLong(head.substring(1)), Bytes.EMPTY);
   }
@@ -119,7 +119,7 @@ public final class SnapshotTransfer {
   public Disk.Input end(Disk.Input rest) throws IOException {
     if (mark.length == 0) {
       if (rest.read(new byte[1], 0, 1) >= 0) {
-        throw new IOException("The copy is longer than its keys");
+        throw new IOException("The RDB transfer has trailing data");
       }
       return stream(client, counter);
     }
@@ -132,7 +132,7 @@ public final class SnapshotTransfer {
       at += n;
     }
     if (!Arrays.equals(found, mark)) {
-      throw new IOException("The copy does not end with its mark");
+      throw new IOException("The RDB transfer does not end with its EOF mark");
     }
     return rest;
   }

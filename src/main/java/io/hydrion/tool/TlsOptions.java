@@ -22,7 +22,9 @@ public final class TlsOptions {
   @Option(names = "--tls", description = "connect with TLS")
   private boolean isOn;
 
-  @Option(names = "--cacert", description = "the server's authority; default: those of the JDK")
+  @Option(
+      names = "--cacert",
+      description = "the server's CA certificate; default: those of the JDK")
   private @Nullable Path authority;
 
   @Option(names = "--cert", description = "the certificate to present")
@@ -54,7 +56,7 @@ public final class TlsOptions {
     if (!isOn && (authority != null || certificate != null || key != null)) {
       return "--cacert, --cert and --key need --tls";
     }
-    return (certificate == null) == (key == null) ? null : "--cert and --key need each other";
+    return (certificate == null) == (key == null) ? null : "--cert and --key must be used together";
   }
 
   /**

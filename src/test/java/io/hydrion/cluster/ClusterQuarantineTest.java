@@ -195,7 +195,7 @@ class ClusterQuarantineTest extends TwoNodes {
 
     awaitReply(first, "CLUSTER INFO", "cannot quarantine it", "cluster-quarantine-seconds 0");
     assertThat(run(second, "hydrion cluster status"))
-        .contains(first.port() + " has data that no other may have");
+        .contains(first.port() + " has data that no other node may have");
     assertThat(call(first, "CLUSTER COUNTKEYSINSLOT 3300")).isEqualTo("1");
     assertThat(call(first, "CLUSTER RESET")).contains("cannot be quarantined");
 

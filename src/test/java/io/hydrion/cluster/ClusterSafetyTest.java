@@ -88,7 +88,7 @@ class ClusterSafetyTest extends TwoNodes {
     call(replica, "CLUSTER REPLICATE " + id(first));
     await().atMost(PATIENCE).until(() -> call(first, handshake).equals("OK"));
     call(replica, "CLUSTER REPLICATE " + id(second));
-    await().atMost(PATIENCE).until(() -> call(first, handshake).contains("no replica of this"));
+    await().atMost(PATIENCE).until(() -> call(first, handshake).contains("not a replica of this"));
   }
 
   @Test

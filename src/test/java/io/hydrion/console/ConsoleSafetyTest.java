@@ -194,7 +194,7 @@ class ConsoleSafetyTest extends ConsoleFixture {
         });
         """);
     browser.click("Cluster");
-    browser.sees("Slots on the move", "b:1\td:1\t12");
+    browser.sees("Migrating slots", "b:1\td:1\t12");
     assertThat(browser.text())
         .contains("\n1 failed")
         .containsSubsequence("Shard 1", "no voter may fail", "Shard 2", "survives 1 failure");

@@ -43,7 +43,7 @@ class DirectoryTest {
     try (Hydrion server = start(directory, "appendonly", "yes")) {
       HydrionClient client = server.client();
       run(client, "SET", "a", "1");
-      assertThat(run(client, move)).contains("turn appendonly off before");
+      assertThat(run(client, move)).contains("turn appendonly off first");
       run(client, "CONFIG", "SET", "appendonly", "no");
       assertThat(run(client, move)).isEqualTo("OK");
       run(client, "CONFIG", "SET", "appendonly", "yes");

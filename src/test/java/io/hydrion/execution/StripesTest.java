@@ -96,7 +96,7 @@ class StripesTest {
     assertThatThrownBy(() -> client.call("CONFIG", "SET", "maxclients", "77", "shards", "33"))
         .hasMessageContaining("at most 32, unless the server is started with a higher shards-max");
     assertThatThrownBy(() -> client.call("CONFIG", "SET", "shards", "8", "dir", "/"))
-        .hasMessageContaining("the append log is open");
+        .hasMessageContaining("the AOF is open");
     try (TestSocket socket = new TestSocket(server.port())) {
       socket.call("MULTI");
       socket.call("CONFIG", "SET", "shards", "8");

@@ -136,7 +136,7 @@ public final class Backup {
       List<?> setting = NodeClient.list(node.attempt("CONFIG", "GET", "encryption-key-file"));
       if (!setting.isEmpty() && NodeClient.bytes(setting.getLast()).length > 0) {
         throw new TransferException(
-            "the server encrypts its files: name a key with --key-file, or say --plaintext");
+            "the server encrypts its files: name a key with --key-file, or use --plaintext");
       }
     }
   }

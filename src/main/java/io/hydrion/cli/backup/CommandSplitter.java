@@ -47,7 +47,7 @@ final class CommandSplitter implements Disk.Output {
       }
     }
     if (decoder.error() != null) {
-      throw new TransferException("the stream of changes is invalid: " + decoder.error());
+      throw new TransferException("the replication stream is invalid: " + decoder.error());
     }
     if (at > 0) {
       passed += at;

@@ -101,7 +101,7 @@ public final class LiveImport implements Closeable {
     } catch (IOException e) {
       followers.forEach(ShardFollower::close);
       destination.stores.abandon(target);
-      progress.say("The target is no complete copy. Empty it before the next attempt.");
+      progress.say("The target is not a complete copy. Empty it before the next attempt.");
       throw e;
     } finally {
       timer.shutdown();

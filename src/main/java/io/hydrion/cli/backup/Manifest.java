@@ -87,7 +87,7 @@ record Manifest(
   static Manifest read(Disk disk, Path folder) throws IOException {
     Path file = folder.resolve(FILE);
     if (!disk.exists(file)) {
-      throw new TransferException(folder + " has no " + FILE + ": it is no complete backup");
+      throw new TransferException(folder + " has no " + FILE + ": it is not a complete backup");
     }
     try {
       JsonNode tree = JSON.readTree(readAll(disk, file));

@@ -186,7 +186,7 @@ public final class Restore {
       List<String> full = destination.stores.finish(router);
       if (!full.isEmpty() && !allowsEviction) {
         throw new TransferException(
-            "the stores " + full + " are over their limits, and evict keys: say --allow-eviction");
+            "the stores " + full + " are over their limits, and evict keys: use --allow-eviction");
       }
       destination.reportFull(router);
       if (evicted > 0) {
@@ -207,7 +207,7 @@ public final class Restore {
         throw new TransferException(
             "the target has evicted "
                 + evicted
-                + " keys: raise its maxmemory, or say --allow-eviction");
+                + " keys: raise its maxmemory, or use --allow-eviction");
       }
       return evicted;
     }

@@ -511,7 +511,7 @@ public final class ClusterAgent implements AutoCloseable {
         replaced.complete(null);
       }
     } catch (IOException | RuntimeException e) {
-      LOG.error("This node's part in the cluster failed; trying again", e);
+      LOG.error("This node's cluster agent failed; trying again", e);
     } finally {
       loop.schedule(this::tick, tickMillis(), TimeUnit.MILLISECONDS);
     }

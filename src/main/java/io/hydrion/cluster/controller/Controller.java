@@ -745,7 +745,7 @@ public final class Controller {
           ? "It has failed, and no replica answers. Start it on its directory"
               + (mayBeStarting
                   ? "."
-                  : ", or give its data up with hydrion cluster recover --forget.")
+                  : ", or discard its data with hydrion cluster recover --forget.")
           : "It has failed, and no replica may take over without loss. Start it again, or accept"
               + " the loss with CLUSTER FAILOVER FORCE on "
               + best.info().address()
@@ -754,7 +754,7 @@ public final class Controller {
     Node fuller = longest(primary, topology, nowNanos, replica -> hasMore(replica, primary));
     Node awaited = awaitedReplica(primary, topology, nowNanos);
     if (awaited != null && awaited.hasFailed()) {
-      return "It has restarted, and its failed replica %s may have more data. Start that, or give its data up with CLUSTER FORGET %s."
+      return "It has restarted, and its failed replica %s may have more data. Start that replica, or discard its data with CLUSTER FORGET %s."
           .formatted(awaited.info().address(), awaited.id());
     } else if (awaited != null && primary.hasFailed()) {
       return "It has restarted, and is compared with its replica %s once both have loaded their files."

@@ -340,7 +340,7 @@ public final class Gossip implements AutoCloseable {
     try {
       members.onShutdown().block(Duration.ofSeconds(1));
     } catch (IllegalStateException e) {
-      LOG.debug("Left without taking leave", e);
+      LOG.debug("Left without notifying the other nodes", e);
     }
   }
 }

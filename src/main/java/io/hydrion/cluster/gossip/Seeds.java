@@ -218,7 +218,7 @@ public final class Seeds {
         }
       }
     } catch (IOException e) {
-      LOG.warn("Seed {} is no node of this version: {}", address, e.getMessage());
+      LOG.warn("Seed {} is not a node of this version: {}", address, e.getMessage());
     }
   }
 

@@ -101,7 +101,7 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
    */
   String from() throws IOException {
     if (body.length < ID) {
-      throw new IOException("a move from nowhere");
+      throw new IOException("a slot migration without a source node");
     }
     return new String(body, 0, ID, US_ASCII);
   }
@@ -131,7 +131,7 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
 
   static MigrationMessage read(byte[] bytes) throws IOException {
     if (bytes.length < HEADER) {
-      throw new IOException("too short a message about a move of slots");
+      throw new IOException("a slot migration message is too short");
     }
     ByteBuffer in = ByteBuffer.wrap(bytes);
     Kind kind = Kind.of(in.get());

@@ -72,7 +72,7 @@ final class SlotFilter implements RecordedCommands.Target {
     int rest = commands.read(buffer, 0, end, this);
     String error = session.decoder().error();
     if (error != null) {
-      throw new IOException("the stream of changes has what is no command: " + error);
+      throw new IOException("the replication stream contains an invalid command: " + error);
     }
     System.arraycopy(buffer, rest, buffer, 0, end - rest);
     end -= rest;

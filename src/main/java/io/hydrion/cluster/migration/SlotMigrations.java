@@ -89,7 +89,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
    * Temporary refusals by a migration target, which end once other migrations finish or the target
    * gets the latest topology.
    */
-  private static final String BUSY = "too many slots are on their way";
+  private static final String BUSY = "too many slots are being migrated";
 
   private static final String NOT_THE_OWNER = "the slots belong to another node";
 
@@ -380,7 +380,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
             last.reason,
             last.wasRequested
                 ? "repeat CLUSTER MIGRATESLOTS"
-                : "it goes on by itself; repeat a CLUSTER LEAVE that has given up");
+                : "the migration resumes automatically; repeat a CLUSTER LEAVE that has given up");
   }
 
   // ---- incoming slots
@@ -567,13 +567,13 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     if (known != null) {
       return known;
     } else if (message.kind() != Kind.BEGIN) {
-      throw new IOException("this move has ended, or never begun");
+      throw new IOException("this migration has ended or never started");
     }
     imports.values().removeIf(SlotImport::hasEnded);
     BitSet slots = message.slots();
     Node self = cluster.view().self();
     if (isClosed || self == null || !self.isPrimary() || !cluster.hasMajority()) {
-      throw new IOException("this node takes no slots now");
+      throw new IOException("this node is not accepting slots now");
     } else if (!cluster.owns(message.from(), slots)) {
       throw new IOException(NOT_THE_OWNER);
     }

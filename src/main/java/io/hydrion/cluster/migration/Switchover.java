@@ -56,7 +56,7 @@ final class Switchover {
     Topology topology = cluster.view().topology();
     Node next = topology.node(id);
     if (next == null || !cluster.id().equals(next.primary())) {
-      throw new IOException("it is no replica of this node");
+      throw new IOException("it is not a replica of this node");
     }
     Replicas replicas = server.replication().replicas();
     if (find(replicas, id) == null) {

@@ -137,7 +137,7 @@ final class TopologyStateMachine extends BaseStateMachine {
     } catch (IOException e) {
       // Newer builds apply this change, so it must not be skipped.
       if (ClusterJson.isUnknownChange(e)) {
-        throw new UncheckedIOException("The log has a change of a newer build", e);
+        throw new UncheckedIOException("The Raft log has an entry from a newer build", e);
       }
       refusal = "ERR " + e.getMessage(); // every voter refuses a malformed change in the same way
     }

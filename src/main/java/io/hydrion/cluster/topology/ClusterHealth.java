@@ -26,8 +26,8 @@ public record ClusterHealth(
   public static final ClusterHealth NO_LEADER =
       withoutLeader(
           "This node does not reach a leader, which needs a majority of the voters. They may be"
-              + " serving beyond a broken network: ask another node. Start those that are down."
-              + " If they are lost for good, read docs/operate/disasters.md.");
+              + " serving on the other side of a network partition: ask another node. Start those"
+              + " that are down. If they are lost for good, read docs/operate/disasters.md.");
 
   /** The health of an in-process cluster, which needs no leader. */
   public static final ClusterHealth LOCAL =
@@ -70,7 +70,8 @@ public record ClusterHealth(
   /** Formats the status message for a node's disk problem. */
   public static String diskProblem(String effect, String error) {
     return effect
-        + " because of its disk. Free space or repair it, and it goes on by itself. The error is "
+        + " because of its disk. Free space or repair it, and the node resumes automatically. The"
+        + " error is "
         + error;
   }
 

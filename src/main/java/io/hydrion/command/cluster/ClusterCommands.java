@@ -120,7 +120,8 @@ public final class ClusterCommands {
             .trait(CommandTrait.BINDS_CONNECTION)
             .trait(CommandTrait.NOT_RATE_LIMITED)
             .run(onShardedNode((cluster, request, out) -> readFromReplicas(request, true, out))),
-        connection("READWRITE", LOADING | STALE | FAST, "Ends what READONLY began.")
+        connection(
+                "READWRITE", LOADING | STALE | FAST, "Turns off READONLY mode for this connection.")
             .trait(CommandTrait.BINDS_CONNECTION)
             .trait(CommandTrait.NOT_RATE_LIMITED)
             .run(onShardedNode((cluster, request, out) -> readFromReplicas(request, false, out))),
@@ -207,13 +208,7 @@ public final class ClusterCommands {
             "Describes all nodes as CLUSTER NODES does, also in a replication group.")
         .trait(CommandTrait.MONITORING)
         .run(onNode(report::nodes));
-    report(
-            container,
-            "MOVES",
-            "8.0.0",
-            STALE,
-            "O(1)",
-            "Tells which slots are on their way from node to node.")
+    report(container, "MOVES", "8.0.0", STALE, "O(1)", "Lists the slots that are being migrated.")
         .run(onNode((cluster, request, out) -> ClusterReport.moves(moves(), out)));
     container
         .sub("MYID", 2, "3.0.0", STALE)
@@ -234,7 +229,7 @@ public final class ClusterCommands {
             "3.0.0",
             STALE,
             "O(N), N = nodes",
-            "Describes all nodes, a line each.")
+            "Describes all nodes, one per line.")
         .trait(CommandTrait.MONITORING)
         .run(onShardedNode(report::nodes));
     report(
@@ -243,7 +238,7 @@ public final class ClusterCommands {
             "8.0.0",
             STALE,
             "O(N), N = nodes",
-            "Tells what is wrong with the cluster, and what ends it.")
+            "Lists the cluster's problems and how to fix them.")
         .run(onNode(ClusterReport::problems));
     container
         .sub("REPLICAS", 3, "5.0.0", ADMIN | STALE, "node-id")
@@ -323,7 +318,8 @@ public final class ClusterCommands {
         .sub("BUMPEPOCH", 2, "3.0.0", CHANGES_CLUSTER)
         .tips("nondeterministic_output")
         .complexity("O(1)")
-        .summary("Gives this node the highest epoch. Here it always has one of its own.")
+        .summary(
+            "Gives this node the highest epoch. In Hydrion, every node already has a unique epoch.")
         .run(
             onNode((cluster, request, out) -> out.simple("STILL " + ClusterReport.epoch(cluster))));
     container
@@ -331,7 +327,7 @@ public final class ClusterCommands {
         .acl("dangerous")
         .tips("nondeterministic_output")
         .trait(CommandTrait.MONITORING)
-        .complexity("by its command")
+        .complexity("depends on the command")
         .summary("Runs a report, CLUSTER FAILOVER or CLUSTER LEAVE on another node.")
         .run(onNode(ClusterCommands::call));
     container
@@ -390,7 +386,7 @@ public final class ClusterCommands {
         .syntax("ip port cluster-bus-port=[cluster-bus-port:integer]^4.0.0")
         .history("4.0.0", "the port for other nodes")
         .complexity("O(1)")
-        .summary("Unites the cluster with that of another node.")
+        .summary("Merges the cluster with that of another node.")
         .run(onNode(ClusterCommands::meet));
     container
         .sub("MIGRATESLOTS", -7, "9.0.0", CHANGES_CLUSTER)
@@ -403,7 +399,7 @@ public final class ClusterCommands {
     container
         .sub("RECOVER", -2, "8.0.0", CHANGES_CLUSTER, "forget=[FORGET]")
         .complexity("O(N), N = nodes")
-        .summary("Goes on with the nodes that answer, also without a majority.")
+        .summary("Recovers the cluster with the nodes that answer, even without a majority.")
         .run(onNode(ClusterCommands::recover));
     container
         .sub("REPLICATE", 3, "3.0.0", CHANGES_CLUSTER, "node-id")
@@ -419,12 +415,13 @@ public final class ClusterCommands {
     container
         .sub("SAVECONFIG", 2, "3.0.0", CHANGES_CLUSTER)
         .complexity("O(1)")
-        .summary("Makes sure that the state of the cluster is on disk. Here it always is.")
+        .summary("Makes sure that the state of the cluster is on disk. In Hydrion, it always is.")
         .run(onNode((cluster, request, out) -> out.ok()));
     container
         .sub("SET-CONFIG-EPOCH", 3, "3.0.0", CHANGES_CLUSTER, "config-epoch")
         .complexity("O(1)")
-        .summary("Sets the epoch of a fresh node. Here each has one of its own already.")
+        .summary(
+            "Sets the epoch of a fresh node. In Hydrion, every node already has a unique epoch.")
         .run(onNode(ClusterCommands::setConfigEpoch));
     container
         .sub("SETSLOT", -4, "3.0.0", CHANGES_CLUSTER)

@@ -75,7 +75,9 @@ public final class SentinelCommands {
         .sub("FAILOVER", 3, "2.8.4", ADMIN | NOSCRIPT, "master-name:string")
         .trait(CommandTrait.SENTINEL_DISCOVERY)
         .complexity("O(N), N = nodes")
-        .summary("Makes a replica the primary without losing a write, and replies when it is.")
+        .summary(
+            "Makes a replica the primary without losing a write, and replies when the failover is"
+                + " complete.")
         .run(this::failOver);
     container
         .sub("GET-MASTER-ADDR-BY-NAME", 3, "2.8.4", NOSCRIPT, "master-name:string")
@@ -94,7 +96,7 @@ public final class SentinelCommands {
         .sub("MASTERS", 2, "2.8.4", NOSCRIPT)
         .trait(CommandTrait.SENTINEL_DISCOVERY)
         .complexity("O(N), N = nodes")
-        .summary("Describes the primary, in a list of one.")
+        .summary("Describes the primary, in a single-element list.")
         .run((request, out) -> write(List.of(describePrimary(cluster().view())), out));
     container
         .sub("MYID", 2, "2.8.4", NOSCRIPT)

@@ -93,7 +93,7 @@ public final class AclCommands {
         .run(this::generatePassword);
     acl.sub("GETUSER", 3, "6.0.0", SECRET, "username")
         .complexity("O(N), N = rules of the user")
-        .summary("Shows the rights of a user.")
+        .summary("Shows the ACL permissions of a user.")
         .history("6.2.0", "shows channels")
         .history("7.0.0", "shows selectors, and keys and channels as rules")
         .run(this::show);

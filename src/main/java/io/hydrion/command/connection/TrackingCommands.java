@@ -61,7 +61,7 @@ final class TrackingCommands {
             "status=<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST]"
                 + " [OPTIN] [OPTOUT] [NOLOOP]")
         .complexity("O(N log N), N = prefixes")
-        .summary("Tells this connection when keys change that it may have cached, or stops that.")
+        .summary("Turns invalidation messages for client-side caching on or off.")
         .run(this::tracking);
     client
         .sub("TRACKINGINFO", 2, "6.2.0", NOSCRIPT | LOADING | STALE)

@@ -66,7 +66,7 @@ public final class TransactionCommands {
             .keys(1, -1, 1, "RO")
             .ignoresValues()
             .trait(CommandTrait.NOT_RATE_LIMITED)
-            .complexity("O(1) a key")
+            .complexity("O(1) per key")
             .summary("Makes the next EXEC fail if one of the keys changes before.")
             .run(this::watch));
   }

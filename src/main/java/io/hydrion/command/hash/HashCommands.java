@@ -98,7 +98,7 @@ public final class HashCommands {
               .syntax("key cursor [MATCH pattern] [COUNT count] [NOVALUES]^7.4.0")
               .keys(1, 1, 1, "RO ACCESS")
               .tips("nondeterministic_output")
-              .complexity("O(1) a call, O(N) for a whole walk, N = fields of the hash")
+              .complexity("O(1) per call, O(N) for a full iteration, N = fields of the hash")
               .summary("Iterates over the fields of a hash.")
               .history("7.4.0", "option NOVALUES")
               .run(HashCommands::scan),

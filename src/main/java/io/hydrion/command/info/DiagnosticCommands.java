@@ -75,7 +75,7 @@ public final class DiagnosticCommands {
         .sub("HISTOGRAM", -2, "7.0.0", flags, "[command [command ...]]")
         .tips(tips)
         .audit(AuditPolicy.NONE)
-        .complexity("O(N), N = commands with figures")
+        .complexity("O(N), N = commands with statistics")
         .summary("Returns latency histograms of commands.")
         .run(this::latencyHistogram);
     container
@@ -117,13 +117,13 @@ public final class DiagnosticCommands {
     container
         .sub("MALLOC-STATS", 2, "4.0.0", 0)
         .tips(tips)
-        .complexity("by how much is allocated")
+        .complexity("depends on how much memory is allocated")
         .summary("Returns the statistics of the allocator.")
         .run((request, out) -> out.verbatim("txt", Bytes.utf8(MemoryReport.allocator(sources))));
     container
         .sub("PURGE", 2, "4.0.0", 0)
         .tips("request_policy:all_shards", "response_policy:all_succeeded")
-        .complexity("by how much is allocated")
+        .complexity("depends on how much memory is allocated")
         .summary("Returns unused memory to the operating system.")
         .run(this::memoryPurge);
     container

@@ -84,7 +84,7 @@ final class HealthReport {
     AppendLogService log = sources.persistence().durability();
     LogFailure failure = log.failure();
     if (failure != null) {
-      String problem = "The append log cannot be written: " + failure.text() + ".";
+      String problem = "The AOF cannot be written: " + failure.text() + ".";
       found.add(
           critical(
               "log-failed", problem, REPAIR_DISK + " Until then, even deletions are refused."));
@@ -95,10 +95,10 @@ final class HealthReport {
           sources.persistence().rdbSaver().refusesWrites()
               ? ", so writes are refused, even deletions."
               : ".";
-      found.add(critical("save-failed", "The last snapshot has failed" + effect, remedy));
+      found.add(critical("save-failed", "The last RDB snapshot has failed" + effect, remedy));
     }
     if (!log.aofRewriter().stats().lastWorked()) {
-      String problem = "The last rewrite of the append log has failed, so the log keeps growing.";
+      String problem = "The last AOF rewrite has failed, so the AOF keeps growing.";
       found.add(warning("rewrite-failed", problem, REPAIR_DISK + " Then run BGREWRITEAOF."));
     }
     if (!context.audit().status().isWritable()) {

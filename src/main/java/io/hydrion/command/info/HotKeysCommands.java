@@ -34,14 +34,14 @@ public final class HotKeysCommands {
   public List<CommandDefinition> table() {
     CommandDefinition container =
         row("HOTKEYS", -2, "server", "8.6.0", 0)
-            .summary("Finds the keys that cost the most.")
+            .summary("Finds the hot keys, by CPU time or network traffic.")
             .container();
     container
         .sub("GET", 2, "8.6.0", ADMIN | NOSCRIPT)
         .trait(CommandTrait.MONITORING)
         .audit(AuditPolicy.NONE)
         .complexity("O(K), K = keys returned")
-        .summary("Returns the keys that cost the most, and totals.")
+        .summary("Returns the hot keys, and totals.")
         .run(this::get);
     container.help("8.6.1").run(Help::subcommands);
     container
@@ -56,7 +56,7 @@ public final class HotKeysCommands {
                 + " [DURATION seconds] [SAMPLE ratio:integer]"
                 + " slots=[SLOTS count:integer slot [slot ...]]")
         .complexity("O(1)")
-        .summary("Starts tracking what keys cost.")
+        .summary("Starts tracking hot keys.")
         .run(this::start);
     container
         .sub("STOP", 2, "8.6.0", ADMIN | NOSCRIPT)

@@ -55,18 +55,18 @@ final class LatencyReport {
         "SLOWLOG GET names the commands that took long; set slowlog-log-slower-than low enough to"
             + " catch them.";
     String walks =
-        "Commands that walk whole keyspaces or big values take time in proportion; prefer SCAN and"
-            + " its kin to KEYS, SMEMBERS and HGETALL.";
+        "Commands that walk whole keyspaces or big values take time in proportion to their size;"
+            + " prefer the SCAN family to KEYS, SMEMBERS and HGETALL.";
     return switch (event) {
       case "command" -> List.of(slowLog, walks);
       case "fast-command" ->
           List.of(
               slowLog,
               walks,
-              "Fast commands that are slow point at the machine or the collector: compare the"
-                  + " processors' load, swap, and the pauses in the collector's log.");
+              "Fast commands that are slow point at the machine or the garbage collector: check CPU"
+                  + " load, swap, and the pauses in the GC log.");
       case "expire-cycle" ->
-          List.of("Many keys expire at the same time; spread their times by a random share.");
+          List.of("Many keys expire at the same time; add random jitter to their TTLs.");
       case "eviction-cycle" ->
           List.of("Memory is at maxmemory and writes come faster than keys can be evicted.");
       default -> List.of();

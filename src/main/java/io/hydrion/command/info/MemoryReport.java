@@ -150,7 +150,7 @@ public final class MemoryReport {
               "process-large",
               "The process takes %s, far more than the %s in use."
                   .formatted(MemoryStats.human(memory.rss()), MemoryStats.human(memory.used())),
-              "Free memory goes back within seconds, or with MEMORY PURGE."));
+              "Free memory is returned to the OS within seconds, or with MEMORY PURGE."));
     }
     if (memory.clients() > SMALL_BYTES
         && memory.clients() / Math.max(1, sources.context().sessions().size()) > BIG_BUFFER_BYTES) {
@@ -216,7 +216,7 @@ public final class MemoryReport {
       findings.add(
           warning(
               "clients-evicted",
-              "Clients have been closed for their memory in the last five minutes.",
+              "Clients have been evicted for using too much memory in the last five minutes.",
               "The log names them."));
     }
   }

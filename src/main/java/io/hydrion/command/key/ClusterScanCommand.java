@@ -70,7 +70,7 @@ public final class ClusterScanCommand {
             .keys(1, 1, 1, "NOT_KEY")
             .acl("keyspace")
             .tips("nondeterministic_output", "request_policy:special", "response_policy:special")
-            .complexity("O(1) a call, O(N) for a whole walk, N = keys")
+            .complexity("O(1) per call, O(N) for a full iteration, N = keys")
             .summary("Iterates over the keys of all nodes.")
             .run(this::clusterScan));
   }

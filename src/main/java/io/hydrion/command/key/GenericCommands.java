@@ -111,7 +111,7 @@ public final class GenericCommands {
               .tips("request_policy:multi_shard", "response_policy:agg_sum")
               .ignoresValues()
               .scatter(Target.KEY_OWNERS, Merge.SUM)
-              .complexity("O(1) a key, and O(N) in the background, N = elements")
+              .complexity("O(1) per key, and O(N) in the background, N = elements")
               .summary("Deletes keys and frees large values in the background.")
               .event("del")
               .run((request, out) -> delete(request, out, true)));

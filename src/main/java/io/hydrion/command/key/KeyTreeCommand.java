@@ -53,7 +53,7 @@ public final class KeyTreeCommand {
                 "cursor [PREFIX prefix] [DELIMITER delimiter] [MATCH pattern] [TYPE type]"
                     + " [SORTBY order] [LIMIT limit:integer] [COUNT count]")
             .tips("nondeterministic_output")
-            .complexity("O(1) a call, O(N) for a whole walk, N = keys")
+            .complexity("O(1) per call, O(N) for a full iteration, N = keys")
             .summary("Adds up the number and size of keys by prefix, and lists the top keys.")
             .run(this::tree));
   }

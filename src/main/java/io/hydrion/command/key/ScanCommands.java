@@ -45,7 +45,7 @@ public final class ScanCommands {
               .tips("nondeterministic_output", "request_policy:special", "response_policy:special")
               .ignoresValues()
               .scatter(Target.CURSOR_OWNER, Merge.FIRST)
-              .complexity("O(1) a call, O(N) for a whole walk, N = keys")
+              .complexity("O(1) per call, O(N) for a full iteration, N = keys")
               .summary("Iterates over the keys of the database.")
               .history("6.0.0", "option TYPE")
               .run(ScanCommands::scan));

@@ -96,7 +96,7 @@ public final class ReplicationCommands {
         row("SYNC", 1, "server", "1.0.0", SYNCHRONIZES)
             .databases(new DatabaseSpec.All())
             .complexity("O(N), N = keys")
-            .summary("Sends a snapshot of all databases, and then all changes.")
+            .summary("Sends an RDB snapshot of all databases, and then all changes.")
             .run(
                 (request, out) -> {
                   if (mayCopy(request)) {
@@ -350,7 +350,7 @@ public final class ReplicationCommands {
       case "cluster-replica", "cluster-stopping-replica":
         Node node = findReplica(request.text(value));
         if (node == null) {
-          return "ERR That is no replica of this node";
+          return "ERR That is not a replica of this node";
         }
         if (request.is(i, "cluster-replica")) {
           replica.setNodeId(node.id()); // makes the replica eligible for the in-sync set

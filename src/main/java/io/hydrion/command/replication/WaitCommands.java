@@ -55,7 +55,8 @@ public final class WaitCommands {
             .tips("request_policy:all_shards", "response_policy:agg_min")
             .scatter(Target.PRIMARIES_AFTER_WRITES, Merge.MIN)
             .complexity("O(1)")
-            .summary("Waits until enough append logs have this connection's writes on disk.")
+            .summary(
+                "Waits until this connection's writes are fsynced to the AOF on enough servers.")
             .run(this::waitForLogs));
   }
 

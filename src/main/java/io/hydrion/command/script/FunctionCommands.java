@@ -66,7 +66,7 @@ public final class FunctionCommands {
         .note(note)
         .flagsBy(arguments -> functions().flags(arguments, flags))
         .trait(CommandTrait.REPLACEABLE_CODE)
-        .complexity("that of the function");
+        .complexity("depends on the function");
   }
 
   private CommandDefinition function() {

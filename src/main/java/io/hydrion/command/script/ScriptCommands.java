@@ -58,7 +58,7 @@ public final class ScriptCommands {
         .keys(KeySpec.keyNum(2, isReadOnly ? "RO ACCESS" : "RW ACCESS UPDATE"))
         .note(isSha ? "" : isReadOnly ? READ_KEYS : WRITTEN_KEYS)
         .flagsBy(arguments -> scripts.flags(arguments, isSha, flags))
-        .complexity("that of the script");
+        .complexity("depends on the script");
   }
 
   private CommandDefinition script() {

@@ -543,7 +543,7 @@ public final class DebugCommands {
         ABORT-SNAPSHOT
             Makes the current save or rewrite fail.
         AOF-FLUSH-SLEEP <microseconds>
-            Delays each write to the append log.
+            Delays each write to the AOF.
         CHANGE-REPL-ID
             Changes the replication ID that INFO shows.
         CONFIG-REWRITE-FORCE-ALL

@@ -30,12 +30,12 @@ public final class PersistenceCommands {
     return List.of(
         row("BGREWRITEAOF", 1, "server", "1.0.0", ADMIN | NOSCRIPT | NO_ASYNC_LOADING)
             .complexity("O(1)")
-            .summary("Rewrites the append log in the background to make it as short as possible.")
+            .summary("Rewrites the AOF in the background to make it as short as possible.")
             .run(this::rewriteInBackground),
         row("BGSAVE", -1, "server", "1.0.0", ADMIN | NOSCRIPT | NO_ASYNC_LOADING)
             .syntax("schedule=[SCHEDULE^3.2.2 | CANCEL^8.1.0]")
             .complexity("O(1)")
-            .summary("Saves a snapshot of all databases in the background.")
+            .summary("Saves an RDB snapshot of all databases in the background.")
             .history("3.2.2", "option SCHEDULE")
             .history("8.1.0", "option CANCEL, of Valkey")
             .run(this::saveInBackground),
@@ -46,7 +46,7 @@ public final class PersistenceCommands {
                 "0.1.0",
                 ADMIN | NOSCRIPT | NO_ASYNC_LOADING | NO_MULTI | STALE)
             .complexity("O(N), N = keys of all databases, and events on the disk")
-            .summary("Replies when deleted data is in none of the server's files.")
+            .summary("Purges deleted data from the server's files, and replies when done.")
             .run((request, out) -> Offload.replyOk(request, out, purge::run)),
         row("LASTSAVE", 1, "server", "1.0.0", LOADING | STALE | FAST)
             .acl("admin", "dangerous")
@@ -58,7 +58,7 @@ public final class PersistenceCommands {
             .run((request, out) -> out.integer(persistence.rdbSaver().stats().lastSaveSeconds())),
         row("SAVE", 1, "server", "1.0.0", ADMIN | NOSCRIPT | NO_ASYNC_LOADING | NO_MULTI)
             .complexity("O(N), N = keys of all databases")
-            .summary("Saves a snapshot of all databases and replies when it is on disk.")
+            .summary("Saves an RDB snapshot of all databases and replies when it is on disk.")
             .run(this::save));
   }
 

@@ -93,7 +93,7 @@ public final class SetCommands {
           row("SSCAN", -3, "set", "2.8.0", READONLY, "key cursor [MATCH pattern] [COUNT count]")
               .keys(1, 1, 1, "RO ACCESS")
               .tips("nondeterministic_output")
-              .complexity("O(1) a call, O(N) for a whole walk, N = members of the set")
+              .complexity("O(1) per call, O(N) for a full iteration, N = members of the set")
               .summary("Iterates over the members of a set.")
               .run(SetCommands::scan));
 

@@ -32,7 +32,7 @@ public final class StreamCommands {
               .keys(1, 1, 1, "RW UPDATE")
               .note("it can trim the stream too")
               .tips("nondeterministic_output")
-              .complexity("O(1), and O(N) to trim, N = entries cut off")
+              .complexity("O(1), and O(N) to trim, N = entries trimmed")
               .summary("Appends an entry to a stream, and can trim old ones.")
               .history("6.2.0", "options NOMKSTREAM, MINID and LIMIT")
               .history("7.0.0", "IDs of the form ms-*")
@@ -56,14 +56,14 @@ public final class StreamCommands {
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(N), N = entries returned")
               .summary("Returns the entries within a range of IDs.")
-              .history("6.2.0", "a bound may be left out of its range")
+              .history("6.2.0", "exclusive ranges")
               .run(StreamCommands::range),
           row("XREVRANGE", -4, "stream", "5.0.0", READONLY)
               .syntax("key end:string start:string [COUNT count]")
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(N), N = entries returned")
               .summary("Returns the entries within a range of IDs, newest first.")
-              .history("6.2.0", "a bound may be left out of its range")
+              .history("6.2.0", "exclusive ranges")
               .run((request, out) -> range(request, out, 3, 2, true)),
           row("XSETID", -3, "stream", "5.0.0", WRITE | DENYOOM | FAST)
               .syntax(
@@ -71,7 +71,7 @@ public final class StreamCommands {
                       + " max-deleted-id]^7.0.0")
               .keys(1, 1, 1, "RW UPDATE")
               .complexity("O(1)")
-              .summary("Sets the last ID of a stream; meant for replicas and append logs.")
+              .summary("Sets the last ID of a stream; meant for replicas and the AOF.")
               .history("7.0.0", "options ENTRIESADDED and MAXDELETEDID")
               .run(StreamCommands::setId),
           row("XTRIM", -4, "stream", "5.0.0", WRITE)
@@ -81,7 +81,7 @@ public final class StreamCommands {
                       + " ACKED]^8.2.0")
               .keys(1, 1, 1, "RW DELETE")
               .tips("nondeterministic_output")
-              .complexity("O(N), N = entries cut off")
+              .complexity("O(N), N = entries trimmed")
               .summary("Removes the oldest entries of a stream.")
               .history("6.2.0", "options MINID and LIMIT")
               .history("8.2.0", "options KEEPREF, DELREF and ACKED")

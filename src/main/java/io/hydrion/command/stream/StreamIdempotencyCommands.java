@@ -33,14 +33,14 @@ public final class StreamIdempotencyCommands {
               .syntax(
                   "key [IDMP-DURATION idmp-duration:integer] [IDMP-MAXSIZE idmp-maxsize:integer]")
               .keys(1, 1, 1, "RW UPDATE")
-              .complexity("O(N) when something changes, N = marks kept")
+              .complexity("O(N) when something changes, N = idempotent IDs kept")
               .summary("Sets how long, and how many, idempotent IDs are kept.")
               .run(StreamIdempotencyCommands::configure),
           row("XIDMPRECORD", 5, "stream", "8.6.2", WRITE | DENYOOM | FAST, "key pid iid id:string")
               .keys(1, 1, 1, "RW UPDATE")
               .syscmd()
               .complexity("O(1)")
-              .summary("Restores the idempotent ID of an entry; meant for append logs.")
+              .summary("Restores the idempotent ID of an entry; meant for the AOF.")
               .run(StreamIdempotencyCommands::record));
 
   private static final int DURATION_MAX = 86_400;

@@ -58,7 +58,7 @@ public final class StreamPendingCommands {
                   "O(N), N = entries returned; with IDLE, entries looked at; without a range,"
                       + " consumers")
               .summary("Returns the pending entries of a consumer group.")
-              .history("6.2.0", "option IDLE; a bound may be left out of its range")
+              .history("6.2.0", "option IDLE; exclusive ranges")
               .run(StreamPendingCommands::pending));
 
   /** The number of pending entries that XAUTOCLAIM scans per requested entry. */

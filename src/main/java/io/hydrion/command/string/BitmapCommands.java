@@ -48,14 +48,14 @@ public final class BitmapCommands {
               .keyFlagsBy(call -> bitfieldWrites(call) ? "RW ACCESS UPDATE" : "RO ACCESS")
               .note("its operations can read and write")
               .keysBy(KeyFinders::bitfield)
-              .complexity("O(1) an operation")
+              .complexity("O(1) per operation")
               .summary("Reads and changes integers of any bit width in a string.")
               .event("setbit")
               .run(BitmapCommands::bitfield),
           row("BITFIELD_RO", -2, "bitmap", "6.0.0", READONLY | FAST)
               .syntax("key [GET encoding offset [GET encoding offset ...]]")
               .keys(1, 1, 1, "RO ACCESS")
-              .complexity("O(1) an operation")
+              .complexity("O(1) per operation")
               .summary("Reads integers of any bit width in a string.")
               .run(BitmapCommands::bitfieldRo),
           row("BITOP", -4, "bitmap", "2.6.0", WRITE | DENYOOM)

@@ -51,7 +51,7 @@ public final class HyperLogLogCommands {
               .event("pfadd")
               .run(HyperLogLogCommands::pfmerge),
           row("PFSELFTEST", 1, "hyperloglog", "2.8.9", ADMIN)
-              .complexity("by the size of the test")
+              .complexity("depends on the size of the test")
               .summary("Runs a self-test of the HyperLogLog code.")
               .syscmd()
               .run(HyperLogLogCommands::pfselftest));

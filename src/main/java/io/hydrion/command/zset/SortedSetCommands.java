@@ -90,7 +90,7 @@ public final class SortedSetCommands {
               .syntax("key cursor [MATCH pattern] [COUNT count] [NOSCORES]^8.0.0")
               .keys(1, 1, 1, "RO ACCESS")
               .tips("nondeterministic_output")
-              .complexity("O(1) a call, O(N) for a whole walk, N = members of the sorted set")
+              .complexity("O(1) per call, O(N) for a full iteration, N = members of the sorted set")
               .summary("Iterates over the members of a sorted set and their scores.")
               .history("8.0.0", "option NOSCORES, of Valkey")
               .run(SortedSetCommands::scan),

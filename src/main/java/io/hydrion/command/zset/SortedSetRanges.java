@@ -95,7 +95,7 @@ public final class SortedSetRanges {
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(log(N)+M), N = members of the sorted set, M = members returned")
               .summary("Returns members within a score range, highest score first.")
-              .history("2.1.6", "a bound may be left out of its range")
+              .history("2.1.6", "exclusive ranges")
               .deprecated("6.2.0", "`ZRANGE` with `REV` and `BYSCORE`")
               .run((request, out) -> range(request, By.SCORE, Direction.REVERSE, out)));
 

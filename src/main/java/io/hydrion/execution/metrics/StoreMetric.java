@@ -9,7 +9,7 @@ import io.hydrion.util.Bytes;
 enum StoreMetric implements MetricFamily {
   NUMBER(GAUGE, "The database of a store"),
   MAXMEMORY(GAUGE, "A store's limit for memory in bytes; 0: none"),
-  TTL(GAUGE, "The seconds that a store's keys live by default; 0: for ever"),
+  TTL(GAUGE, "A store's default TTL in seconds; 0: none"),
   MAXDISK(GAUGE, "A store's limit for the disk in bytes; 0: none"),
   KEYS(GAUGE, "Keys of a store"),
   EXPIRES(GAUGE, "Keys of a store that have an expiry"),
@@ -21,10 +21,9 @@ enum StoreMetric implements MetricFamily {
   KEYS_ON_DISK(GAUGE, "Keys of a store whose values are on disk"),
   USED_DISK(GAUGE, "Bytes that count towards a store's MAXDISK"),
   FILTER_KEYS(GAUGE, "Keys in a store's cuckoo filter: those that are only on disk"),
-  FILTER_CAPACITY(GAUGE, "Keys that a store's cuckoo filter has room for"),
+  FILTER_CAPACITY(GAUGE, "Capacity of a store's cuckoo filter, in keys"),
   FILTER_BYTES(GAUGE, "Memory of a store's cuckoo filter"),
-  FILTER_FALSE_POSITIVES_PER_MILLION(
-      GAUGE, "Of a million misses in a store, those that read the disk"),
+  FILTER_FALSE_POSITIVES_PER_MILLION(GAUGE, "Disk reads per million misses in a store"),
   TIER_FAILING(GAUGE, "1 if the disk tier cannot be read or written"),
   TIER_FILE_BYTES(GAUGE, "Size of the files of the disk tier"),
   TIER_MEMORY(GAUGE, "Bytes in the buffers of the disk tier"),

@@ -243,7 +243,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     }
     String misuse = session.decoder().error();
     if (misuse != null) {
-      throw new IOException("the primary has sent what is no command: " + misuse);
+      throw new IOException("the primary has sent an invalid command: " + misuse);
     }
     if (session.isClosing()) {
       throw new IOException("a transaction of the primary is too long");

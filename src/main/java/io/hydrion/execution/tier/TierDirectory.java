@@ -275,7 +275,8 @@ public final class TierDirectory implements AutoCloseable {
       LOG.info("The disk tier has reopened in place, with {} keys", keys);
       return true;
     } catch (IOException | RuntimeException e) {
-      LOG.warn("The disk tier will be filled from the snapshot and the log: {}", e.getMessage());
+      LOG.warn(
+          "The disk tier will be filled from the RDB snapshot and the AOF: {}", e.getMessage());
       keyspace.dropLoaded();
       closeEngine();
       return false;

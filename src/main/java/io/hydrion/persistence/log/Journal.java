@@ -632,7 +632,7 @@ public final class Journal {
    */
   public long appendGap() {
     LOGGER.warn(
-        "There is no memory for the changes of a command. The append log is rewritten, and"
+        "There is no memory for the changes of a command. The AOF is rewritten, and"
             + " replicas need a full sync.");
     lock.lock();
     try {

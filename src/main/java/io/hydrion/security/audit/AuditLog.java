@@ -264,7 +264,7 @@ public final class AuditLog implements AutoCloseable {
       }
       remove(batch.length());
       if (setWritable(true)) {
-        LOG.warn("The audit log is written again; {} records lost so far", status().lost());
+        LOG.warn("The audit log can be written again; {} records lost so far", status().lost());
       }
     }
   }

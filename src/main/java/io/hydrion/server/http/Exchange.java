@@ -428,7 +428,7 @@ public final class Exchange {
         ? new HttpException(400, "ERR the replies exceed http-max-body-size")
         : new HttpException(
             503,
-            "ERR the commands were given up: "
+            "ERR the commands were aborted: "
                 + (failure == null ? "" : OsErrors.withoutClasses(failure)));
   }
 

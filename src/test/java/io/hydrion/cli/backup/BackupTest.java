@@ -696,11 +696,11 @@ class BackupTest extends Deployments {
     }
     assertSucceeds(backup(source.port()));
     String small = "small number 3 maxmemory 1mb ttl 9 policy ";
-    assertFails(restore(server("store", small + "fifo").port()), "say --allow-eviction");
+    assertFails(restore(server("store", small + "fifo").port()), "use --allow-eviction");
     assertSucceeds(restore(server("store", small + "fifo").port(), "--allow-eviction"));
     assertThat(output()).contains("The store 'small' is full, and evicts keys.");
     String[] cold = {"store", small + "fifo engine disk maxdisk 1mb"};
-    assertFails(restore(server(cold).port()), "say --allow-eviction");
+    assertFails(restore(server(cold).port()), "use --allow-eviction");
     assertSucceeds(restore(server(cold).port(), "--allow-eviction"));
     Hydrion queue = server("store", small + "noeviction");
     assertSucceeds(restore(queue.port()));

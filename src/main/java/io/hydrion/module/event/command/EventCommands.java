@@ -77,7 +77,8 @@ public final class EventCommands {
                     + " ...]]")
             .keys(1, 1, 1, "RW INSERT")
             .complexity("O(N), N = events")
-            .summary("Appends events to a stream, all or none, and once if they have IDs.")
+            .summary(
+                "Appends events to a stream atomically, and deduplicates them if they have IDs.")
             .run(this::append),
         row("EVENT.DELETE", -2, WRITE | ALONE)
             .syntax("stream:key " + CONDITION)
@@ -119,7 +120,7 @@ public final class EventCommands {
         row("EVENT.SCAVENGE", 1, ADMIN | ALONE)
             .complexity("O(N), N = events on the disk")
             .summary(
-                "Takes what was deleted or has expired off the disk, and replies when that is"
+                "Removes deleted and expired events from the disk, and replies when that is"
                     + " done.")
             .run(this::scavenge),
         snapshot(),
@@ -138,7 +139,9 @@ public final class EventCommands {
         row("EVENT.UNSUBSCRIBE", -1, PUBSUB | ALONE | WHILE_SUBSCRIBED)
             .syntax("[stream [stream ...]]")
             .complexity("O(N), N = streams")
-            .summary("Ends subscriptions to streams, or all that the client has to events.")
+            .summary(
+                "Ends subscriptions to the given event streams, or all event subscriptions of the"
+                    + " client.")
             .run(this::unsubscribe));
   }
 
@@ -150,7 +153,7 @@ public final class EventCommands {
   private CommandDefinition snapshot() {
     CommandDefinition container =
         row("EVENT.SNAPSHOT", -2, 0)
-            .summary("Keeps what an application has made of a stream's events.")
+            .summary("Manages snapshots of the application state built from an event stream.")
             .container();
     container
         .sub("DELETE", 3, SINCE, WRITE | ALONE)

@@ -73,7 +73,7 @@ final class PageReader {
           wanted * PageWriter.PAGE,
           "The index "
               + file
-              + " is damaged; without the file the store makes it anew at its start");
+              + " is damaged; delete the file, and the event store rebuilds it at startup");
     }
     page = wanted;
     at = WalDirectory.RECORD_HEAD;

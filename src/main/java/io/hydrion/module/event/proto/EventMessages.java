@@ -151,7 +151,8 @@ public final class EventMessages {
     public CompletableFuture<AppendResult> submitTo(EventStore store) {
       try {
         if (events.isEmpty()) {
-          throw new IllegalArgumentException("events stand in place of one event, not beside it");
+          throw new IllegalArgumentException(
+              "send either a list of events or a single event, not both");
         }
         return store.append(stream, events, expectedVersion);
       } catch (IllegalArgumentException e) {

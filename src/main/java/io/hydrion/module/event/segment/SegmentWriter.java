@@ -139,7 +139,7 @@ public final class SegmentWriter {
    */
   public int write(byte[] a, int from, int to) throws IOException {
     if (size > SIZE_MAX) {
-      throw new IOException("no new file can be begun");
+      throw new IOException("no new file can be created");
     }
     int start = from;
     if (syncedSize > markedSize) {

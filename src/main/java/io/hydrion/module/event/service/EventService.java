@@ -401,7 +401,7 @@ public final class EventService implements AutoCloseable {
         open.close();
       }
     } catch (IOException e) {
-      LOG.warn("The event store did not close well, and will be repaired: {}", e.toString());
+      LOG.warn("The event store did not close cleanly, and will be repaired: {}", e.toString());
     } finally {
       lock.unlock();
     }

@@ -268,7 +268,7 @@ final class Appender {
       reserve.lendTo(
           () -> {
             if (end > writer.segment().first() && !writer.rotateNow(end)) {
-              throw new IOException("no new file for events can be begun; the disk may be full");
+              throw new IOException("no new file for events can be created; the disk may be full");
             }
             return true;
           });

@@ -108,7 +108,7 @@ public final class StoreReads {
   private static StreamRouter cluster(EventStore store) {
     StreamRouter router = store.router;
     if (router == null) {
-      throw new IllegalArgumentException("this is no cluster; subscribe from a position");
+      throw new IllegalArgumentException("this is not a cluster; subscribe from a position");
     }
     return router;
   }

@@ -393,7 +393,7 @@ final class StreamRouter {
         default -> throw new IOException("unknown operation " + operation);
       };
     } catch (BufferUnderflowException e) {
-      throw new IOException("the question ends too early", e);
+      throw new IOException("the request is truncated", e);
     } catch (ElsewhereException e) {
       return new byte[] {ELSEWHERE};
     } catch (AppendException e) {

@@ -95,7 +95,7 @@ public final class Stress extends Tool {
     try (EventClient shared = protocol.equals("resp") ? null : open()) {
       return run(shared);
     } catch (IOException | CompletionException | URISyntaxException e) {
-      out.println("The server does not do it: " + reason(e));
+      out.println("The server cannot run the stress test: " + reason(e));
       return 1;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

@@ -80,7 +80,7 @@ final class GraphFiles {
                   adopt(live, file, graph);
                 }
               } catch (IOException e) {
-                LOG.warn("Cannot read {}, so its graph is built anew: {}", file, e.getMessage());
+                LOG.warn("Cannot read {}, so its graph is rebuilt: {}", file, e.getMessage());
               }
             });
   }

@@ -134,10 +134,11 @@ public final class IndexCommands {
                     .summary("Deletes an index, and without KEEPDOCS its documents.")
                     .run((request, out) -> drop(request, out, true)),
                 row("FT.ALIASADD", 3, "alias index")
-                    .summary("Gives an index another name.")
+                    .summary("Gives an index an alias.")
                     .run(this::addAlias),
                 row("FT.ALIASUPDATE", 3, "alias index")
-                    .summary("Gives an index another name, and takes that from any other index.")
+                    .summary(
+                        "Gives an index an alias, and removes that alias from any other index.")
                     .run(this::updateAlias),
                 row("FT.ALIASDEL", 2, "alias")
                     .summary("Deletes an alias.")
@@ -149,7 +150,7 @@ public final class IndexCommands {
           replicated.equals(name) ? List.of("_" + name) : List.of(replicated, "_" + replicated)) {
         rows.add(
             row(other, row.command().arity(), "argument [argument ...]")
-                .summary("What a Redis sends its replicas for " + name + ".")
+                .summary("The command that Redis sends to its replicas for " + name + ".")
                 .run(row.handler()));
       }
     }
@@ -157,13 +158,16 @@ public final class IndexCommands {
       rows.add(
           row(name, -3, "dictionary term [term ...]")
               .complexity("O(1)")
-              .summary("Fails for clients, and is skipped in the log or stream of a Redis.")
+              .summary(
+                  "Fails for clients, and is skipped in the AOF or replication stream of Redis.")
               .run(this::skipDictionary));
     }
     for (String name : List.of("FT._RESTOREIFNX", "_FT._RESTOREIFNX")) {
       rows.add(
           row(name, 4, "SCHEMA version definition")
-              .summary("Fails for clients, and creates an index in the log or stream of a Redis.")
+              .summary(
+                  "Fails for clients, and creates an index in the AOF or replication stream of"
+                      + " Redis.")
               .run(this::restore));
     }
     return rows;
@@ -176,7 +180,7 @@ public final class IndexCommands {
   private void restore(Request request, RespWriter out) {
     if (!request.isCopying()) {
       throw new CommandError(
-          "ERR Only the log or stream of a Redis may restore an index; use FT.CREATE");
+          "ERR Only the AOF or replication stream of Redis may restore an index; use FT.CREATE");
     }
     List<List<String>> commands;
     try {

@@ -179,8 +179,8 @@ final class Indexes implements KeyListener {
                     "search-index",
                     "The index "
                         + Printable.line(each.entry.name() + " answers no queries: " + each.error),
-                    "Give the server more memory if it lacks that; else drop the index, and create"
-                        + " it anew."))
+                    "Give the server more memory if that is the cause; otherwise drop and recreate"
+                        + " the index."))
         .orElse(null);
   }
 

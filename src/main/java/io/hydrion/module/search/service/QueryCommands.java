@@ -111,11 +111,11 @@ final class QueryCommands {
             .run(runner.onAllShards(TagValuesJob::parse)),
         query("FT.EXPLAIN", -3, WITH_OPTIONS)
             .complexity("O(N), N = the length of the query")
-            .summary("Shows how a query is understood.")
+            .summary("Shows how a query is parsed.")
             .run(runner.onThisNode(call -> SearchValue.of(explain(call))::writeTo)),
         query("FT.EXPLAINCLI", -3, WITH_OPTIONS)
             .complexity("O(N), N = the length of the query")
-            .summary("Shows how a query is understood, as an array of lines.")
+            .summary("Shows how a query is parsed, as an array of lines.")
             .run(runner.onThisNode(QueryCommands::explainInLines)),
         row("FT.SYNDUMP", 2, "index")
             .complexity("O(N), N = synonyms")

@@ -187,7 +187,7 @@ public final class ExpressionParser {
     boolean negated = accept("NOT");
     Expression found = search(left);
     if (found == null && negated) {
-      throw TableException.invalid("BETWEEN, IN or LIKE is expected behind NOT");
+      throw TableException.invalid("BETWEEN, IN or LIKE is expected after NOT");
     }
     return found == null ? left : negated ? Expressions.not(found) : found;
   }
@@ -361,7 +361,7 @@ public final class ExpressionParser {
       branches.add(new Branch(condition, or()));
     }
     if (branches.isEmpty()) {
-      throw TableException.invalid("WHEN is expected behind CASE");
+      throw TableException.invalid("WHEN is expected after CASE");
     }
     Expression otherwise = accept("ELSE") ? or() : null;
     expect("END");

@@ -129,7 +129,7 @@ public final class RowFunctions {
       return text.substring(0, text.offsetByCodePoints(0, wanted));
     }
     if (filler.isEmpty()) {
-      throw TableException.value("a text can't be padded with an empty one");
+      throw TableException.value("a text can't be padded with an empty string");
     }
     String fill = filler.repeat(missing / filler.codePointCount(0, filler.length()) + 1);
     fill = fill.substring(0, fill.offsetByCodePoints(0, missing));

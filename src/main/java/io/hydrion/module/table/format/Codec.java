@@ -219,7 +219,7 @@ public enum Codec {
     try {
       decode(data, to, packer);
     } catch (IOException e) {
-      throw TableException.format("these are no data of %s, or they are damaged", this);
+      throw TableException.format("the data is not in %s format, or is damaged", this);
     } catch (NoClassDefFoundError e) {
       throw missing();
     }

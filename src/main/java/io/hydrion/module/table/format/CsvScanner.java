@@ -187,7 +187,7 @@ final class CsvScanner implements AutoCloseable {
         return false;
       }
       if (i < end && !endsField(text[i])) {
-        throw wrongQuote("there is something behind a closing quote");
+        throw wrongQuote("there is text after a closing quote");
       }
       size++;
       if (i == end || text[i] != delimiter) {

@@ -144,7 +144,8 @@ public final class FieldRows {
             || name.length() > Schema.NAME_MAX
             || !Utf8.isValid(field, 0, field.length)) {
           throw TableException.invalid(
-              "a field of key '%s' is no name for a column: %s", shown(record.getFirst()), ADVICE);
+              "a field of key '%s' is not a valid column name: %s",
+              shown(record.getFirst()), ADVICE);
         }
         profiles
             .computeIfAbsent(name, any -> new ColumnProfile(false, List.of(DatePattern.ISO), false))

@@ -126,7 +126,7 @@ final class ParquetReader implements TableFile {
     }
     TableException.checkFormat(
         metadata.rowGroups().stream().mapToLong(RowGroup::numRows).sum() == metadata.numRows(),
-        "the Parquet file has not as many rows as it announces");
+        "the Parquet file does not have the number of rows that it declares");
     try (RowAssembler rows = new RowAssembler(schema, table, memory, to)) {
       for (RowGroup group : metadata.rowGroups()) {
         Budget pages = memory.child();

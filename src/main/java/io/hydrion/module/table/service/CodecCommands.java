@@ -29,8 +29,8 @@ public final class CodecCommands {
   public List<CommandDefinition> table() {
     return List.of(
         row("CODEC.DECODE", -3, "table", "0.1.0", NOSCRIPT | NO_MULTI, SYNTAX)
-            .complexity("O(N), N = bytes that come out")
-            .summary("Returns data that were encoded.")
+            .complexity("O(N), N = bytes of output")
+            .summary("Decodes encoded data.")
             .run(TableAccess.refusing((request, out) -> run(request, false))),
         row("CODEC.ENCODE", -3, "table", "0.1.0", NOSCRIPT | NO_MULTI, SYNTAX)
             .complexity("O(N), N = bytes")

@@ -145,7 +145,7 @@ public final class TableCommands {
         row("TABLE.INDEX", -3, "table", SINCE, WRITE | DENYOOM, "key column [DROP]")
             .keys(1, 1, 1, "RW UPDATE")
             .complexity("O(N), N = rows")
-            .summary("Gives a column of a table a hash index, or takes it away.")
+            .summary("Creates or drops a hash index on a column of a table.")
             .event("table.index")
             .flagsBy(call -> call.argc() == 4 ? WRITE : WRITE | DENYOOM)
             .run(refusing(TableChanges::index)),
@@ -173,19 +173,20 @@ public final class TableCommands {
             .keys(1, 1, 1, "RW INSERT")
             .complexity("O(N), N = bytes; with FROM, N = keys of the database")
             .summary(
-                "Adds the rows of a file, keys or samples to a table, or puts them in its place.")
+                "Adds the rows of a file, keys or samples to a table, or replaces the table with"
+                    + " them.")
             .event("table.load")
             .run(refusing(this::load)),
         row("TABLE.OPTIMIZE", 2, "table", SINCE, WRITE | TOP_LEVEL_ONLY, "key")
             .keys(1, 1, 1, "RW UPDATE")
             .complexity("O(N), N = rows")
-            .summary("Writes a table anew, so that it takes as little memory as it can.")
+            .summary("Rewrites a table to minimize its memory use.")
             .event("table.optimize")
             .run(refusing(changes::optimize)),
         row("TABLE.PIN", 3, "table", SINCE, WRITE | DENYOOM, "key <GPU | AUTO>")
             .keys(1, 1, 1, "RW UPDATE")
             .complexity("O(N), N = columns")
-            .summary("Keeps a table on the GPU, or leaves it to the server where it lies.")
+            .summary("Keeps a table on the GPU, or lets the server decide where to keep it.")
             .event("table.pin")
             .run(refusing(TableChanges::pin)),
         row("TABLE.QUERIES", 1, "table", SINCE, ADMIN | NOSCRIPT)
@@ -195,8 +196,8 @@ public final class TableCommands {
             .run(running::list),
         querying("TABLE.QUERY", -3, STAGES)
             .event("table.query")
-            .complexity("by its stages")
-            .summary("Computes rows from those of tables.")
+            .complexity("depends on the stages")
+            .summary("Runs a query on tables.")
             .run(refusing((request, out) -> query(request, out, TableStages::parse))),
         row(
                 "TABLE.QUERY_RO",
@@ -206,26 +207,26 @@ public final class TableCommands {
                 READONLY | TOP_LEVEL_ONLY,
                 KEYS + STAGES + OPTIONS)
             .keys(KeySpec.keyNum(1, "RO ACCESS"))
-            .complexity("by its stages")
+            .complexity("depends on the stages")
             .trait(CommandTrait.HAS_SIDE_EFFECTS)
             .summary("Read-only variant of TABLE.QUERY.")
             .run(refusing((request, out) -> select(request, out, TableStages::parse))),
         row("TABLE.SCAN", -4, "table", SINCE, READONLY | TOP_LEVEL_ONLY)
             .syntax("cursor <HASHES | JSON | KEYS> pattern [field [field ...]]")
-            .complexity("O(1) a call, O(N) for a whole walk, N = keys")
+            .complexity("O(1) per call, O(N) for a full iteration, N = keys")
             .syscmd()
             .summary("An internal command that returns some keys of a node as rows.")
             .run(refusing(cache::scan)),
         querying("TABLE.SQL", -3, SQL)
             .event("table.sql")
-            .complexity("by its statement")
-            .summary("Queries or changes tables, as a statement in SQL says.")
+            .complexity("depends on the statement")
+            .summary("Queries or changes tables with an SQL statement.")
             .keysBy(KeyFinders::sql)
             .flagsBy(TableCommands::flagsOfSql)
             .run(refusing(this::sql)),
         row("TABLE.SQL_RO", -3, "table", SINCE, READONLY | TOP_LEVEL_ONLY, KEYS + SQL + OPTIONS)
             .keys(KeySpec.keyNum(1, "RO ACCESS"))
-            .complexity("by its statement")
+            .complexity("depends on the statement")
             .trait(CommandTrait.HAS_SIDE_EFFECTS)
             .summary("Read-only variant of TABLE.SQL.")
             .run(refusing((request, out) -> select(request, out, TableStages::parseSql))),
@@ -244,7 +245,7 @@ public final class TableCommands {
         .syntax(KEYS + " [INTO destination]" + syntax + OPTIONS)
         .keys(KeySpec.keyNum(1, "RO ACCESS"))
         .keys(KeySpec.unknown("OW UPDATE"))
-        .note("INTO: it stands behind the keys. A statement of SQL may change the first key")
+        .note("INTO: follows the keys. An SQL statement may change the first key")
         .keysBy(KeyFinders::into)
         .flagsBy(TableCommands::flagsOfQuery);
   }
@@ -265,7 +266,7 @@ public final class TableCommands {
     CommandDefinition container =
         row("TABLE.CURSOR", -2, "table", SINCE, 0)
             .trait(CommandTrait.HAS_SIDE_EFFECTS)
-            .summary("Reads results of queries bit by bit.")
+            .summary("Reads query results in pages.")
             .container();
     container
         .sub("DEL", 4, SINCE, READONLY | TOP_LEVEL_ONLY, "key cursor")
@@ -407,7 +408,7 @@ public final class TableCommands {
     }
     TableStages stages = parser.parse(request, into + 1);
     if (stages.hasReplyOptions()) {
-      throw TableException.invalid("FORMAT and WITHCURSOR don't go with INTO");
+      throw TableException.invalid("FORMAT and WITHCURSOR can't be used with INTO");
     }
     Inputs inputs = inputs(request, keys);
     plan(

@@ -172,7 +172,7 @@ final class TableStages {
 
   private static Plan firstTable(Map<String, Plan> tables) {
     if (tables.isEmpty()) {
-      throw TableException.invalid("only a statement of SQL can do without a table");
+      throw TableException.invalid("only an SQL statement can run without a table");
     }
     return tables.values().iterator().next();
   }
@@ -248,7 +248,7 @@ final class TableStages {
     } else if (accept("timeout")) {
       timeoutMillis = number(1, Long.MAX_VALUE);
     } else {
-      throw TableException.invalid("syntax error: '%s' is no stage", request.text(at, 64));
+      throw TableException.invalid("syntax error: '%s' is not a stage", request.text(at, 64));
     }
   }
 

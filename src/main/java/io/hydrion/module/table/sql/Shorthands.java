@@ -69,7 +69,7 @@ final class Shorthands {
     for (int i = 0; i < select.getSelectList().size(); i++) {
       SqlNode item = SqlUtil.stripAs(select.getSelectList().get(i));
       if (isStar(item)) {
-        throw TableException.invalid("GROUP BY ALL can't go with *: name the columns");
+        throw TableException.invalid("GROUP BY ALL can't be used with *: name the columns");
       }
       if (has(item, part -> part instanceof SqlCall call && call.getOperator().isAggregator())) {
         continue;
@@ -79,7 +79,7 @@ final class Shorthands {
           part -> part instanceof SqlIdentifier name && validator.makeNullaryCall(name) == null)) {
         keys.add(position(i));
       } else if (has(item, part -> part.isA(SqlKind.QUERY))) {
-        throw TableException.invalid("GROUP BY ALL can't go with a subquery: name the keys");
+        throw TableException.invalid("GROUP BY ALL can't be used with a subquery: name the keys");
       }
     }
     select.setGroupBy(keys.isEmpty() ? null : keys);
@@ -119,7 +119,7 @@ final class Shorthands {
       return;
     }
     if (select.getQualify() != null) {
-      throw TableException.invalid("DISTINCT ON can't go with QUALIFY: use a subquery");
+      throw TableException.invalid("DISTINCT ON can't be used with QUALIFY: use a subquery");
     }
     select.getSelectList().removeFirst();
     List<SqlNode> order = node instanceof SqlOrderBy sorted ? sorted.orderList : List.of();

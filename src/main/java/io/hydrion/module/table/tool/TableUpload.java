@@ -94,7 +94,7 @@ public final class TableUpload {
     try {
       Map<String, Object> old = call("EXISTS", key).equals(0L) ? null : info(key);
       if (old != null && mode == Mode.CREATE) {
-        throw new IOException("the table exists: say --append or --replace");
+        throw new IOException("the table exists: use --append or --replace");
       }
       TableFile file = TableFile.open(source, options, Budget.NONE, () -> {});
       source.begin("checking");

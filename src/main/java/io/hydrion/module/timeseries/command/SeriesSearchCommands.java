@@ -47,12 +47,12 @@ final class SeriesSearchCommands {
         row("TS.MGET", -3, READONLY, "[LATEST]" + RangeArguments.SELECTION)
             .trait(CommandTrait.QUERY)
             .complexity("O(N), N = series that have the rarest wanted label")
-            .summary("Returns the last samples of the time series that have some labels.")
+            .summary("Returns the last samples of the time series that match a label filter.")
             .run(this::getMany),
         row("TS.MRANGE", -4, READONLY, RANGES)
             .trait(CommandTrait.QUERY)
             .complexity("O(N), N = samples in the range, of all matching series")
-            .summary("Works like TS.RANGE on the time series that have some labels.")
+            .summary("Works like TS.RANGE on the time series that match a label filter.")
             .run((request, out) -> ranges(request, out, false)),
         row("TS.MREVRANGE", -4, READONLY, RANGES)
             .trait(CommandTrait.QUERY)
@@ -62,7 +62,7 @@ final class SeriesSearchCommands {
         row("TS.QUERYINDEX", -2, READONLY, "condition [condition ...]")
             .trait(CommandTrait.QUERY)
             .complexity("O(N), N = series that have the rarest wanted label")
-            .summary("Returns the keys of the time series that have some labels.")
+            .summary("Returns the keys of the time series that match a label filter.")
             .run(this::queryIndex));
   }
 

@@ -86,10 +86,10 @@ final class SeriesWriteCommands {
                 "source destination <AGGREGATION aggregator milliseconds> [alignment:integer]")
             .keys(1, 2, 1, "RW ACCESS UPDATE")
             .complexity("O(N), N = rules")
-            .summary("Makes a time series aggregate its new samples into another one.")
+            .summary("Creates a compaction rule from one time series to another.")
             .run(this::createRule),
         counting("TS.DECRBY")
-            .summary("Adds a sample that is less than the last one by a number.")
+            .summary("Adds a sample whose value is the last value minus a number.")
             .run((request, out) -> increment(request, out, -1)),
         row("TS.DEL", 4, WRITE | FOLLOWS_LINKS, "key from to")
             .keys(1, 1, 1, "RW ACCESS DELETE")
@@ -99,10 +99,10 @@ final class SeriesWriteCommands {
         row("TS.DELETERULE", 3, WRITE | FAST, "source destination")
             .keys(1, 2, 1, "RW UPDATE")
             .complexity("O(N), N = rules")
-            .summary("Ends the aggregation of one time series into another.")
+            .summary("Deletes a compaction rule.")
             .run(SeriesWriteCommands::deleteRule),
         counting("TS.INCRBY")
-            .summary("Adds a sample that is greater than the last one by a number.")
+            .summary("Adds a sample whose value is the last value plus a number.")
             .run((request, out) -> increment(request, out, 1)),
         row("TS.MADD", -4, ADDS, "key timestamp value:double [key timestamp value:double ...]")
             .keys(1, -1, 3, "RW ACCESS UPDATE")

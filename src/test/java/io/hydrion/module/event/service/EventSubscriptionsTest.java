@@ -216,7 +216,7 @@ class EventSubscriptionsTest {
     assertThat(reader.call("EVENT.READALL", "PREFIX", "b"))
         .isEqualTo("*1\r\n*2\r\n$10\r\ncheckpoint\r\n$1\r\n4\r\n");
     assertThat(reader.call("EVENT.READ", "a", "PREFIX", "b")).startsWith("-ERR");
-    assertThat(reader.call("EVENT.SUBSCRIBEALL", "CLUSTER")).contains("no cluster");
+    assertThat(reader.call("EVENT.SUBSCRIBEALL", "CLUSTER")).contains("not a cluster");
     reader.send("EVENT.SUBSCRIBE", "a", "TYPE", "t", "TYPE", "u");
     next();
     assertThat(next()).asString().contains("version, 1", "truncated, 1");

@@ -89,7 +89,7 @@ class CsvTest {
     assertThatThrownBy(() -> read("b,a\n\"x\ny\",1\n\n\"x\ny\",z\n"))
         .hasMessage("line 6, column 2 (a): 'z' is not a valid I32");
     assertThatThrownBy(() -> read("a,b\n1,\"x\"y\n"))
-        .hasMessage("line 2, column 2: there is something behind a closing quote");
+        .hasMessage("line 2, column 2: there is text after a closing quote");
   }
 
   @Test

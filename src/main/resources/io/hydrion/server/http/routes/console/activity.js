@@ -18,7 +18,7 @@ function stopButton(label, question, command, reload) {
 
 function changeSetting({name, value}, reload) {
   ask({
-    title: `Change ${name}`, text: 'It holds at once. CONFIG REWRITE makes it outlast a restart.', confirm: 'Change',
+    title: `Change ${name}`, text: 'The change applies immediately. CONFIG REWRITE makes it survive a restart.', confirm: 'Change',
     fields: [{label: 'Value', value}], action: value => call(['CONFIG', 'SET', name, value]).then(reload),
   });
 }
@@ -94,7 +94,7 @@ function List({list: {load, needs, every, empty, columns}}) {
           <input type="search" class="wide" data-main aria-label="Filter" placeholder="Filter" value=${filter} onInput=${({target}) => setFilter(target.value)} />
           <small>${count(data.length)} in all</small>
         </div>
-        <${Table} rows=${data.filter(fits)} columns=${columns(rows.reload)} empty=${html`<${Empty} title=${data.length ? 'Nothing fits the filter' : empty} />`} />`}
+        <${Table} rows=${data.filter(fits)} columns=${columns(rows.reload)} empty=${html`<${Empty} title=${data.length ? 'Nothing matches the filter' : empty} />`} />`}
       <//>
     <//>`;
 }
@@ -103,7 +103,7 @@ export function Activity({route}) {
   const tab = Object.hasOwn(LISTS, route.tab) ? route.tab : 'clients';
   const options = Object.fromEntries(Object.entries(LISTS).map(([name, {title}]) => [name, title]));
   return html`
-    <${Page} title="Activity" about="Who does what on this node?" tools=${html`<${Tabs} name="tab" value=${tab} options=${options} />`}>
+    <${Page} title="Activity" about="Clients, slow commands, queries and settings of this node." tools=${html`<${Tabs} name="tab" value=${tab} options=${options} />`}>
       <${List} key=${tab} list=${LISTS[tab]} />
     <//>`;
 }

@@ -11,7 +11,7 @@ export class Failure extends Error {
   }
 }
 
-// The password is only here: in no cookie, storage or address.
+// The password is kept only in memory, never in a cookie, web storage or the URL.
 let authorization = null;
 
 export function setLogin(user, password) {
@@ -69,7 +69,7 @@ export async function pipeline(commands, {store, signal} = {}) {
   return parse(bytes, commands.length);
 }
 
-/** So many replies, or all. */
+/** Parses the given number of replies, or all of them. */
 function parse(bytes, count) {
   let at = 0;
   const next = () => {
@@ -101,7 +101,7 @@ function parse(bytes, count) {
 
 /**
  * Opens a stream of server-sent events, and returns their data in batches. It ends when the tab is hidden.
- * It fails with TOOLARGE above so many bytes a second, since what is not read piles up in the server.
+ * It fails with TOOLARGE above bytesPerSecond, since unread data piles up in the server.
  */
 export async function serverEvents(path, bytesPerSecond, {signal: outer, ...options}) {
   const end = new AbortController();
@@ -124,7 +124,7 @@ export async function serverEvents(path, bytesPerSecond, {signal: outer, ...opti
         amount = (now === second ? amount : text.length) + part.value.length;
         second = now;
         if (amount > bytesPerSecond) {
-          throw new Failure('TOOLARGE More arrives than the console can show.');
+          throw new Failure('TOOLARGE Data arrives faster than the console can show it.');
         }
         const events = (text + part.value).split('\n\n');
         text = events.pop();

@@ -84,7 +84,7 @@ function Shell({user, onLogout}) {
   const route = useRoute();
   const {title, View} = VIEWS.find(({view}) => view === route.view) ?? {};
   const health = useLoad(() => request('health', {signal: AbortSignal.timeout(5000)}), [], 3000);
-  useEffect(() => health.error && reloadAll, [!health.error]); // when it is back
+  useEffect(() => health.error && reloadAll, [!health.error]); // when the server is back
   useEffect(() => {
     addEventListener('keydown', shortcut);
     return () => removeEventListener('keydown', shortcut);
@@ -111,7 +111,7 @@ function Shell({user, onLogout}) {
     <main>
       ${health.error && html`
         <${Notice} tone="bad offline" title="Disconnected">
-          ${location.host} does not answer, so what you see may be old. The console goes on when it is back. In a cluster, any other node serves it too.
+          ${location.host} does not answer, so what you see may be old. The console reconnects when the server is back. In a cluster, any other node serves it too.
         <//>`}
       <${Guarded} key=${route.view}>
         ${View ? html`<${View} route=${route} />` : html`<${Empty} title="There is no such view">Choose one from the menu.<//>`}

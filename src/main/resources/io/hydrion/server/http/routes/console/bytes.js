@@ -33,7 +33,7 @@ export function decode(bytes) {
   }
 }
 
-/** The text of bytes that a text area gives back unchanged and shows in full, or else null. */
+/** Decodes bytes if a text area can show and return them unchanged; otherwise returns null. */
 export function plainText(bytes) {
   const text = decode(bytes);
   return text === null || /[^\P{C}\n\t]/u.test(text) ? null : text;
@@ -67,7 +67,7 @@ export const message = bytes => plainText(bytes.replaceAll('\r\n', '\n')) ?? esc
 /** The pattern that matches only these bytes. */
 export const literalPattern = bytes => bytes.replace(/[*?[\]\\]/g, '\\$&');
 
-/** The pattern for a filter. A word may be anywhere in a name; a backslash that escapes nothing is itself. */
+/** The pattern for a filter. A word may be anywhere in a name; a backslash that escapes nothing is literal. */
 export function patternOf(filter) {
   const parts = filter.split(/(\\\\|\\[*?[\]]|[*?[\]])/);
   const pattern = parts.map((part, at) => (at % 2 ? part : literalPattern(unescaped(part)))).join('');

@@ -1,4 +1,4 @@
-// What if a node fails?
+// The cluster view: nodes, replication and fault tolerance.
 import {call, Failure, members, onNode, pipeline} from './api.js';
 import {escaped} from './bytes.js';
 import {ask} from './dialog.js';
@@ -56,7 +56,7 @@ function Actions({node, cluster, onChange}) {
 function Nodes({cluster, onChange}) {
   const nodeOf = id => cluster.members.find(member => member.id === id) ?? {id, host: id.slice(0, 8), port: '?'};
   const primaries = cluster.shards.filter(({primary, replicas}) => replicas.length && !nodeOf(primary).failed).map(({primary}) => primary);
-  // Apart from the members, so that a node that hangs holds up only these figures.
+  // Loaded separately from the members, so that a node that hangs holds up only these figures.
   const lags = useLoad(async ({signal}) => {
     const roles = await pipeline(primaries.map(id => onNode(id, ['ROLE'])), {signal});
     const denial = roles.find(role => role.code === 'NOPERM');
@@ -98,10 +98,10 @@ function Nodes({cluster, onChange}) {
       ${!cluster.replicationGroup && html`
         <${Stat} label="Shards" value=${cluster.shards.length} note=${counted(cluster.shards.reduce((sum, {slots}) => sum + slots, 0), 'slot')} />`}
       <${Stat} label="Voters" value=${cluster.voters.length || '–'} note=${cluster.leader ? `led by ${address(nodeOf(cluster.leader))}` : 'no leader'} />
-      <${Stat} label="Failures it can take" value=${Math.max(0, weakest)} note="of any nodes" />
+      <${Stat} label="Failures tolerated" value=${Math.max(0, weakest)} note="of any nodes" />
     </div>
     ${cluster.moves.length > 0 && html`
-      <${Card} title="Slots on the move">
+      <${Card} title="Migrating slots">
         <${Table} rows=${cluster.moves} columns=${[
           {title: 'From', kind: 'mono', cell: ({from}) => address(nodeOf(from))},
           {title: 'To', kind: 'mono', cell: ({to}) => address(nodeOf(to))},
@@ -123,7 +123,7 @@ function Nodes({cluster, onChange}) {
 export function Cluster() {
   const cluster = useLoad(({signal}) => members(signal), [], POLL_MILLIS);
   return html`
-    <${Page} title="Cluster" about="What if a node fails?">
+    <${Page} title="Cluster" about="Nodes, replication and fault tolerance.">
       <${Loaded} from=${cluster} needs="+cluster|info +cluster|nodes">
         ${data => (data ? html`<${Nodes} cluster=${data} onChange=${cluster.reload} />` : html`<${Replication} />`)}
       <//>

@@ -33,11 +33,11 @@ function words(line) {
 
 const isNamed = (command, names) => names.includes(command?.[0].toUpperCase());
 
-/** A run has a connection of its own, so the next one would not be in a transaction, or of another user. */
+/** Each run uses a new connection, so a transaction or login does not carry over to the next run. */
 function checkComplete(commands) {
   const open = commands.findLast(command => isNamed(command, ['MULTI', 'WATCH', 'EXEC', 'DISCARD', 'UNWATCH']));
   if (isNamed(open, ['MULTI', 'WATCH']) || isNamed(commands.at(-1), ['AUTH', 'HELLO', 'READONLY', 'ASKING'])) {
-    throw new Failure('ERR Nothing was run: this would not hold for the next run. Put all its commands into one, with Shift Enter.');
+    throw new Failure('ERR Nothing was run: connection state does not carry over to the next run. Put all the commands into one run, with Shift Enter.');
   }
   if (commands.some(command => isNamed(command, ['QUIT']) || (isNamed(command, ['HELLO']) && command[1] === '3'))) {
     throw new Failure('ERR Nothing was run: the console cannot read replies after QUIT or HELLO 3.');
@@ -71,7 +71,7 @@ const docsOf = reply => pairs(reply).flatMap(([name, doc]) => {
   return [own, ...docsOf(subcommands)];
 }).sort((a, b) => (a.name < b.name ? -1 : 1));
 
-/** The help for a line, and the lines that it could become. */
+/** The help for a line, and its completions. */
 function complete(docs, line) {
   const upper = line.toUpperCase();
   const help = docs.findLast(({name}) => `${upper} `.startsWith(`${name} `));
@@ -197,7 +197,7 @@ export function Commands({store}) {
           <div class="chips">${suggestions.map(each => html`<button class="mono" title=${each.summary} onClick=${() => accept(each)}>${each.name}</button>`)}</div>`}
         ${help
           ? html`<code><b>${help.name}</b> ${help.syntax}</code><p>${help.summary} <small>${help.complexity}</small></p>`
-          : html`<p><kbd>Enter</kbd> runs · <kbd>Shift Enter</kbd> adds a line · <kbd>Tab</kbd> completes · <kbd>↑</kbd> brings back the last</p>`}
+          : html`<p><kbd>Enter</kbd> runs · <kbd>Shift Enter</kbd> adds a line · <kbd>Tab</kbd> completes · <kbd>↑</kbd> recalls the last command</p>`}
       </div>
     <//>`;
 }

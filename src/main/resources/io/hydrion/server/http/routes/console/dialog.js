@@ -43,7 +43,7 @@ export function Dialog({title, confirm, isDanger, isReady = true, action, childr
         <h2>${title}</h2>
         ${children}
         ${error && html`<${Problem} error=${error} />`}
-        ${mayHaveRun(error) && html`<p>The change may have been made all the same. Look before you repeat it.</p>`}
+        ${mayHaveRun(error) && html`<p>The change may have been made anyway. Check before you repeat it.</p>`}
         <div class="tools">
           <button type="button" onClick=${() => dialog.current.close()}>${action ? 'Cancel' : 'Close'}</button>
           ${action && html`<button class=${isDanger ? 'danger' : 'primary'} disabled=${isBusy || !isReady}>${confirm}</button>`}
@@ -75,7 +75,7 @@ function BytesField({label, value, placeholder, isLong, onChange}) {
       </label>`}`;
 }
 
-/** Edits JSON in lines. It is saved without them if it had none, so that an edit changes nothing else. */
+/** Edits pretty-printed JSON. Single-line JSON is saved as one line, so that an edit changes nothing else. */
 function JsonField({label, value, onChange}) {
   const [first] = useState(() => decode(value) ?? escaped(value));
   const [isCompact] = useState(() => layOut(first, '').text === first);

@@ -22,7 +22,7 @@ const MODES = {
   json: 'application/json',
 };
 
-/** JSON that can only be read. */
+/** A read-only JSON view. */
 export function Json({text}) {
   const tokens = useMemo(() => {
     const parts = [];
@@ -34,7 +34,7 @@ export function Json({text}) {
   return html`<pre class="value" tabindex="0">${tokens}</pre>`;
 }
 
-/** Underlines the token at an error, and puts its message below that line. Returns what undoes it. */
+/** Underlines the token at an error, and puts its message below that line. Returns a function that removes both. */
 function showError(editor, {message, index, line, column}) {
   const place = index === undefined ? editor.clipPos({line: line - 1, ch: column - 1}) : editor.posFromIndex(index);
   const {start, end} = editor.getTokenAt({line: place.line, ch: place.ch + 1}, true);

@@ -114,7 +114,7 @@ function Feed({stream, onEvents}) {
     <${Card} title=${stream === undefined ? 'All streams' : html`<span class="mono">${preview(stream)}</span>`} tools=${tools}>
       ${stream !== undefined && html`<${StreamFacts} stream=${stream} version=${feed.data?.events[0]?.version} />`}
       <${Loaded} from=${feed} needs=${stream === undefined ? '+event.readall +event.subscribeall allkeys' : '+event.read +event.subscribe'}>${({events}) => html`
-        <${Table} rows=${events} empty=${html`<${Empty} title="No events">Those that EVENT.APPEND adds appear here at once.<//>`} columns=${[
+        <${Table} rows=${events} empty=${html`<${Empty} title="No events">Events that EVENT.APPEND adds appear here at once.<//>`} columns=${[
           {title: 'Time', kind: 'tight', cell: ({time}) => (isToday(time) ? clock(time) : dateTime(time))},
           ...(stream === undefined ? [{title: 'Stream', kind: 'mono tight', cell: event => html`<a href=${linkWith({stream: escaped(event.stream)})}>${preview(event.stream, 30)}</a>`}] : []),
           {title: 'Version', kind: 'number tight', cell: ({version}) => count(version)},

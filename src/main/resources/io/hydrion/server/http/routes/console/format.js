@@ -1,4 +1,4 @@
-// Figures for people. A missing one is a dash.
+// Human-readable numbers. A missing value is shown as a dash.
 
 const unlessMissing = format => value => (value == null || Number.isNaN(value) ? '–' : format(value));
 const short = value => value.toLocaleString('en', value < 100 ? {maximumSignificantDigits: 3} : {maximumFractionDigits: 0});

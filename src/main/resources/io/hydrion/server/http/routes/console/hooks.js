@@ -1,11 +1,11 @@
-// Loading, polling and the address.
+// Loading, polling and URL routing.
 import {useEffect, useState} from './preact-hooks.js';
 
 export {useEffect, useLayoutEffect, useMemo, useRef, useState} from './preact-hooks.js';
 
 const RETRY_MILLIS = 2000;
 
-/** Errors that end by themselves, as in a failover. */
+/** Transient errors, as in a failover. */
 export const isTransient = failure =>
   ['OFFLINE', 'CLUSTERDOWN', 'TRYAGAIN', 'LOADING', 'MASTERDOWN', 'BUSY', 'RATELIMIT'].includes(failure.code);
 
@@ -19,7 +19,7 @@ export async function pause(millis, signal) {
 }
 
 /**
- * Calls load({signal, previous, publish}) when the inputs change, and every so many milliseconds.
+ * Calls load({signal, previous, publish}) when the inputs change, and at the polling interval.
  * Only a denial or too large a reply ends the polling: it would fill the log of denials, or the network.
  */
 export function useLoad(load, inputs, every) {
@@ -63,10 +63,10 @@ export function useKept(name, initial) {
   return [value, setValue];
 }
 
-/** For the next user must not see them. */
+/** Clears the retained values, so that the next user cannot see them. */
 export const forgetKept = () => kept.clear();
 
-/** The view and the parameters in an address such as #/keys?store=pages. */
+/** The view and the parameters in a URL such as #/keys?store=pages. */
 function readRoute() {
   const [, view, query] = /^#?\/?([^?]*)\??(.*)/.exec(location.hash);
   return {...Object.fromEntries(new URLSearchParams(query)), view: view || 'overview'};
@@ -88,7 +88,7 @@ export function link({view, ...parameters}) {
   return `#/${view}${query && '?'}${query}`;
 }
 
-/** The address of this page with other parameters. */
+/** The URL of this page with other parameters. */
 export const linkWith = changes => link({...readRoute(), ...changes});
 
 export function go(changes) {

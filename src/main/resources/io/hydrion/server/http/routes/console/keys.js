@@ -1,4 +1,4 @@
-// What is in it?
+// The key browser.
 import {call, Failure, pipeline, toMap} from './api.js';
 import {escaped, literalPattern, patternOf, preview, unescaped} from './bytes.js';
 import {Dialog, Form, showDialog} from './dialog.js';
@@ -125,13 +125,13 @@ function Level({prefix, tree}) {
         <span class="figure">Keys</span><span class="figure">Memory</span>
       </div>`}
     ${keys === 0 && walk.isDone && html`
-      <${Empty} title="No keys">${tree.query.match || tree.query.type ? 'No key that you may read fits this filter.' : 'There are none here that you may read.'}<//>`}
+      <${Empty} title="No keys">${tree.query.match || tree.query.type ? 'No key that you may read matches this filter.' : 'There are none here that you may read.'}<//>`}
     ${prefixes.map(each => html`<${Prefix} key=${each.name} prefix=${each} parent=${prefix} isPartial=${isPartial} total=${bytes} tree=${tree} />`)}
     ${leaves.map(leaf => html`<${Leaf} key=${leaf.name} leaf=${leaf} parent=${prefix} tree=${tree} />`)}
     ${(isPartial || leafKeys > leaves.length) && html`
       <div class="summary">
         ${isPartial ? 'Only the largest prefixes are shown. ' : `${count(leaves.length)} of ${count(leafKeys)}. `}
-        ${limit < LIMIT_MAX ? html`<button class="link" onClick=${() => setLimit(LIMIT_MAX)}>Show more</button>` : 'A filter finds the others.'}
+        ${limit < LIMIT_MAX ? html`<button class="link" onClick=${() => setLimit(LIMIT_MAX)}>Show more</button>` : 'Use a filter to find the others.'}
       </div>`}`}
   <//>`;
 }
@@ -143,7 +143,7 @@ export function Keys({route}) {
   const {filter = '', type = '', order = 'NAME', delimiter = ':'} = route;
   const store = route.store ?? stores.data?.[0]?.[0] ?? '';
   const match = patternOf(filter);
-  const field = useRef(); // what it holds may not be in the address yet
+  const field = useRef(); // its value may not be in the URL yet
   const selected = route.key === undefined ? undefined : unescaped(route.key);
   const onDelete = pattern => showDialog(html`<${DeleteDialog} store=${store} match=${pattern} type=${type} onChange=${onChange} />`);
   const tree = {query: {store, match, type, order, delimiter: unescaped(delimiter), version}, selected, onDelete};
@@ -152,7 +152,7 @@ export function Keys({route}) {
     <button onClick=${() => onDelete(patternOf(field.current?.value ?? filter) || '*')}>Delete matching…</button>
     <button class="primary" onClick=${() => showDialog(html`<${NewKeyDialog} store=${store} onChange=${onChange} />`)}>New key</button>`;
   return html`
-    <${Page} title="Keys" about="What is in it?" tools=${tools}>
+    <${Page} title="Keys" about="Browse and edit keys." tools=${tools}>
       <${Loaded} from=${stores}>${() => html`
         <div class="split">
           <${Card}>
@@ -168,7 +168,7 @@ export function Keys({route}) {
             <div class="tree keys" onKeyDown=${moveFocus}><${Level} prefix="" tree=${tree} /></div>
           <//>
           ${selected === undefined
-            ? html`<${Card}><${Empty} title="No key is open">Choose one to see and edit its value.<//><//>`
+            ? html`<${Card}><${Empty} title="No key is open">Choose a key to see and edit its value.<//><//>`
             : html`<${Value} key=${`${store} ${selected}`} store=${store} name=${selected} onChange=${onChange} />`}
         </div>`}
       <//>

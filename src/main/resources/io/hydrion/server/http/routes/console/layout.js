@@ -6,7 +6,7 @@ const INDENTS_MAX = 16; // or the text could grow with the square of its length
 
 const isScalar = token => token.length > 1 || /\d/.test(token);
 
-/** The text in lines with this indent, or without any space if that is empty; or else {error: {message, index}}. */
+/** Pretty-prints JSON, or minifies it if the indent is empty. Invalid JSON gives {error: {message, index}}. */
 export function layOut(json, indent) {
   const open = [];
   const newLine = () => indent && `\n${indent.repeat(Math.min(open.length, INDENTS_MAX))}`;
@@ -41,5 +41,5 @@ export function layOut(json, indent) {
   return wanted === 'the end' ? {text} : {error: {message: `Expected ${wanted}`, index: json.trimEnd().length}};
 }
 
-/** A text in lines if it is a JSON object or array, or else null. */
+/** Pretty-prints a text if it is a JSON object or array; otherwise returns null. */
 export const formatted = text => (/^\s*[{[]/.test(text ?? '') ? layOut(text, '  ').text ?? null : null);

@@ -79,7 +79,7 @@ function useFeed(feed, path, filter) {
 function Feed({feed}) {
   const [channel, setChannel] = useState('*');
   const [filter, setFilter] = useState('');
-  const [path, setPath] = useState(null); // not in the address: a link must not start MONITOR
+  const [path, setPath] = useState(null); // not in the URL: a link must not start MONITOR
   const {rows, total, isLive, error, clear} = useFeed(feed, path, filter);
   const hasChannels = feed === FEEDS.messages;
   const hasEnded = ['TOOLARGE', 'NOPERM'].includes(error?.code);
@@ -118,7 +118,7 @@ export function Live({route}) {
   const tab = Object.hasOwn(FEEDS, route.tab) ? route.tab : 'commands';
   const options = Object.fromEntries(Object.entries(FEEDS).map(([name, {title}]) => [name, title]));
   return html`
-    <${Page} title="Live" about="What happens right now?" tools=${html`<${Tabs} name="tab" value=${tab} options=${options} />`}>
+    <${Page} title="Live" about="Commands and Pub/Sub messages in real time." tools=${html`<${Tabs} name="tab" value=${tab} options=${options} />`}>
       <${Feed} key=${tab} feed=${FEEDS[tab]} />
     <//>`;
 }

@@ -1,4 +1,4 @@
-// Is it healthy?
+// The overview: health warnings and charts.
 import {call, infoFields, onNode, toMap} from './api.js';
 import {Chart} from './chart.js';
 import {compact, count, duration, nanos, percent, size} from './format.js';
@@ -10,7 +10,7 @@ const POLL_MILLIS = 2000;
 const SAMPLES_MAX = 1800;
 const POINTS_MAX = 150;
 const COUNTS = ['millis', 'commands', 'monitoring', 'hits', 'misses', 'evicted', 'expired', 'errors'];
-const MONITORING_USUAL = 50; // commands a second, more than a dozen consoles send
+const MONITORING_USUAL = 50; // commands per second, more than a dozen consoles send
 const RANGES = {5: '5 min', 15: '15 min', 60: '1 hour'};
 const MEMORY_PARTS = ['keys', 'replication', 'clients', 'queries', 'events', 'other'];
 
@@ -21,7 +21,7 @@ async function loadHistory(node, {signal, previous}) {
   return mapColumns(added, (values, name) => [...(previous?.[name] ?? []), ...values].slice(-SAMPLES_MAX));
 }
 
-/** Fewer points for a chart: counts are added, and of levels and latencies the highest stays. */
+/** Fewer points for a chart: counts are added, and gauges and latencies keep their maximum. */
 function thinned(history) {
   const width = POLL_MILLIS * Math.ceil(history.time.length / POINTS_MAX);
   const groups = [...Map.groupBy(history.time.keys(), at => Math.floor(history.time[at] / width)).values()];

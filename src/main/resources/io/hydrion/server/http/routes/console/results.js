@@ -19,9 +19,9 @@ export const gridColumns = (names, types, rows) => names.map((name, at) => {
   };
 });
 
-// The functions below make bytes of exact values.
+// The functions below serialize values without rounding.
 
-/** As in RFC 4180. NULL is nothing, and an empty string is in quotes. */
+/** As in RFC 4180. NULL is an empty field, and an empty string is in quotes. */
 const csvCell = cell => (cell === null ? '' : /^$|[",\r\n]/.test(cell) ? `"${String(cell).replaceAll('"', '""')}"` : String(cell));
 const csv = rows => rows.map(row => `${row.map(csvCell).join(',')}\r\n`).join('');
 

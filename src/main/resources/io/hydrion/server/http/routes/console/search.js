@@ -96,7 +96,7 @@ function Hits({store, index, query, sort, isPlain}) {
     },
   });
   return html`<${Loaded} from=${hits} needs="+ft.search">${({total, rows}) => html`
-    <${Table} rows=${rows} empty=${html`<${Empty} title="No hits">No document of this index fits the query.<//>`} columns=${[
+    <${Table} rows=${rows} empty=${html`<${Empty} title="No hits">No document of this index matches the query.<//>`} columns=${[
       {title: 'Key', kind: 'mono tight', cell: ({key}) => html`<a href=${link({view: 'keys', store, key: escaped(key)})}>${preview(key, 60)}</a>`},
       {title: 'Score', kind: 'number tight', cell: ({score}) => score.toFixed(3)},
       ...fields.map(column),

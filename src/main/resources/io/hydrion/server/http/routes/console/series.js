@@ -1,4 +1,4 @@
-// A time series: its facts, and a chart of a span that ends with its last sample.
+// A time series: its metadata, and a chart of a span that ends with its last sample.
 import {call, toMap} from './api.js';
 import {preview} from './bytes.js';
 import {Chart} from './chart.js';

@@ -158,7 +158,7 @@ export function Sql({store, table}) {
   };
   const load = file => file && ask({
     title: `Load ${file.name}`, confirm: 'Load',
-    text: `${size(file.size)}. A new table gets the columns of the file; one that exists gets its rows added.`,
+    text: `${size(file.size)}. A new table gets the columns of the file; if the table exists, the rows are appended.`,
     fields: [{label: 'Table', value: utf8(file.name.replace(/\.[^.]*$/, '').replace(/[^\p{L}\p{N}_]/gu, '_'))}],
     action: async name => {
       if (file.size > FILE_MAX) {
@@ -170,7 +170,7 @@ export function Sql({store, table}) {
       choose(name);
     },
   });
-  const shown = useMemo(() => result && html`<${Result} result=${result} />`, [result]); // not drawn again with each key
+  const shown = useMemo(() => result && html`<${Result} result=${result} />`, [result]); // not redrawn on each keystroke
   const onDrop = event => {
     event.preventDefault();
     load(event.dataTransfer.files[0]);

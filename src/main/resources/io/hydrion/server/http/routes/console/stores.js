@@ -1,4 +1,4 @@
-// Is it the right size?
+// The stores view: memory limits, hit rates and hot keys.
 import {all, call, infoFields, onNode, orElse, pairs, pipeline, toMap} from './api.js';
 import {escaped, preview} from './bytes.js';
 import {Chart} from './chart.js';
@@ -37,7 +37,7 @@ function Curve({store}) {
   const points = Object.entries(store)
     .map(([name, ratio]) => [+/^estimated_hit_ratio_(.*)x$/.exec(name)?.[1], +ratio]).filter(([scale]) => scale);
   if (points.length === 0) {
-    return html`<${Empty} title="No estimate">${store.maxmemory ? 'It comes when the store has been read.' : 'It needs reads and a memory limit: that of the store, or for default a maxmemory of 8 MB or more with a policy that evicts.'}<//>`;
+    return html`<${Empty} title="No estimate">${store.maxmemory ? 'An estimate appears once the store has been read.' : 'An estimate needs reads and a memory limit: that of the store, or for default a maxmemory of 8 MB or more with a policy that evicts.'}<//>`;
   }
   const limit = Number(store.maxmemory || store.serverLimit);
   const ratioAt = scale => percent(points.find(point => point[0] === scale)?.[1]);
@@ -166,8 +166,8 @@ export function Stores({route: {store: chosen, node}}) {
     const list = (await all(names.map(name => onNode(node, ['STORE.INFO', name])), {signal})).map(store => ({...toMap(store), info}));
     return {
       list: list.map(store => (store.number === 0 && !store.maxmemory ? asRest(store, list, info) : store)),
-      first: previous?.first ?? mostTelling(list)?.name, // it must not change under the reader
-      denial: reply.code === 'NOPERM' && reply, // each further one would be an error of the server
+      first: previous?.first ?? mostTelling(list)?.name, // keep the selection stable between polls
+      denial: reply.code === 'NOPERM' && reply, // each further denial would count as a server error
     };
   }, [node], 3000);
   const hitRate = ({hits, misses}) => hits / (hits + misses);
@@ -177,7 +177,7 @@ export function Stores({route: {store: chosen, node}}) {
   };
   const tools = html`<${NodePicker} node=${node} /><button class="primary" onClick=${() => create(onCreated)}>New store</button>`;
   return html`
-    <${Page} title="Stores" about="Is it the right size?" tools=${tools}>
+    <${Page} title="Stores" about="Memory limits, hit rates and hot keys." tools=${tools}>
       <${Loaded} from=${stores} needs="+store.list +store.info">${({list, first}) => {
         const shown = list.find(({name}) => name === chosen) ?? list.find(({name}) => name === first) ?? list[0];
         return html`

@@ -20,7 +20,7 @@ redis.call('LREM', KEYS[1], 1, ARGV[3])
 redis.call('LSET', KEYS[1], ARGV[1], ARGV[3])
 return redis.call('LREM', KEYS[1], 1, ARGV[3])`;
 
-// Takes an expected reply, the number of words of the command that must give it, that command, and the change.
+// Takes an expected reply, the number of arguments of the command that must give it, that command, and the change.
 const IF_SAME = `local last = ARGV[2] + 2
 local now = redis.call(unpack(ARGV, 3, last))
 if (now and '=' .. now or '') ~= ARGV[1] then return false end
@@ -121,9 +121,9 @@ export const TYPES = {
   ...SKETCHES,
 };
 
-export const conflict = () => new Failure('ERR Nothing was changed: the value is not what it was when it was shown, or this exists already.');
+export const conflict = () => new Failure('ERR Nothing was changed: the value has been modified since it was shown, or the entry already exists.');
 
-/** The error of one of the scripts above, as if its command had been sent alone: they are not the user's business. */
+/** The error of one of the scripts above, as if its command had been sent alone: the scripts are an implementation detail. */
 const withoutScript = error => Object.assign(error, {
   message: error.message.replace(/ script: [0-9a-f]{40}, on .*|, with args beginning with: .*|@?user_script:\d+: /gs, '').replace(/^ERR ACL failure in script:/, 'NOPERM'),
 });

@@ -67,7 +67,7 @@ export const Notice = ({tone, icon = tone === 'good' ? 'check' : 'warning', titl
     <${Icon} name=${icon} /><div><strong>${title}</strong>${children && html`<p>${children}</p>`}</div>
   </div>`;
 
-/** An error. A denial names the ACL rules that would end it. */
+/** An error. A denial names the ACL rules that would grant access. */
 export function Problem({error, needs, retry}) {
   if (error.code === 'NOPERM') {
     return html`
@@ -81,12 +81,12 @@ export function Problem({error, needs, retry}) {
   return html`<${Notice} tone="bad" title="That did not work">${error.message.replace(/^(OFFLINE|TOOLARGE|ERR) /, '')}${again}<//>`;
 }
 
-/** What useLoad has returned: its data as the child function shows it, its error, or that it loads. */
+/** Renders the result of useLoad: the data (through the child function), an error or a loading state. */
 export const Loaded = ({from, needs, children}) => html`
   ${from.error && html`<${Problem} error=${from.error} needs=${needs} retry=${from.reload} />`}
   ${from.data !== undefined ? children(from.data) : !from.error && html`<div class="empty loading" role="status">Loading…</div>`}`;
 
-/** Links that set one parameter of the address. */
+/** Links that set one parameter of the URL. */
 export const Tabs = ({name, value, options}) => html`
   <nav class="tabs">
     ${Object.entries(options).map(([option, label]) => html`
@@ -137,7 +137,7 @@ export function usePager() {
   return [trail.at(-1), pager];
 }
 
-/** Offered to a user who may not ask which have keys, and on a witness, which does not know. */
+/** The databases offered when those with keys cannot be listed: without permission, or on a witness. */
 const DATABASES = Array.from({length: 16}, (_, number) => String(number));
 
 /** The stores and databases that the user may know of, as [parameter, label]. Database 0 is ''. */
@@ -155,7 +155,7 @@ export function StorePicker({stores, store}) {
   return html`<${Select} label="Store" value=${store} options=${options} onChange=${name => go({store: name, key: null, index: null, query: null, sort: null})} />`;
 }
 
-/** Chooses the node whose figures a view shows. Outside a cluster it is not there. */
+/** Chooses the node whose figures a view shows. Outside a cluster it is hidden. */
 export function NodePicker({node = ''}) {
   const {data} = useLoad(({signal}) => members(signal), []);
   const option = ({id, host, port}) => (id === data.self ? ['', `${host}:${port} (this node)`] : [id, `${host}:${port}`]);

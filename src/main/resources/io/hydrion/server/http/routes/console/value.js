@@ -1,4 +1,4 @@
-// One key: its facts, and its value in pages.
+// One key: its metadata, and its value in pages.
 import {all, call, Failure, orElse, pipeline, toMap} from './api.js';
 import {escaped, plainText, preview} from './bytes.js';
 import {ask, ShowAll} from './dialog.js';
@@ -17,8 +17,8 @@ import {VectorSetValue} from './vectors.js';
 
 const PAGE_ROWS = 100;
 const CELL_BYTES = 200;
-const SHORT_BYTES = 24; // what any cell has room for
-const PAGE_BYTES = 256 << 10; // also the most that can be edited
+const SHORT_BYTES = 24; // fits in any cell
+const PAGE_BYTES = 256 << 10; // also the largest value that can be edited
 
 /** Asks for seconds, or for '' if the key or field shall not expire. */
 const askTtl = (noun, millis, action) => ask({
@@ -56,7 +56,7 @@ function StringValue({store, name, version, onChange}) {
   <//>`;
 }
 
-/** Undefined for a user who may query the table, but not ask about it. */
+/** Undefined for a user who may query the table, but not read its metadata. */
 async function rowCount(name, options) {
   const [info] = await pipeline([['TABLE.INFO', name]], options);
   return toMap(orElse(info, [])).rows;
@@ -70,7 +70,7 @@ function Collection({store, name, type, version, onChange}) {
     const length = await (type === 'table' ? rowCount(name, {store, signal}) : call([commands.length, name], {store, signal}));
     const found = await read(PAGE_ROWS).catch(error => (error.code === 'TOOLARGE' ? read(1) : Promise.reject(error)));
     const [reply] = commands.ttls && found.rows.length ? await pipeline([commands.ttls(name, found.rows)], {store, signal}) : [];
-    const ttls = Array.isArray(reply) ? new Map(found.rows.map((row, at) => [row, reply[at]])) : null; // the user may lack the right
+    const ttls = Array.isArray(reply) ? new Map(found.rows.map((row, at) => [row, reply[at]])) : null; // the user may lack the ACL permission
     return {length, ttls, ...found};
   }, [String(from), version]);
   const run = async (command, check, expected) => {

@@ -1,4 +1,4 @@
-// Vectors in short, and a vector set: its parameters, some of its elements, and the neighbours of one.
+// Vector previews, and a vector set: its parameters, some of its elements, and the neighbours of one.
 import {all, call, pairs, toMap} from './api.js';
 import {preview, toArray} from './bytes.js';
 import {count} from './format.js';
@@ -28,7 +28,7 @@ function abbreviated(numbers) {
   return `[${first.join(', ')}${numbers.length > first.length ? `, … ${count(numbers.length - first.length)} more` : ''}]`;
 }
 
-/** An indexed vector in short. A hash has its bytes, and a JSON document an array. */
+/** A preview of an indexed vector. A hash has its bytes, and a JSON document an array. */
 export const storedVector = (value, isJson, type) =>
   (isJson ? (/^\[[^[\]]*]$/.test(value) ? abbreviated(value.slice(1, -1).split(',')) : preview(value, 40)) : abbreviated(DECODERS[type](toArray(value).buffer)));
 
@@ -51,7 +51,7 @@ export function VectorSetValue({store, name, version}) {
       Dimensions: count(facts['vector-dim']) + (facts['projection-input-dim'] ? `, reduced from ${count(facts['projection-input-dim'])}` : ''),
     }} />
     <div class="toolbar">
-      <span class="wide">${near === null ? `${facts.size > ELEMENTS ? 'A random sample. ' : ''}Choose an element to see its nearest.` : `Nearest to ${preview(near, 60)}`}</span>
+      <span class="wide">${near === null ? `${facts.size > ELEMENTS ? 'A random sample. ' : ''}Choose an element to see its nearest neighbours.` : `Nearest to ${preview(near, 60)}`}</span>
       ${near !== null && html`<button onClick=${() => setNear(null)}>Back</button>`}
     </div>
     <${Loaded} from=${elements} needs="+vrandmember +vsim +vemb +vgetattr">${rows => html`

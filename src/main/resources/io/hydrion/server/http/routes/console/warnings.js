@@ -9,7 +9,7 @@ const POLL_MILLIS = 2000;
 const notice = ({severity, problem, remedy, where = ''}) => html`
   <${Notice} tone=${severity === 'critical' ? 'bad' : 'warning'} title=${where + message(problem)}>${message(remedy)}<//>`;
 
-/** Empty outside a cluster. A node that has failed is a warning of the others. */
+/** Empty outside a cluster. A node that has failed is reported in the other nodes' warnings. */
 const useCritical = includesSelf => useLoad(async ({signal}) => {
   const cluster = await members(signal);
   const nodes = cluster?.members.filter(({id, failed}) => !failed && (includesSelf || id !== cluster.self)) ?? [];
