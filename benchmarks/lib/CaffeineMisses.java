@@ -5,14 +5,14 @@ import java.io.InputStreamReader;
 import java.util.List;
 
 /**
- * For benchmarks/hitrate: prints Caffeine's misses for each number of entries in the arguments. The
- * trace comes on standard input, one key a line.
+ * Prints Caffeine's miss count for each cache size given as an argument, for benchmarks/hitrate.
+ * The access trace is read from standard input, one key per line.
  */
 public final class CaffeineMisses {
   public static void main(String[] args) {
     List<String> trace = new BufferedReader(new InputStreamReader(System.in)).lines().toList();
     for (String entries : args) {
-      // On the caller's thread, so that the cache never exceeds its size.
+      // Run eviction on the calling thread, so that the cache never exceeds its maximum size.
       Cache<String, Boolean> cache =
           Caffeine.newBuilder()
               .maximumSize(Long.parseLong(entries))

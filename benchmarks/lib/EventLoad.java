@@ -25,17 +25,18 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Measures an event store in this process, or that of a server. The first argument names the case,
- * the second a directory or the server's address; prints a line a figure: name, value.
+ * Benchmarks an embedded or a remote event store. The first argument names the benchmark case, and
+ * the second is a directory or the server's address. Prints one line per result, with its name and
+ * value.
  */
 final class EventLoad {
   private static final int STREAMS = 10_000;
   private static final byte[] DATA = "x".repeat(32).getBytes();
 
-  /** How many appends one thread has under way. */
+  /** The number of event appends that one thread keeps in flight. */
   private static final int WINDOW = 20_000;
 
-  /** How many are under way to a server. */
+  /** The number of event appends kept in flight to a remote server. */
   private static final int REMOTE_WINDOW = 4_000;
 
   private final Path directory;
@@ -67,7 +68,10 @@ final class EventLoad {
     }
   }
 
-  /** What the process has used of all cores: other processes matter less to it than to time. */
+  /**
+   * Returns the total CPU time of this process, which other processes affect less than wall-clock
+   * time.
+   */
   private static long cpuNs() {
     return ProcessHandle.current().info().totalCpuDuration().orElseThrow().toNanos();
   }
@@ -85,14 +89,14 @@ final class EventLoad {
 
   // ---- appends
 
-  /** A store, here or elsewhere. */
+  /** An embedded or remote event store. */
   private interface Target {
     CompletableFuture<?> append(String stream, NewEvent event, long expectedVersion);
   }
 
-  /** Clients that each wait for one append before the next. */
+  /** Measures clients that each wait for an append to complete before sending the next. */
   private static void measure(Target store, int clients, double seconds) throws Exception {
-    for (int round = 0; round < 2; round++) { // the first warms up
+    for (int round = 0; round < 2; round++) { // the first round is a warm-up
       AtomicLong count = new AtomicLong();
       long begin = System.nanoTime();
       long end = begin + (long) (seconds * 1e9);
@@ -117,7 +121,7 @@ final class EventLoad {
     }
   }
 
-  /** One thread that has many appends under way. */
+  /** Measures a single thread that keeps many appends in flight. */
   private void async(int events) throws IOException {
     SyncPolicy durability = SyncPolicy.async(Duration.ofMillis(10), 16 << 20);
     try (EventStore store = EventStore.open(directory, durability)) {
@@ -130,7 +134,8 @@ final class EventLoad {
       for (int i = 0; i < events; i++) {
         CompletableFuture<?> before = window[i % WINDOW];
         if (before != null && !before.isDone()) {
-          window[(i + WINDOW / 2) % WINDOW].join(); // half of it at once: one waking for many
+          // Await half of the pending appends, to save wake-ups.
+          window[(i + WINDOW / 2) % WINDOW].join();
         }
         if (i == warm) {
           begin = System.nanoTime();
@@ -145,7 +150,10 @@ final class EventLoad {
     }
   }
 
-  /** Appends to a server, many under way, for these seconds; the first half warms up. */
+  /**
+   * Appends events to a server for the given number of seconds, with many in flight. The first half
+   * of the time is a warm-up.
+   */
   private static void remote(URI server, double seconds) throws Exception {
     try (EventClient client = EventClient.open(server)) {
       Semaphore window = new Semaphore(REMOTE_WINDOW);
@@ -183,7 +191,10 @@ final class EventLoad {
     return Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory();
   }
 
-  /** Opens a store that {@link #async} has filled, and reads streams that nobody has read. */
+  /**
+   * Opens an event store that {@link #async} has filled, and measures the first reads of its event
+   * streams.
+   */
   private void open(int events) throws IOException {
     long before = heap();
     long cpu = cpuNs();
@@ -220,7 +231,7 @@ final class EventLoad {
 
   // ---- subscriptions
 
-  /** Notes how old events are when they come. */
+  /** A subscriber that records the delivery latency of each event. */
   private static final class Listener implements Flow.Subscriber<Event> {
     private final long[] ns;
     private final AtomicInteger count;
@@ -254,7 +265,7 @@ final class EventLoad {
   /** Appends at a fixed rate, with one subscriber. */
   private void live(int rate, double seconds) throws Exception {
     try (EventStore store = EventStore.open(directory, SyncPolicy.everySecond())) {
-      measureLive(store, rate, (int) (rate * seconds)); // warms up
+      measureLive(store, rate, (int) (rate * seconds)); // warm-up run
       long[] ns = measureLive(store, rate, (int) (rate * seconds));
       printLatencies("live", ns, ns.length);
     }
@@ -284,11 +295,14 @@ final class EventLoad {
     return ns;
   }
 
-  /** Measures subscribers by server-sent events: alone, then beside others that read nothing. */
+  /**
+   * Measures delivery to subscribers that use server-sent events, first alone and then alongside
+   * stalled subscribers that read nothing.
+   */
   private static void many(URI server, int rate, double seconds) throws Exception {
     try (EventClient client = EventClient.open(server);
         Selector readers = Selector.open()) {
-      for (int i = 0; i < 200; i++) { // more than the buffers of a socket take
+      for (int i = 0; i < 200; i++) { // append more data than the socket buffers can hold
         client
             .append("old", new NewEvent("", "t", new byte[64 << 10]), EventStore.ANY_VERSION)
             .join();
@@ -297,14 +311,14 @@ final class EventLoad {
         subscribe(server, "$").configureBlocking(false).register(readers, SelectionKey.OP_READ);
       }
       int events = (int) (rate * seconds);
-      fanOut(client, readers, rate, events); // warms up
+      fanOut(client, readers, rate, events); // warm-up run
       long[] alone = fanOut(client, readers, rate, events);
       printLatencies("alone", alone, alone.length);
       List<SocketChannel> stuck = new ArrayList<>();
       for (int i = 0; i < 100; i++) {
         stuck.add(subscribe(server, "0"));
       }
-      fanOut(client, readers, rate, events / 2); // until their buffers are full
+      fanOut(client, readers, rate, events / 2); // fills the stalled subscribers' buffers
       long[] beside = fanOut(client, readers, rate, events);
       printLatencies("beside", beside, beside.length);
       try (InputStream in = server.resolve("/info/memory").toURL().openStream()) {
@@ -343,7 +357,7 @@ final class EventLoad {
           throw new IOException((end - count) + " subscribers did not get an event");
         }
         for (SelectionKey key : readers.selectedKeys()) {
-          if (((SocketChannel) key.channel()).read(buffer.clear()) > 1000) { // not a heartbeat
+          if (((SocketChannel) key.channel()).read(buffer.clear()) > 1000) { // ignore heartbeats
             ns[count++] = System.nanoTime() - begin;
           }
         }

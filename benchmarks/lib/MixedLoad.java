@@ -30,7 +30,8 @@ final class MixedLoad {
   private static final double SKEW = Double.parseDouble(System.getProperty("skew", "0"));
   private static final byte[] VALUE = "x".repeat(VALUE_BYTES).getBytes();
   private static final boolean VARIED = Boolean.getBoolean("varied");
-  private static final int SHORT_BYTES = "+OK\r\n".length(); // and "$-1\r\n"
+  // A nil reply has the same length as +OK.
+  private static final int SHORT_BYTES = "+OK\r\n".length();
   private static final int LATENCY_US_MAX = 2_000_000;
 
   private static final class Connection {
@@ -44,7 +45,7 @@ final class MixedLoad {
     }
   }
 
-  /** Counts by latency in steps of 1 µs. */
+  /** A latency histogram with buckets of 1 µs. */
   private static final class Histogram {
     final int[] counts = new int[LATENCY_US_MAX + 1];
     long total;
@@ -139,7 +140,8 @@ final class MixedLoad {
           send(idle.poll(), dueNs);
           sent++;
         }
-        // It has its core for itself: when requests are due at set times, it does not sleep.
+        // The load generator has a core to itself, so at a fixed request rate it polls instead of
+        // sleeping.
         int ready = paced ? selector.selectNow() : selector.select(1000);
         if (ready == 0) {
           continue;
@@ -187,7 +189,10 @@ final class MixedLoad {
     }
   }
 
-  /** A key by Zipf's law, from the inverse of its continuous form. Hot keys are no neighbours. */
+  /**
+   * Picks a Zipf-distributed key by inverting the continuous form of the distribution. The ranks
+   * are scattered so that hot keys are not adjacent.
+   */
   private long zipf() {
     double low = Math.pow(0.5, 1 - SKEW);
     double high = Math.pow(keys + 0.5, 1 - SKEW);
@@ -201,7 +206,10 @@ final class MixedLoad {
   private static final byte[] VALUE_SIZE = ("$" + VALUE_BYTES + "\r\n").getBytes();
   private static final byte[] CRLF = "\r\n".getBytes();
 
-  /** Whether the whole reply is there; then the buffer is empty again. */
+  /**
+   * Reads from the connection and returns whether the reply is complete. If so, the input buffer is
+   * cleared.
+   */
   private static boolean replied(Connection c) throws IOException {
     if (c.channel.read(c.in) < 0) {
       throw new IOException("the server closed a connection");

@@ -27,9 +27,9 @@ import java.util.concurrent.Future;
 import java.util.regex.Pattern;
 
 /**
- * Measures one case of {@code benchmarks/threads}: threads that share a server, beside as many
- * threads with a server each. The threads call the dispatcher directly, because a load generator
- * would need cores of its own.
+ * Measures one case of {@code benchmarks/threads}: it compares threads that share one server with
+ * the same number of threads that each have their own. The threads call the dispatcher directly,
+ * because a load generator would need cores of its own.
  *
  * <p>Arguments: threads, rounds, milliseconds of a measurement, and then the steps of the case (see
  * {@link #prepare}). For each round it prints the commands per second of one thread, of the threads
@@ -39,7 +39,10 @@ public final class ThreadScaling {
   private static final int PIPELINE = 16;
   private static final int PIPELINES_PER_CYCLE = 16;
 
-  /** So many commands that a full cache has forgotten a key before its thread sends it again. */
+  /**
+   * The size of the commands that each thread sends in a loop. It is large enough that a full cache
+   * has evicted a key before the thread uses that key again.
+   */
   private static final long BYTES_PER_THREAD = 96 << 20;
 
   private static final int PIPELINES_MAX = 65_536;
@@ -73,7 +76,10 @@ public final class ThreadScaling {
     }
   }
 
-  /** Runs until the compiler is nearly idle, since it would take a core away. */
+  /**
+   * Warms up until the JIT compiler is nearly idle, because compilation would take a core away from
+   * the measurement.
+   */
   private static void warmUp(ExecutorService pool, List<List<Client>> groups) throws Exception {
     CompilationMXBean compiler = ManagementFactory.getCompilationMXBean();
     long compiledMillis = Long.MAX_VALUE;
@@ -115,7 +121,10 @@ public final class ThreadScaling {
     return server;
   }
 
-  /** The replica only receives the stream. A real one would apply it on another machine. */
+  /**
+   * Attaches a fake replica that discards the replication stream. A real replica would apply it on
+   * another machine.
+   */
   private static void attachReplica(Server server) throws IOException {
     Socket socket = new Socket(InetAddress.getLoopbackAddress(), server.port());
     socket.getOutputStream().write("SYNC\r\n".getBytes(ISO_8859_1));
@@ -146,7 +155,7 @@ public final class ThreadScaling {
     }
   }
 
-  /** Does what an event loop does for its connections, except for the sockets. */
+  /** A simulated client that runs commands as an event loop would, but without a socket. */
   private static final class Client implements ClientOutput, LogWaiter {
     final Server server;
     private final Worker worker;

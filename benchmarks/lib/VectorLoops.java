@@ -28,7 +28,7 @@ public final class VectorLoops {
   private final long[] values = new long[ROWS];
   private final int[] selected = new int[ROWS];
 
-  /** For each mask of a comparison, the lanes that are set. */
+  /** A lookup table from each SIMD comparison mask to the indexes of its set lanes. */
   private final int[] lanes = new int[STEP << STEP];
 
   private VectorLoops() {

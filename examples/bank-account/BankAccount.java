@@ -12,8 +12,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletionException;
 
 /**
- * Bank accounts whose state is what has happened to them: each account is a stream of events, and
- * its balance is their sum. Nothing is ever changed, only appended.
+ * Event-sourced bank accounts. Each account is an append-only event stream, and its balance is the sum of its events.
  */
 public final class BankAccount {
   private static final String USAGE =
@@ -27,7 +26,9 @@ public final class BankAccount {
       run all                             what has happened to all of them\
       """;
 
-  /** What an account's events add up to, and how many there are. */
+  /**
+   * An account's balance and the number of events from which it was computed.
+   */
   private record State(long balance, long version) {}
 
   private final EventStore store;
@@ -95,7 +96,9 @@ public final class BankAccount {
     }
   }
 
-  /** Decides on what is there, and tries again when somebody else was faster. */
+  /**
+   * Checks the current balance and appends the change. Retries if another writer has changed the account in between.
+   */
   private void change(String account, long amount, String type, String note) throws IOException {
     State state;
     do {
@@ -108,7 +111,9 @@ public final class BankAccount {
     } while (!append(account, type, amount, note, state.version()));
   }
 
-  /** Appends an event if the account still has as many as it is decided on. */
+  /**
+   * Appends an event only if the account is still at the expected version.
+   */
   private boolean append(
       String account, String type, long amount, String note, long expectedVersion) {
     byte[] data = "%+d%s".formatted(amount, note).getBytes(StandardCharsets.UTF_8);
@@ -143,7 +148,9 @@ public final class BankAccount {
     return Long.parseLong(text(event).split(" ", 2)[0]);
   }
 
-  /** An amount with its sign, and perhaps a note. */
+  /**
+   * Returns the event's data as text: a signed amount and an optional note.
+   */
   private static String text(Event event) {
     return new String(event.data(), StandardCharsets.UTF_8);
   }

@@ -1,4 +1,5 @@
-// Buckets: tokens consumed, refused, added, replaced; many callers at once.
+// Tests Bucket4j's token buckets: consuming, rejecting and adding tokens, replacing the limits, and
+// concurrent callers.
 import io.github.bucket4j.BucketConfiguration;
 import io.github.bucket4j.TokensInheritanceStrategy;
 import io.github.bucket4j.redis.lettuce.Bucket4jLettuce;

@@ -1,4 +1,5 @@
-// Scripts with binary keys, in pipelines and transactions, read-only; functions dumped, restored.
+// Tests Jedis with scripts (binary keys, pipelines, transactions, read-only) and with FUNCTION DUMP
+// and RESTORE.
 import java.util.List;
 import redis.clients.jedis.RedisClient;
 import redis.clients.jedis.exceptions.JedisDataException;

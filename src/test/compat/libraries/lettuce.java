@@ -1,4 +1,5 @@
-// EVAL, EVALSHA and FCALL with each type of output; read-only scripts, SCRIPT FLUSH, errors.
+// Tests Lettuce with EVAL, EVALSHA and FCALL for each output type, read-only scripts, SCRIPT FLUSH
+// and errors.
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.ScriptOutputType;

@@ -1,4 +1,5 @@
-// Locks, semaphores, maps whose entries expire, delayed queues, rate limiters, buckets, latches.
+// Tests Redisson's locks, semaphores, maps with expiring entries, delayed queues, rate limiters,
+// buckets and latches.
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.redisson.Redisson;

@@ -1,5 +1,5 @@
-// Sessions that are indexed, renamed, expired and announced; templates with scripts, pipelines,
-// transactions.
+// Tests Spring Session (indexing, renaming, expiry, events) and Redis templates (scripts,
+// pipelines, transactions).
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;

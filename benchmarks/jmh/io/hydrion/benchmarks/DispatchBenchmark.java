@@ -32,8 +32,8 @@ import org.openjdk.jmh.annotations.TearDown;
 import org.openjdk.jmh.annotations.Warmup;
 
 /**
- * The whole path of a read of some commands on random keys, from its bytes to the bytes of its
- * replies, without a socket; figures are per command.
+ * Measures the whole path of a batch of commands on random keys, from request bytes to reply bytes,
+ * without a socket. Results are per command.
  */
 @State(Scope.Thread)
 @BenchmarkMode(Mode.AverageTime)

@@ -22,8 +22,8 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
 /**
- * The GPU beside all cores of the CPU, on the same rows: end to end, with the columns on the device
- * since the first round. {@code gpu/check} runs it.
+ * Compares end-to-end query speed on the GPU and on all CPU cores, using the same rows. The columns
+ * stay in GPU memory after the first round. {@code gpu/check} runs this benchmark.
  */
 public final class GpuBenchmark {
   private static final int PART = 1_000_000;

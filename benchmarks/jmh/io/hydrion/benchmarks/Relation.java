@@ -16,7 +16,7 @@ import io.hydrion.module.table.plan.SortKey;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Plans with their expressions as text. */
+/** Builds query plans from expressions that are written as text. */
 record Relation(Plan plan) {
   private static final String AS = " AS ";
 
@@ -24,7 +24,7 @@ record Relation(Plan plan) {
     return ExpressionParser.parse(text, plan::column);
   }
 
-  /** The name behind AS, or the whole. */
+  /** Returns the alias after AS, or the whole text if there is no alias. */
   private static String name(String text) {
     int as = text.lastIndexOf(AS);
     return as < 0 ? text : text.substring(as + AS.length());
@@ -49,7 +49,10 @@ record Relation(Plan plan) {
     return new Relation(new Project(plan, expressions, names));
   }
 
-  /** Keys by name, separated by blanks, and aggregates: {@code SUM(a * b) AS c}. */
+  /**
+   * Groups by the space-separated column names in {@code keys}. Each aggregate is written like
+   * {@code SUM(a * b) AS c}.
+   */
   Relation group(String keys, String... aggregates) {
     List<Expression> expressions = new ArrayList<>();
     List<String> names = new ArrayList<>();
@@ -74,7 +77,10 @@ record Relation(Plan plan) {
     return new Relation(new Aggregate(plan, expressions, calls, names));
   }
 
-  /** Keys: pairs of a left and a right column, all separated by blanks. */
+  /**
+   * Joins with another relation. {@code keys} is a space-separated list of column names that
+   * alternates between the left and the right side.
+   */
   Relation join(JoinKind kind, Relation right, String keys, String condition) {
     List<String> leftNames = new ArrayList<>();
     List<String> rightNames = new ArrayList<>();
@@ -97,7 +103,7 @@ record Relation(Plan plan) {
     return join(JoinKind.INNER, right, keys, "");
   }
 
-  /** Columns by name, each with a minus before it when it is descending. */
+  /** Sorts by the named columns. A minus sign before a name selects descending order. */
   Relation sort(String... columns) {
     List<SortKey> keys = new ArrayList<>();
     for (String column : columns) {

@@ -31,13 +31,17 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * Single operations of the table engine beside DuckDB: the same rows, one thread each, answers
- * compared, rounds interleaved. {@code benchmarks/tables} runs it.
+ * Compares single operations of the table engine with DuckDB. Both use the same rows and one
+ * thread, their rounds are interleaved, and their results must match. {@code benchmarks/tables}
+ * runs this benchmark.
  */
 public final class TableBenchmark {
   private static final int PART = 1_000_000;
 
-  /** With one thread both engines work on the caller's, whose own clock others can't disturb. */
+  /**
+   * Both engines run on the calling thread, so the benchmark measures that thread's CPU time, which
+   * other processes do not disturb.
+   */
   private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();
 
   private static final Schema FACTS =
@@ -55,7 +59,10 @@ public final class TableBenchmark {
           .column("v", Type.I32)
           .build();
 
-  /** The columns of row i, which both sides compute: x is a scattered number below 2^31. */
+  /**
+   * The SQL that makes DuckDB generate the same rows as our engine. For row i, x is a pseudo-random
+   * number below 2^31.
+   */
   private static final String FACTS_SQL =
       "CREATE TABLE t AS SELECT (x %% 1000000)::INT a, (x %% 1000)::INT b, (x %% 16)::INT k16,"
           + " (x // 7 %% %2$d)::INT dense, (x // 7 %% %2$d) * 4294967311 sparse"

@@ -34,7 +34,7 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.commands.ProtocolCommand;
 
 /**
- * Tables as a client sees them, by Jedis over a socket: loading Arrow, queries for one row, the
+ * Benchmarks tables through Jedis over a socket: loading Arrow data, single-row queries, the
  * latency of other clients while queries run, and codecs. {@code benchmarks/tables --server} runs
  * it.
  */
@@ -77,7 +77,10 @@ public final class TableServerBenchmark {
     return run(words[0], arguments);
   }
 
-  /** Two columns of integers, one of floating-point numbers, and one of few different texts. */
+  /**
+   * Returns Arrow data with two integer columns, a floating-point column and a low-cardinality text
+   * column.
+   */
   private byte[] arrow() throws IOException {
     Schema schema =
         Schema.builder()
@@ -130,7 +133,10 @@ public final class TableServerBenchmark {
     }
   }
 
-  /** The part of DELTA that a GPU can take over, beside the copy that it would need instead. */
+  /**
+   * Measures bit packing, the part of the DELTA codec that a GPU could take over, and compares it
+   * with the memory copies that using the GPU would require.
+   */
   private void packing(int rounds) {
     long[] times = new long[CODEC_BYTES / Long.BYTES];
     Arrays.setAll(times, i -> 1_700_000_000_000L + 1000L * i + i * 48271L % 997);
@@ -172,8 +178,8 @@ public final class TableServerBenchmark {
   }
 
   /**
-   * A client that reads a key in the table's shard, with and without another one that queries
-   * nonstop.
+   * Measures the latency of GET on a key in the table's shard, with and without a second client
+   * that queries the table nonstop.
    */
   private void bystander(int port, int rounds) {
     run("SET {t}key value");

@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * The queries of TPC-H in our engine and in DuckDB: the same statements and rows, one thread each,
- * answers compared. {@code benchmarks/tables --tpch} runs it.
+ * Runs the TPC-H queries in our engine and in DuckDB, with the same rows and one thread each, and
+ * compares the results. {@code benchmarks/tables --tpch} runs this benchmark.
  */
 public final class TpchBenchmark {
   private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();

@@ -244,7 +244,9 @@ public final class HydrionClient implements AutoCloseable {
   public void close() {
     if (!closed) {
       closed = true;
-      connection.close(); // ends a waiting call, which holds the monitor that release() needs
+      // Close the connection first: that ends any blocked call, which holds the monitor that
+      // release() needs.
+      connection.close();
       release();
     }
   }

@@ -206,7 +206,8 @@ public final class LocalDeployment implements AutoCloseable {
           server -> addresses.add(HOST + ":" + (hasTls() ? server.tlsPort() : server.port())));
     } else {
       startWitness();
-      call(primary(), "DBSIZE"); // waits until the primary has created the declared stores
+      // This DBSIZE blocks until the primary has created the stores declared in its configuration.
+      call(primary(), "DBSIZE");
     }
     awaitReplicas();
   }

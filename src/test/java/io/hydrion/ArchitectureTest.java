@@ -45,7 +45,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The packages stand above one another, and each knows only what is below it. */
+/** Checks that the packages form layers, and that each depends only on lower layers. */
 @Integration
 class ArchitectureTest {
   private static JavaClasses classes;
@@ -76,7 +76,10 @@ class ArchitectureTest {
           engine cli.backup cli.shell cli . junit
           """);
 
-  /** The packages of the larger modules, in the same way. Any other stands above these. */
+  /**
+   * The packages of the larger modules, from the lowest layer up. A module package that is not
+   * listed is above all of these.
+   */
   private static final List<String> MODULES =
       words(
           """
@@ -88,7 +91,7 @@ class ArchitectureTest {
           search.aggregate search.suggest search.text search.schema search.index search.query search.service
           """);
 
-  /** What every package may use. */
+  /** The base packages, on which every package may depend. */
   private static final List<String> BASIS = words("util.time util util.io util.text memory");
 
   @BeforeAll
@@ -99,7 +102,10 @@ class ArchitectureTest {
             .importUrl(Main.class.getProtectionDomain().getCodeSource().getLocation());
   }
 
-  /** Every later collection in this JVM would have to visit them. */
+  /**
+   * Releases the imported classes, which would otherwise slow down every later garbage collection
+   * in this JVM.
+   */
   @AfterAll
   static void forgetClasses() {
     classes = null;
@@ -143,7 +149,10 @@ class ArchitectureTest {
                 && !isIn(from, "cli"));
   }
 
-  /** A library, without the subpackages that connect it to a server, and what it may use. */
+  /**
+   * Each test case names a library package and the packages that it may use. Subpackages that
+   * connect the library to the server are excluded.
+   */
   @ParameterizedTest
   @CsvSource({
     "protocol, protocol",
@@ -172,7 +181,10 @@ class ArchitectureTest {
                 && words(allowed).stream().noneMatch(name -> isIn(to, name)));
   }
 
-  /** They reserve work-memory through their request. */
+  /**
+   * Commands on Redis's data types must reserve work-memory through their request instead of
+   * checking the heap.
+   */
   @Test
   void commandsOfRedisTypes_neverAskAboutTheHeap() {
     assertNoUse(
@@ -183,8 +195,8 @@ class ArchitectureTest {
   }
 
   /**
-   * A command or a query reserves through its {@link Budget}. The event store has threads of its
-   * own.
+   * Commands and queries must reserve memory through their {@link Budget}. The event store is
+   * exempt because it has its own threads.
    */
   @Test
   void commandsAndModules_takeNoReservationOfTheirOwn() {
@@ -194,7 +206,10 @@ class ArchitectureTest {
                 && to.isEquivalentTo(Reservation.class));
   }
 
-  /** These take quadratic time for some letters. {@code Bytes.lower} and {@code upper} do not. */
+  /**
+   * {@code String.toLowerCase} and {@code toUpperCase} take quadratic time for some letters. {@code
+   * Bytes.lower} and {@code upper} do not.
+   */
   @Test
   void caseOfAText_isNeverChangedByString() {
     noClasses()
@@ -208,7 +223,10 @@ class ArchitectureTest {
         .check(classes);
   }
 
-  /** They are public only because the store has several packages. */
+  /**
+   * The store's internal classes are public only because the store spans several packages, so other
+   * code must not use them.
+   */
   @Test
   void internalsOfTheStore_stayInIt() {
     Set<String> exported = Set.of("Arena", "HashTable", "HashTablePrefetcher", "CellMap");
@@ -250,7 +268,7 @@ class ArchitectureTest {
         .isSubsetOf(read);
   }
 
-  /** The API is what the library's POM puts into the Javadoc. */
+  /** The public API is defined as the classes that the library's POM includes in the Javadoc. */
   @Test
   void publicApi_exposesNoInternalType() throws IOException {
     Pattern api =
@@ -360,7 +378,7 @@ class ArchitectureTest {
   void logs_goThroughSlf4j() {
     noClasses()
         .that()
-        .doNotHaveSimpleName("ParquetChunk") // it silences a library's logger
+        .doNotHaveSimpleName("ParquetChunk") // ParquetChunk silences a library's logger
         .should()
         .dependOnClassesThat()
         .resideInAPackage("java.util.logging..")
@@ -426,7 +444,10 @@ class ArchitectureTest {
     return isOurs(type) && (packageOf(type) + ".").startsWith(name + ".");
   }
 
-  /** The name of a class's package below ours; a dot for our own. */
+  /**
+   * Returns a class's package name relative to {@code io.hydrion}, or a dot for {@code io.hydrion}
+   * itself.
+   */
   private static String packageOf(JavaClass type) {
     return nameOf(type.getPackage());
   }

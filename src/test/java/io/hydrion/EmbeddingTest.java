@@ -31,7 +31,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import redis.clients.jedis.Jedis;
 
-/** Servers inside a process: as many as one likes, and nothing is left of them. */
+/**
+ * Tests that a process can embed any number of servers, and that closing them leaks no resources.
+ */
 class EmbeddingTest {
   private static Set<String> threads() {
     return Thread.getAllStackTraces().keySet().stream()
@@ -54,7 +56,7 @@ class EmbeddingTest {
     assumeTrue(Descriptors.areKnown(), "no /proc");
     try (Hydrion first = Hydrion.start(config());
         Jedis jedis = new Jedis("localhost", first.port())) {
-      jedis.ping(); // what the JVM opens once for all is open now
+      jedis.ping(); // makes the JVM open the file descriptors that it never closes
     }
     Set<String> threadsBefore = threads();
     List<String> descriptorsBefore = Descriptors.open();

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 
 /** docs/internals/features.md names a test for each feature. */
 class FeaturesTest {
-  /** A table's row, without its head; the group is the last cell. */
+  /** Matches a Markdown table row other than the header, and captures its last cell. */
   private static final Pattern ROW = Pattern.compile("(?m)^\\| (?!feature \\|).*\\| (.*) \\|$");
 
   private static final Pattern TEST = Pattern.compile("`(\\w+Test)(?:#(\\w+))?`");

@@ -25,7 +25,7 @@ import redis.clients.jedis.Pipeline;
  * A server whose heap is hardly larger than its data. No test may cause a forced full collection.
  */
 @Nightly
-@SuppressWarnings("deprecation") // SETEX
+@SuppressWarnings("deprecation") // Jedis deprecates SETEX
 abstract class FullCacheFixture {
   static final int MB = 1 << 20;
   static final int MAXMEMORY = 160 * MB;
@@ -104,11 +104,11 @@ abstract class FullCacheFixture {
     return Bytes.string((byte[]) client.sendCommand(() -> Bytes.of("DEBUG"), "DIGEST"));
   }
 
-  /** Returns the digest of the keys. */
+  /** Waits until the replica has the same keys as the primary, and returns their DEBUG DIGEST. */
   String awaitSameKeys(Hydrion replica) {
     await()
         .atMost(TIMEOUT)
-        .ignoreExceptions() // it may be loading
+        .ignoreExceptions() // the replica may still be loading
         .untilAsserted(
             () -> assertThat(replica.client().call("DEBUG", "DIGEST")).isEqualTo(digest()));
     return digest();
@@ -168,7 +168,10 @@ abstract class FullCacheFixture {
     return Long.parseLong(asker.info().replaceAll("(?s).*\n" + field + ":(\\d+).*", "$1"));
   }
 
-  /** Runs commands in which an {@code @} stands for so many random letters. */
+  /**
+   * Runs commands after replacing each {@code @} with the given number of megabytes of random
+   * letters.
+   */
   List<Object> run(String commands, int megabytes) {
     byte[] large = new byte[megabytes * MB];
     SplittableRandom random = new SplittableRandom(megabytes);

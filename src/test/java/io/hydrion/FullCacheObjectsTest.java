@@ -22,8 +22,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Pipeline;
 import redis.clients.jedis.exceptions.JedisDataException;
 
-/** Tables, documents and filters in a full heap. */
-@SuppressWarnings("deprecation") // SETEX
+/** Tests tables, JSON documents and probabilistic filters on a server whose heap is nearly full. */
+@SuppressWarnings("deprecation") // Jedis deprecates SETEX
 class FullCacheObjectsTest extends FullCacheFixture {
   @Test
   void tableThatDecodesToMoreThanTheHeap_isOptimizedAndDeletedFrom() throws IOException {
@@ -171,7 +171,10 @@ class FullCacheObjectsTest extends FullCacheFixture {
     assertThat(table("DELETE", "t", "WHERE", "id >= 0")).isEqualTo(16_000L);
   }
 
-  /** The largest load that is admitted leaves the least room for its copies. */
+  /**
+   * Tries TABLE.LOAD with many sizes, because the largest load that is accepted leaves the least
+   * memory for temporary copies.
+   */
   @ParameterizedTest
   @CsvSource({"1, 1", "1, 12000", "1000, 40"})
   void tableLoadsOfEverySize_intoAFullHeap_succeedOrAreRefused(int columns, int rows)

@@ -27,7 +27,7 @@ import redis.clients.jedis.Transaction;
 import redis.clients.jedis.exceptions.JedisException;
 import redis.clients.jedis.params.XReadGroupParams;
 
-/** Snapshots, logs and replicas in a full heap. */
+/** Tests snapshots, append logs and replication on a server whose heap is nearly full. */
 class FullCachePersistenceTest extends FullCacheFixture {
   @Test
   void largeEvents_ofACacheThatFillsTheHeap_reachANewReplica() throws IOException {
@@ -70,7 +70,7 @@ class FullCachePersistenceTest extends FullCacheFixture {
     assertThat(info("repl_backlog_histlen")).isLessThan(40L * MB);
   }
 
-  /** The launcher's settings for {@code --dev}. */
+  /** Uses the JVM options that the launcher sets for {@code --dev}. */
   @Test
   void tinyServer_thatIsFull_canSave() throws IOException {
     start(true, "-XX:-UseG1GC -XX:+UseSerialGC -Xms16m -Xmn6m -Xmx48m", "");
@@ -182,7 +182,7 @@ class FullCachePersistenceTest extends FullCacheFixture {
     String csv = "s\n" + String.join("\n", elements);
     for (int i = 0; i < 160; i++) {
       if (i == 80) {
-        write(1000, 1); // the walker pauses at small keys
+        write(1000, 1); // small keys make the snapshot pause for rdb-key-save-delay
         client.configSet("rdb-key-save-delay", "60000000");
         client.bgsave();
       }
@@ -197,7 +197,10 @@ class FullCachePersistenceTest extends FullCacheFixture {
     assertThat(client.info()).contains("rdb_last_bgsave_status:ok");
   }
 
-  /** The log's deletions leave holes faster than the background closes them. */
+  /**
+   * Replaying the deletions in the append log fragments memory faster than background
+   * defragmentation can compact it.
+   */
   @ParameterizedTest
   @CsvSource({
     "aof, string, 2000, 30",
@@ -248,7 +251,10 @@ class FullCachePersistenceTest extends FullCacheFixture {
     }
   }
 
-  /** The log is rewritten meanwhile, which used to keep the slabs of evicted keys on the heap. */
+  /**
+   * Regression test: rewriting the append log during a burst of writes used to keep the memory of
+   * evicted keys on the heap.
+   */
   @ParameterizedTest
   @CsvSource({"1, false", "1, true", "300, true"})
   void burstOfLargeWrites_withALog_isNotRefused_andLeavesTheCacheFull(
@@ -281,12 +287,16 @@ class FullCachePersistenceTest extends FullCacheFixture {
     }
     try (ExecutorService threads = Executors.newFixedThreadPool(40)) {
       for (Future<Long> dataset : threads.invokeAll(writers)) {
-        assertThat(dataset.get()).isGreaterThan(75L * MB); // usually 95, less one value
+        // Usually 95 MB of data remain, minus one value.
+        assertThat(dataset.get()).isGreaterThan(75L * MB);
       }
     }
   }
 
-  /** Each of these ended the process, since nothing bounded the record of a command's changes. */
+  /**
+   * Regression test: each case used to crash the server, because the buffer that records a
+   * command's changes had no size limit.
+   */
   @ParameterizedTest
   @CsvSource({
     "largeValues, aof",
@@ -350,7 +360,10 @@ class FullCachePersistenceTest extends FullCacheFixture {
         .hasMessageStartingWith("OOM");
   }
 
-  /** What they had removed until then was missing from the log. */
+  /**
+   * Regression test: when a command ran out of memory for its reply, the elements that it had
+   * already removed were not recorded in the append log.
+   */
   @ParameterizedTest
   @ValueSource(
       strings = {
@@ -380,7 +393,10 @@ class FullCachePersistenceTest extends FullCacheFixture {
     assertThat(digest()).isEqualTo(digest);
   }
 
-  /** The log's reader doubled its buffer for the value, and kept it. */
+  /**
+   * Regression test: the append log reader used to double its buffer for a large value and never
+   * shrink it.
+   */
   @ParameterizedTest
   @ValueSource(strings = {"aof", "wal"})
   void logWithALargeValue_loadsIntoTheHeapThatWroteIt(String format) throws Exception {
@@ -402,7 +418,7 @@ class FullCachePersistenceTest extends FullCacheFixture {
     }
     List<String> fields = List.copyOf(client.hkeys("h"));
     write(200 * MB, 50_000);
-    assertThatThrownBy( // RENAME is allowed at the limit
+    assertThatThrownBy( // RENAME is allowed even at maxmemory
             () -> {
               for (int i = 0; i < keys; i++) {
                 client.rename(key(i), Bytes.of(i + "k".repeat(200_000)));

@@ -22,8 +22,9 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisDataException;
 
 /**
- * Blocked clients, scripts and HTTP collect their replies on the heap. Where that is full, a cache
- * makes room for them, and any other server refuses the command before it changes anything.
+ * Replies to blocked clients, scripts and HTTP requests are built on the heap. When the heap is
+ * full, a server with an eviction policy must evict keys, and any other server must refuse the
+ * command before changing anything.
  */
 class FullCacheReplyTest extends FullCacheFixture {
   private static final int VALUE_MB = 22;
@@ -31,7 +32,7 @@ class FullCacheReplyTest extends FullCacheFixture {
       "--maxmemory 100% --maxmemory-policy volatile-lru --work-memory 140mb ";
   private static final String STREAM = "XGROUP CREATE a g 0 MKSTREAM; XADD a * f @";
 
-  /** A command that returns the large value which has been stored in the key a. */
+  /** A command that stores a large value in the key "a", and a command that returns that value. */
   private record Case(String store, String take) {}
 
   private static final List<Case> BLOCKING =

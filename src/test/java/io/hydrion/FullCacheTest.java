@@ -35,8 +35,8 @@ import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.params.SortingParams;
 import redis.clients.jedis.params.XReadGroupParams;
 
-/** Keys, scripts and clients in a full heap. */
-@SuppressWarnings("deprecation") // SETEX
+/** Tests keys, scripts and clients on a server whose heap is nearly full. */
+@SuppressWarnings("deprecation") // Jedis deprecates SETEX
 class FullCacheTest extends FullCacheFixture {
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
@@ -48,7 +48,10 @@ class FullCacheTest extends FullCacheFixture {
     }
   }
 
-  /** With its key, such a value is just too long for whole regions of the heap. */
+  /**
+   * Together with its key, a value of whole megabytes is slightly too large for a whole number of
+   * G1 heap regions.
+   */
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3})
   void valuesOfWholeMegabytes_fillACacheThatFillsTheHeap(int megabytes) throws IOException {
@@ -110,7 +113,10 @@ class FullCacheTest extends FullCacheFixture {
     }
   }
 
-  /** It got what the buffer still held of an earlier reply, and went on. */
+  /**
+   * Regression test: when a reply did not fit in memory, the script used to receive leftover bytes
+   * of an earlier reply and continue.
+   */
   @Test
   void script_failsWhenTheReplyToItsCommandDoesNotFit() throws IOException {
     start(true, "--maxmemory 160mb --maxmemory-policy allkeys-lru --busy-reply-threshold 0");
@@ -150,7 +156,7 @@ class FullCacheTest extends FullCacheFixture {
   void frameThatInflatesBeyondTheHeap_isRefused() throws IOException {
     start(true, "--maxmemory 150mb --maxmemory-policy allkeys-lru");
     write(160 * MB, 4000);
-    String block = "\2\0\20x"; // 128 KB of that letter
+    String block = "\2\0\20x"; // a Zstandard block that expands to 128 KB of 'x'
     byte[] frame = Bytes.of("(\265/\375\0X" + block.repeat(3199) + "\3\0\20x");
     for (int i = 0; i < 8; i++) {
       assertThatThrownBy(
@@ -173,7 +179,8 @@ class FullCacheTest extends FullCacheFixture {
     start(true, "--maxmemory 128mb --maxmemory-policy allkeys-lru");
     client.setrange("a", 80L * MB - 1, "x");
     write(40 * MB, 200_000);
-    // LRU counts in seconds, as in Redis: within one, the string would be as old as the other keys.
+    // As in Redis, LRU has a resolution of one second. Wait, so that the large string counts as
+    // more recently used than the other keys.
     await().atMost(TIMEOUT).until(() -> client.objectIdletime(key(keys - 1)) > 0);
     assertThatThrownBy(
             () -> {
@@ -271,7 +278,8 @@ class FullCacheTest extends FullCacheFixture {
         sockets.add(new Socket("127.0.0.1", port));
         try {
           sockets.getLast().getOutputStream().write(command.toBytes());
-        } catch (SocketException closed) { // it was the largest client
+        } catch (SocketException closed) {
+          // The server has evicted this client for using the most memory.
         }
         assertThat(client.ping()).isEqualTo("PONG");
       }
@@ -283,7 +291,10 @@ class FullCacheTest extends FullCacheFixture {
     }
   }
 
-  /** Somewhere on the way, there is room for one copy of the value but not for two. */
+  /**
+   * As the test fills the heap, it passes a point at which one copy of the value fits but two do
+   * not.
+   */
   @ParameterizedTest
   @ValueSource(
       strings = {
@@ -301,7 +312,8 @@ class FullCacheTest extends FullCacheFixture {
         client.sendCommand(() -> Bytes.of(words(command).getFirst()), arguments);
       } catch (JedisDataException e) {
         assertThat(e).hasMessageMatching("OOM.*|.*memory.*");
-      } catch (JedisConnectionException e) { // a reply that has no room closes its client
+      } catch (JedisConnectionException e) {
+        // A client is disconnected if its reply does not fit in memory.
         reconnect();
       }
     } while (write(10 * MB, 50_000) == 0);
@@ -493,7 +505,8 @@ class FullCacheTest extends FullCacheFixture {
 
   @Test
   void sortThatCannotFit_leavesMostKeys() throws IOException {
-    start(true, "--maxmemory 100% --maxmemory-policy volatile-lru"); // its input must stay
+    // SORT's input must not be evicted.
+    start(true, "--maxmemory 100% --maxmemory-policy volatile-lru");
     try (Pipeline pipeline = client.pipelined()) {
       for (int i = 0; i < 4200; i++) {
         pipeline.setex(key(i), 1000, value(i, 50_000));
@@ -514,7 +527,10 @@ class FullCacheTest extends FullCacheFixture {
     assertThat(client.eval("return #string.rep('x', 5000000)")).isEqualTo(5_000_000L);
   }
 
-  /** Each takes twice its length, and no collection comes between them that would count it. */
+  /**
+   * Each 1 MB string occupies heap regions of twice its length, and no garbage collection runs in
+   * between that would reveal the extra usage.
+   */
   @Test
   void scriptsWithManyStringsOfWholeRegions_doNotOverflowTheHeap() throws IOException {
     String noCyclesOfItsOwn = "-XX:-G1UseAdaptiveIHOP -XX:InitiatingHeapOccupancyPercent=100";
@@ -528,7 +544,10 @@ class FullCacheTest extends FullCacheFixture {
     }
   }
 
-  /** None of them is long enough to be checked by itself. */
+  /**
+   * No single argument is long enough to trigger a memory check, but together the arguments could
+   * overflow the heap.
+   */
   @ParameterizedTest
   @CsvSource({
     "SET @ v, CONFIG GET, @",
@@ -551,7 +570,7 @@ class FullCacheTest extends FullCacheFixture {
     }
     fill();
 
-    catchThrowable(() -> call(command.toString())); // refused, or closed
+    catchThrowable(() -> call(command.toString())); // the server may refuse or disconnect
 
     assertThat(reconnect().set("b", "c")).isEqualTo("OK");
   }
@@ -579,12 +598,12 @@ class FullCacheTest extends FullCacheFixture {
     assertThat(info("used_memory_dataset")).isGreaterThan(info("maxmemory_effective") / 100 * 88);
   }
 
-  /** Nothing may be evicted during a pause, such as that of a failover. */
+  /** No key may be evicted while clients are paused, for example during a failover. */
   @Test
   void largeWrites_whileClientsArePaused_wait() throws Exception {
     start(true, "--maxmemory 100% --maxmemory-policy volatile-ttl");
     fill();
-    call("CLIENT PAUSE 7000 WRITE"); // longer than three turns
+    call("CLIENT PAUSE 7000 WRITE"); // much longer than a request normally waits for memory
     Callable<String> write =
         () -> {
           try (Jedis writer = new Jedis("127.0.0.1", port, (int) TIMEOUT.toMillis())) {

@@ -15,7 +15,10 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** The links and the quoted code of the documentation; src/test/docs/run runs its examples. */
+/**
+ * Checks the links and the quoted code in the documentation. The script src/test/docs/run runs the
+ * examples.
+ */
 class HandbookTest {
   private static final Pattern CODE = Pattern.compile("(?ms)^```.*?^```$|`[^`\n]*`");
   private static final Pattern LINK = Pattern.compile("\\]\\((?!https?:)([^)\\s]+)\\)");
@@ -87,7 +90,7 @@ class HandbookTest {
     assertThat(missing).isEmpty();
   }
 
-  /** Only then are their examples run. */
+  /** The examples in a guide are run only if the documentation index lists that guide. */
   @Test
   void guides_areInTheIndex_andLinkToNoDecision() throws IOException {
     Path index = Path.of("docs/README.md");

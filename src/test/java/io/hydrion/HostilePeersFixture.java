@@ -109,7 +109,7 @@ abstract class HostilePeersFixture {
     return socket;
   }
 
-  /** Attacks on so many connections, and leaves them open. */
+  /** Runs an attack on the given number of connections, and leaves them open. */
   void attack(int to, int connections, Attack attack) throws IOException {
     for (int i = 0; i < connections; i++) {
       Socket socket = connect(to);
@@ -135,7 +135,7 @@ abstract class HostilePeersFixture {
     }
   }
 
-  /** How many collections of the whole heap the server has asked for. */
+  /** Returns how many full garbage collections the server has requested. */
   long requestedCollections() throws IOException {
     return Files.readAllLines(directory.resolve("gc.log")).stream()
         .filter(line -> line.contains("System.gc()"))
@@ -180,7 +180,7 @@ abstract class HostilePeersFixture {
     return message.put((byte) (isCompressed ? 1 : 0)).putInt(announced).put(payload).array();
   }
 
-  /** A compressed message with one long field. */
+  /** Returns a gzip-compressed gRPC message with one long field. */
   static byte[] compressedField(int number, int length) throws IOException {
     ByteArrayOutputStream packed = new ByteArrayOutputStream();
     try (GZIPOutputStream out = new GZIPOutputStream(packed)) {
@@ -203,7 +203,7 @@ abstract class HostilePeersFixture {
     };
   }
 
-  /** Connects first and asks then, so that the requests arrive together. */
+  /** Opens all connections before sending on any of them, so that the requests arrive together. */
   void attackAtOnce(int to, int connections, Attack attack) throws IOException {
     List<Socket> open = new ArrayList<>();
     attack(to, connections, open::add);
@@ -217,8 +217,8 @@ abstract class HostilePeersFixture {
   }
 
   /**
-   * Sends a request, as a protocol and its text, on so many connections or on 300 streams, and
-   * reads nothing.
+   * Sends a request on the given number of connections, or on 300 HTTP/2 streams, and never reads
+   * the responses. The first word of {@code request} names the protocol.
    */
   void askWithoutReading(String request, int times) throws IOException {
     String text = request.substring(request.indexOf(' ') + 1);
@@ -254,7 +254,10 @@ abstract class HostilePeersFixture {
     return client.sendCommand(() -> name, all.toArray(byte[][]::new));
   }
 
-  /** Sends the beginning of a write of this length on many connections. */
+  /**
+   * Sends only the first {@code sent} bytes of a value of {@code length} bytes on each of many
+   * connections.
+   */
   void beginWrites(boolean isHttp, int connections, int length, int sent) throws IOException {
     String head =
         isHttp
@@ -273,7 +276,10 @@ abstract class HostilePeersFixture {
     }
   }
 
-  /** Calls that pause, and then get their messages in frames of one byte. */
+  /**
+   * Returns an attack that makes the server pause gRPC calls, and then sends them data in one-byte
+   * HTTP/2 frames.
+   */
   static Attack framesOfOneByte() {
     ByteArrayOutputStream batches = new ByteArrayOutputStream();
     for (int i = 0; i < 100; i++) {
@@ -291,9 +297,10 @@ abstract class HostilePeersFixture {
     };
   }
 
-  /** Asks for the schema many times, and reads no answer. */
+  /** Returns an attack that requests the gRPC schema many times without reading the responses. */
   static Attack reflectionCalls() {
-    byte[] question = Bytes.of("\"\u0015eventstore.EventStore"); // the file with this symbol
+    // Requests the .proto file of this service.
+    byte[] question = Bytes.of("\"\u0015eventstore.EventStore");
     byte[] questions = Bytes.of(Bytes.string(message(false, question.length, question)).repeat(10));
     return socket -> {
       RawHttp2 http2 = new RawHttp2(socket, 0);

@@ -28,7 +28,10 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
-/** What a server does to peers that try to fill its heap, and what that costs its keys. */
+/**
+ * Tests how a server handles clients that try to fill its heap, and how many keys it evicts as a
+ * result.
+ */
 @Nightly
 class HostilePeersTest extends HostilePeersFixture {
   private void assertOnlyStrangersAreClosed() {
@@ -41,7 +44,7 @@ class HostilePeersTest extends HostilePeersFixture {
     await().until(() -> info("evicted_clients") > 0);
   }
 
-  // ---- without the password
+  // ---- attacks by unauthenticated clients
 
   @Test
   void thousandsOfHeadersThatNeverEnd() throws IOException {
@@ -75,7 +78,7 @@ class HostilePeersTest extends HostilePeersFixture {
   void respCommandsThatNeverEnd_evictNeitherClientsNorKeys() throws IOException {
     start(128, "--maxmemory", "20mb", "--maxmemory-policy", "allkeys-lru");
     fill(17);
-    client.clientSetname("x".repeat(MB)); // the largest client
+    client.clientSetname("x".repeat(MB)); // makes this client use the most memory
     attack(port, 600, send("*10\r\n" + ("$16000\r\n" + "x".repeat(16_000) + "\r\n").repeat(9)));
     assertOnlyStrangersAreClosed();
   }
@@ -90,7 +93,7 @@ class HostilePeersTest extends HostilePeersFixture {
         .forEach((name, value) -> options.addAll(List.of("--" + name, value)));
     start(64, options.toArray(String[]::new));
     client.configSet("requirepass", hasPassword ? "secret" : "");
-    attack(tlsPort, 3000, send("\026\003\001\100\000\001")); // the start of a record of 16 KB
+    attack(tlsPort, 3000, send("\026\003\001\100\000\001")); // the start of a 16 KB TLS record
     assertOnlyStrangersAreClosed();
     client.configSet("requirepass", "secret");
   }
@@ -117,7 +120,7 @@ class HostilePeersTest extends HostilePeersFixture {
     assertThat(log).containsOnlyOnce("SECURITY ATTACK").doesNotContain("output buffer limits");
   }
 
-  /** The log with all lines that are still queued. */
+  /** Returns the server log after waiting until all queued lines have been written. */
   private String wholeLog() throws IOException {
     client.eval("redis.log(redis.LOG_WARNING, 'the end')");
     Path out = directory.resolve("out");
@@ -138,7 +141,7 @@ class HostilePeersTest extends HostilePeersFixture {
     assertThat(wholeLog()).contains("HTTP POST 200").doesNotContain("secret", "private");
   }
 
-  // ---- large bodies
+  // ---- large HTTP request bodies
 
   @ParameterizedTest
   @ValueSource(ints = {196, 330})
@@ -170,7 +173,7 @@ class HostilePeersTest extends HostilePeersFixture {
     }
   }
 
-  // ---- with a password, but few rights
+  // ---- attacks by authenticated users with few permissions
 
   @ParameterizedTest
   @ValueSource(strings = {"/eventstore.EventStore/Append", "/grpc.health.v1.Health/Check"})
@@ -200,7 +203,7 @@ class HostilePeersTest extends HostilePeersFixture {
   void compressedGrpcMessages_onAFullServer() throws IOException {
     start(128);
     fill(70);
-    byte[] message = compressedField(15, 16 * MB); // an unknown field
+    byte[] message = compressedField(15, 16 * MB); // field 15 is not in the protobuf schema
     RawHttp2 http2 = new RawHttp2(connect(httpPort), 0);
     for (int i = 0; i < 5; i++) {
       http2.data(call(http2, "/eventstore.EventStore/AppendMany", "gzip"), message, MB);
@@ -219,7 +222,10 @@ class HostilePeersTest extends HostilePeersFixture {
     assertThat(info("evicted_clients")).isZero();
   }
 
-  /** The denials count the messages that were decompressed before the PING was answered. */
+  /**
+   * The number of ACL denials shows how many gRPC messages the server decompressed before it
+   * answered the PING.
+   */
   @Test
   void compressedAppends_letOthersBeServed_andEndWithTheirClient() throws IOException {
     start(512);
@@ -232,7 +238,7 @@ class HostilePeersTest extends HostilePeersFixture {
 
   @Test
   void reflectionResponsesThatAreNotRead() throws IOException {
-    start(128, "--maxmemory", "1mb"); // nothing to borrow
+    start(128, "--maxmemory", "1mb"); // leaves no unused data memory for clients to borrow
     attack(httpPort, 40, reflectionCalls());
     assertClientsAreClosed();
   }
@@ -277,7 +283,8 @@ class HostilePeersTest extends HostilePeersFixture {
     for (Socket socket : sockets) {
       socket.close();
     }
-    // Until the server has noticed that, any reader of 15 MB may be the one that holds most.
+    // Wait until the server has noticed the disconnects. Before that, a client that reads 15 MB
+    // could be evicted as the largest one.
     await().until(() -> info("connected_clients") == 1);
     List<?> event = (List<?>) ((List<?>) command("EVENT.READ e")).getFirst();
     assertThat((byte[]) event.getLast()).hasSize(15 * MB);
@@ -285,7 +292,10 @@ class HostilePeersTest extends HostilePeersFixture {
     assertMostKeysAreLeft(keys);
   }
 
-  /** What an idle thread kept of its last command was in no part of the budget. */
+  /**
+   * Regression test: an idle thread used to retain memory from its last command, which the memory
+   * budget did not account for.
+   */
   @Test
   void largeCommandsThatHaveEnded_leaveNothingOnTheHeap() throws IOException {
     start(512);
@@ -328,7 +338,10 @@ class HostilePeersTest extends HostilePeersFixture {
     assertMostKeysAreLeft(keys);
   }
 
-  /** Transient memory may displace 5 %, and eviction takes whole batches. The fault took half. */
+  /**
+   * Asserts that over 85 % of the keys are left. Temporary memory use may evict 5 %, and eviction
+   * works in whole batches. The original bug evicted half of the keys.
+   */
   private void assertMostKeysAreLeft(long before) {
     assertThat(client.dbSize()).isGreaterThan(before * 85 / 100);
   }
@@ -353,10 +366,13 @@ class HostilePeersTest extends HostilePeersFixture {
       socket.close();
     }
     await().until(() -> info("connected_clients") == 1);
-    assertThat(client.dbSize()).isGreaterThan(keys / 3); // usually 95 %
+    assertThat(client.dbSize()).isGreaterThan(keys / 3); // usually 95 % of the keys remain
   }
 
-  /** If the server waited for each of them to time out in turn, the write would take minutes. */
+  /**
+   * If the server waited for the stalled clients to time out one after another, the large write
+   * would take minutes.
+   */
   @ParameterizedTest
   @CsvSource({"256, false", "2048, false", "256, true"})
   void crowdThatStalls_holdsUpTheSameUsersLargeWriteBriefly(int heapMb, boolean isHttp)
@@ -399,7 +415,7 @@ class HostilePeersTest extends HostilePeersFixture {
         .pollInterval(Duration.ofMillis(1))
         .until(
             () -> {
-              fill(5); // a bystander is served meanwhile
+              fill(5); // a normal client is still served during the attack
               return info("evicted_clients") + info("total_error_replies") >= 3;
             });
     fill(50);
@@ -420,7 +436,8 @@ class HostilePeersTest extends HostilePeersFixture {
     String head = "AUTH secret\r\n*3\r\n$12\r\nEVENT.APPEND\r\n$1\r\ne\r\n$" + 15 * MB + "\r\n";
     attack(port, 30, send(head + "x".repeat(15 * MB) + "\r\nQUIT\r\n"));
     awaitResponses();
-    assertThat(client.dbSize()).isGreaterThan(keys * 2 / 3); // one append at a time may evict
+    // Only one append at a time may evict keys.
+    assertThat(client.dbSize()).isGreaterThan(keys * 2 / 3);
   }
 
   @ParameterizedTest

@@ -15,7 +15,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** The client in the process: what it answers when it has to wait, and what ends it. */
+/**
+ * Tests the in-process client: its replies to commands that have to wait, and the conditions that
+ * close it.
+ */
 @Timeout(30)
 class HydrionClientTest {
   private final Hydrion server =

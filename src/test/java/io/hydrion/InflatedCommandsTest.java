@@ -34,20 +34,26 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
 
 /**
- * Walks the command table, and inflates each argument of each command in turn, on a small heap with
- * large keys and many definitions. The server has to stay alive and release all memory, and four
- * times the input may cost it at most eight times the CPU. {@code -Dhydrion.commands} selects
- * commands by a regular expression.
+ * Walks the command table, and makes each argument of each command very large, one at a time, on a
+ * small heap with large keys and many definitions. The server has to stay alive and release all
+ * memory, and four times the input may cost it at most eight times the CPU. {@code
+ * -Dhydrion.commands} selects commands by a regular expression.
  */
 @Integration
 class InflatedCommandsTest extends HostilePeersFixture {
-  /** About how many bytes an inflated call has. It is compared with one of a quarter of that. */
+  /**
+   * The approximate size in bytes of an oversized command. Its cost is compared with that of a
+   * command a quarter of this size.
+   */
   private static final int BYTES = 400_000;
 
   private static final int KEY_SIZE = 400;
   private static final int MORE_INDEXES = 3;
 
-  /** A call that is answered sooner is not measured, and CPU times may differ by this much. */
+  /**
+   * The measurement noise. Commands that finish faster than this are not measured, and CPU times
+   * may differ by this much.
+   */
   private static final long NOISE_MILLIS = 100;
 
   private static final String SIGMA = Bytes.string(Bytes.utf8("Σ"));
@@ -58,10 +64,10 @@ class InflatedCommandsTest extends HostilePeersFixture {
   private final Map<String, Long> nanosByThread = new HashMap<>();
   private final SplittableRandom random = new SplittableRandom(TestSeed.get());
 
-  /** The commands that bring the keys of the present command's group back. */
+  /** The commands that restore the test keys for the command group under test. */
   private byte[] reset = Bytes.EMPTY;
 
-  /** A sample of the cases, which is smaller for Redis's own commands. */
+  /** Runs a sample of the test cases. The sampling rate is lower for Redis's own commands. */
   @TestFactory
   Stream<DynamicTest> someCases() throws IOException {
     return walk(0.02, 0.08);
@@ -130,7 +136,7 @@ class InflatedCommandsTest extends HostilePeersFixture {
     send(reset);
   }
 
-  /** The parts of work-memory that belong to commands, and are not empty. */
+  /** Returns the categories of work-memory in which commands still hold memory. */
   private List<String> heldByWork() {
     Map<String, Object> stats = client.memoryStats();
     return Stream.of("commands", "queries", "waiting", "retained", "appends")
@@ -139,9 +145,12 @@ class InflatedCommandsTest extends HostilePeersFixture {
         .toList();
   }
 
-  // ---- inflating
+  // ---- building oversized commands
 
-  /** By their names, the ways to make a call of about a given number of bytes from a short one. */
+  /**
+   * Returns named functions, each of which enlarges a short command to about a given number of
+   * bytes in a different way.
+   */
   private static Map<String, IntFunction<List<String>>> inflations(CommandSpec command, Call call) {
     Map<String, IntFunction<List<String>>> all = new LinkedHashMap<>();
     List<String> words = call.words();
@@ -180,7 +189,7 @@ class InflatedCommandsTest extends HostilePeersFixture {
     return changed;
   }
 
-  /** Makes a word longer within its last quotes or braces, if it has any. */
+  /** Pads an argument with filler, which goes before any closing quotes or brackets. */
   private static String extend(String word, String filler, int bytes) {
     int end = word.length();
     while (end > 0 && "\"'}])".indexOf(word.charAt(end - 1)) >= 0) {
@@ -198,7 +207,8 @@ class InflatedCommandsTest extends HostilePeersFixture {
   private static List<String> repeat(Call call, int from, int to, int bytes, boolean isNumbered) {
     List<String> words = new ArrayList<>(call.words().subList(0, to));
     List<String> range = call.words().subList(from, to);
-    // Always even, or an option with a value could be a syntax error at only one of the sizes.
+    // Use an even number of repetitions. Otherwise an option that takes a value could cause a
+    // syntax error at only one of the two compared sizes.
     int times = bytes / range.stream().mapToInt(word -> 16 + word.length()).sum() / 2 * 2;
     List<String> numbered =
         range.stream().filter(word -> isNumbered && !word.matches("[A-Z_]+")).toList();
@@ -220,7 +230,7 @@ class InflatedCommandsTest extends HostilePeersFixture {
     return words;
   }
 
-  // ---- running
+  // ---- running and timing commands
 
   private record Outcome(boolean isError, long millis) {}
 
@@ -232,7 +242,7 @@ class InflatedCommandsTest extends HostilePeersFixture {
       if (first.millis < NOISE_MILLIS || large.equals(bySize.apply(BYTES / 4))) {
         return;
       }
-      // The least of several times leaves out code that has not been compiled yet.
+      // Take the minimum of several runs, to exclude the time before JIT compilation.
       long bound = 8 * leastCpuMillis(command, bySize.apply(BYTES / 4), 1, 0) + NOISE_MILLIS;
       long cpuMillis = first.millis <= bound ? 0 : leastCpuMillis(command, large, 3, bound);
       if (cpuMillis > bound) {
@@ -260,7 +270,7 @@ class InflatedCommandsTest extends HostilePeersFixture {
           nanosByThread.put(task.getName(), Long.parseLong(times.substring(0, times.indexOf(' '))));
         }
       } catch (IOException threadHasEnded) {
-        // Its last known time stays.
+        // The thread has ended, so keep its last known CPU time.
       }
     }
     return nanosByThread.values().stream().mapToLong(nanos -> nanos).sum() / 1_000_000;

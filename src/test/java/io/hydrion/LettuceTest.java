@@ -259,7 +259,7 @@ class LettuceTest {
       redis.set("k", "v");
       long id = redis.clientId();
       RedisCommands<String, String> killer = elsewhere.sync();
-      await() // the client says its name without waiting for an answer
+      await() // Lettuce sends its library name without waiting for the reply
           .atMost(Duration.ofSeconds(20))
           .until(() -> line(killer, id).contains("lib-name=Lettuce"));
       assertThat(line(killer, id)).contains("name=lettuce-test").contains("lib-ver=7.7.0");

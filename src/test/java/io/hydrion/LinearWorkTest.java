@@ -6,7 +6,10 @@ import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.Integration;
 import org.junit.jupiter.api.Test;
 
-/** The limits that keep the work under a shard's lock proportional to its input. */
+/**
+ * Tests the limits that keep a command's work under a shard lock proportional to the size of its
+ * input.
+ */
 class LinearWorkTest extends CommandTest {
   private String play(String command) {
     return String.valueOf(run(command.split(" ")));

@@ -32,10 +32,10 @@ import redis.clients.jedis.RedisSentinelClient;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
 class LocalDeploymentTest {
-  /** Of three shards, each has one. */
+  /** One key for each of the three cluster shards. */
   private static final List<String> KEYS = List.of("a", "b", "c");
 
-  @SuppressWarnings("deprecation") // the other way to set up TLS wants a trust store in a file
+  @SuppressWarnings("deprecation") // Jedis's newer TLS API requires a trust store file
   private static JedisClientConfig client(LocalDeployment deployment) {
     var config = DefaultJedisClientConfig.builder().timeoutMillis(60_000);
     config.password(deployment.password());
@@ -190,7 +190,7 @@ class LocalDeploymentTest {
     }
   }
 
-  /** The example in docs/guides/spring.md. */
+  /** Tests the example in docs/guides/spring.md. */
   @Test
   void embeddedClient_reachesTheNewPrimary() {
     try (var cluster = LocalDeployment.builder().shards(3).replicas(1).start()) {
@@ -214,7 +214,7 @@ class LocalDeploymentTest {
       cluster.killPrimary("a");
       cluster.killPrimary("a");
       HydrionClient client = cluster.primary().client();
-      client.call("CONFIG", "SET", "cluster-node-timeout", "0"); // no wait for a failover
+      client.call("CONFIG", "SET", "cluster-node-timeout", "0"); // do not wait for a failover
       assertThatThrownBy(() -> client.get("a")).isInstanceOf(CommandException.ClusterDown.class);
       cluster.reset();
       client.set("a", "1");

@@ -27,9 +27,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * One short case for each known way to end the process by filling its heap. Each checks that its
- * attack got as far as the limit that it aims at, and that the server still answers. The nightly
- * load tests check how well it copes.
+ * Runs one short test for each known way to crash the server by filling its heap. Each test checks
+ * that its attack reached the targeted limit and that the server still responds. The nightly load
+ * tests check how well the server copes.
  */
 @Integration
 class SurvivalTest extends HostilePeersFixture {
@@ -37,17 +37,22 @@ class SurvivalTest extends HostilePeersFixture {
 
   private static final String NO_WORK_MEMORY = "-" + NoMemoryException.WORK_ERROR;
 
-  /** Stands for the replies of a client that the server closes for the memory that it holds. */
+  /**
+   * A placeholder for the replies of a client that the server has disconnected for using too much
+   * memory.
+   */
   private static final String EVICTED = "evicted";
 
   /**
-   * @param replies a part of what the commands answer when they get as far as they are meant to
+   * An attack and its expected outcome.
+   *
+   * @param replies text that the replies contain if the attack reaches the targeted limit
    */
   private record Case(Attack commands, String replies) {}
 
   /**
-   * Fills three quarters of the data's limit. An attack then needs little to fill the heap, but its
-   * first writes are not refused.
+   * Fills three quarters of the memory limit for data. An attack then needs little to fill the
+   * heap, but its first writes are not refused.
    */
   private void fillMost() {
     long limit = info("maxmemory_effective");
@@ -83,7 +88,10 @@ class SurvivalTest extends HostilePeersFixture {
     return resp("EVAL", text, "0");
   }
 
-  /** So many commands, each made when it is sent. */
+  /**
+   * Returns an attack that sends the given number of commands, generating each just before it is
+   * sent.
+   */
   private static Attack each(int times, IntFunction<String> command) {
     return socket -> {
       for (int i = 0; i < times; i++) {
@@ -242,7 +250,7 @@ class SurvivalTest extends HostilePeersFixture {
             "millions of empty arguments",
             each(2, i -> i == 0 ? "*5000000\r\n" : "$0\r\n\r\n".repeat(5_000_000)),
             EVICTED),
-        // Last, because they stay.
+        // The ACL users come last, because they are not cleaned up between cases.
         named(
             "large users",
             each(800, i -> resp("ACL", "SETUSER", "u" + i, "~" + "x".repeat(100_000))),
@@ -277,7 +285,8 @@ class SurvivalTest extends HostilePeersFixture {
     List.of("FLUSHALL", "SCRIPT FLUSH", "SLOWLOG RESET", "ACL LOG RESET").forEach(this::command);
     assertThat(isEvicted ? EVICTED : Bytes.string(replies.toByteArray()).replace("\r\n", " "))
         .contains(attack.replies);
-    // A client waits for each of these, so hundreds of them would stall the server.
+    // A client waits for each forced garbage collection, so hundreds of them would stall the
+    // server.
     assertThat(requestedCollections() - collectionsBefore).isLessThan(100);
   }
 
@@ -307,7 +316,7 @@ class SurvivalTest extends HostilePeersFixture {
         .directives(tlsPort)
         .forEach((name, value) -> options.addAll(List.of("--" + name, value)));
     start(64, options.toArray(String[]::new));
-    attack(tlsPort, 3000, send("\026\003\001\100\000\001")); // the start of a record of 16 KB
+    attack(tlsPort, 3000, send("\026\003\001\100\000\001")); // the start of a 16 KB TLS record
     awaitPositive("evicted_unauthenticated_clients");
   }
 
@@ -325,12 +334,15 @@ class SurvivalTest extends HostilePeersFixture {
   @ValueSource(strings = {"resp EVENT.READ e", "http1 /streams/e?count=1", "grpc ReadStream"})
   void largeResponsesThatAreNotRead(String request) throws IOException {
     startMostlyFull();
-    command("EVENT.APPEND e", new byte[6 * MB]); // more than the kernel buffers for a socket
+    command("EVENT.APPEND e", new byte[6 * MB]); // larger than the kernel's socket buffers
     askWithoutReading(request, 40);
     awaitPositive("clients_waiting_for_memory", "evicted_clients");
   }
 
-  /** The write is never queued: one that is would wait until a holder has timed out. */
+  /**
+   * The smaller write must not be queued for memory, because it would then wait until one of the
+   * stalled writers timed out.
+   */
   @ParameterizedTest
   @CsvSource({"1, 12000000, 500000", "8, 8000000, 0", "40, 2000000, 100000"})
   void writersThatHoldMemory_doNotHoldUpASmallerWrite(int writers, int length, int sent)
@@ -349,7 +361,8 @@ class SurvivalTest extends HostilePeersFixture {
     fill(22);
     String name = "x".repeat(20_000);
     attack(port, 1, send(LOGIN + repeat(840, i -> resp("WATCH", i + name))));
-    // From 17.5 MB on, it would be closed although nobody needs the memory.
+    // Stay below 17.5 MB, at which the client would be evicted even if nothing else needed the
+    // memory.
     await().until(() -> info("mem_clients_normal") > 16 * MB);
     assertThat(info("evicted_clients")).isZero();
     assertThat(client.set("large", "x".repeat(3 * MB))).isEqualTo("OK");

@@ -19,7 +19,7 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/** Starts embedded servers with parts that only tests replace. */
+/** Starts embedded servers with injected test dependencies, such as the clock and the disk. */
 public final class TestServers {
   private TestServers() {}
 
@@ -31,7 +31,7 @@ public final class TestServers {
     return start(config, Clock.system(), Server.randomGenerator(), disk);
   }
 
-  /** Starts a server whose keys are on the heap. Those of all others are native in tests. */
+  /** Starts a server that keeps its keys on the heap. All other test servers use native memory. */
   public static Hydrion startOnHeap(Config config) {
     return new Hydrion(
         Server.start(
@@ -83,7 +83,7 @@ public final class TestServers {
     return engine(server).backend();
   }
 
-  /** Adds a free proxy port. */
+  /** Sets {@code cluster-proxy-port} to a free port. */
   public static Config.Builder withProxyPort(Config.Builder config) {
     return config.set("cluster-proxy-port", Integer.toString(TestPorts.free()));
   }

@@ -21,15 +21,19 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Walks the command table to find each call that reads or changes a protected key, whether it names
- * that key or finds it by itself. No restricted user may get as far with any of them.
+ * Walks the command table to find every call that reads or changes an ACL-protected key, whether or
+ * not the key is among its arguments. None of these calls may give a restricted user access to that
+ * key.
  */
 @Integration
 class UndeclaredKeysTest {
   private static final String PROTECTED = "z:";
   private static final String SECRET = "424242";
 
-  /** Each may run all commands on the other keys, and has some rights that must not be enough. */
+  /**
+   * The extra ACL rules of each restricted user. Each user may run all commands on unprotected
+   * keys, and these rules must not be enough to access the protected ones.
+   */
   private static final List<List<String>> USERS =
       List.of(
           List.of(),
@@ -39,7 +43,10 @@ class UndeclaredKeysTest {
           List.of("(~z:other +@all)"),
           List.of("(%R~z:* +exists)", "(%W~z:* +touch)"));
 
-  /** As in Redis, key patterns do not limit these, so a restricted user is not given them. */
+  /**
+   * Commands on whole databases. As in Redis, ACL key patterns do not limit them, so the restricted
+   * users may not run them.
+   */
   private static final Set<String> WHOLE_DATABASES = Set.of("flushall", "flushdb", "swapdb");
 
   @TempDir Path directory;
@@ -59,7 +66,7 @@ class UndeclaredKeysTest {
     setup.addAll(CommandSamples.definitions(0));
     for (Map<String, List<List<String>>> keys :
         List.of(CommandSamples.setup("", "7", 4), CommandSamples.setup(PROTECTED, SECRET, 4))) {
-      keys.remove("event").forEach(words -> run(admin, words)); // a flush leaves the events
+      keys.remove("event").forEach(words -> run(admin, words)); // a flush does not delete events
       keys.values().forEach(setup::addAll);
     }
     reset();
@@ -146,7 +153,10 @@ class UndeclaredKeysTest {
         || command.fullName().startsWith("store.");
   }
 
-  /** A call as it is, and with each of its words in turn as the name of a protected key. */
+  /**
+   * Returns the original command, plus variants in which one argument is replaced with the name of
+   * a protected key.
+   */
   private List<List<String>> withProtectedNames(List<String> words) {
     List<List<String>> calls = new ArrayList<>(List.of(words));
     for (int i = 1; i < words.size(); i++) {
@@ -184,7 +194,10 @@ class UndeclaredKeysTest {
         .sinceStart(stats -> stats.dirty);
   }
 
-  /** Commands that have a destination write to the key "other". */
+  /**
+   * Returns whether the secret was copied to the key "other", which all sample commands use as
+   * their destination.
+   */
   private boolean copyOfSecretExists() {
     return Stream.of(
             "GET other",

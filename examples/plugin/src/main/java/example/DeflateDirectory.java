@@ -11,12 +11,12 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * The files of the log. They are numbered, and a start loads the last snapshot and what follows.
- *
+ * The numbered files of the append log. At startup, the server loads the last snapshot and the files after it.
+ * 
  * <pre>
  *   N.rdb    a snapshot of the moment when file N began
  *   N.log    changes, in {@link Frames}
- *   N.apart  the same, after changes that were not logged: it counts only with N.rdb
+ *   N.apart  changes after a gap in logging; valid only together with N.rdb
  * </pre>
  */
 final class DeflateDirectory extends LogDirectory {
@@ -37,7 +37,9 @@ final class DeflateDirectory extends LogDirectory {
     return new Part(number, kind, folder.resolve(number + "." + kind));
   }
 
-  /** All files in order, each snapshot before the changes with its number. */
+  /**
+   * Returns all files in numerical order. A snapshot comes before the change log that has the same number.
+   */
   private List<Part> parts() throws IOException {
     return disk.list(folder).stream()
         .filter(name -> name.matches("[1-9]\\d{0,17}\\.(rdb|log|apart)"))
@@ -47,7 +49,9 @@ final class DeflateDirectory extends LogDirectory {
         .toList();
   }
 
-  /** The files that a start loads. */
+  /**
+   * Returns the files that the server loads at startup.
+   */
   private List<Part> live() throws IOException {
     List<Part> all = parts();
     long base = all.stream().filter(Part::isSnapshot).mapToLong(Part::number).max().orElse(0);
@@ -111,7 +115,7 @@ final class DeflateDirectory extends LogDirectory {
     if (live.isEmpty()) {
       return begin(0, false);
     }
-    disk.syncDirectory(folder); // a killed process may have left that undone
+    disk.syncDirectory(folder); // a killed process may not have synced the directory
     current = live.getLast().path;
     otherSize -= disk.size(current);
     return new Frames(disk.append(current));
@@ -157,7 +161,7 @@ final class DeflateDirectory extends LogDirectory {
     try {
       purge();
     } catch (IOException e) {
-      // The next rewrite tries again.
+      // The next log rewrite retries deleting the obsolete files.
     }
   }
 

@@ -38,7 +38,9 @@ public final class FileEngine implements StorageEngine {
   /** The number of each key's file. */
   private final TreeMap<byte[], Long> index = new TreeMap<>(Arrays::compareUnsigned);
 
-  /** Files that only snapshots can still read. */
+  /**
+   * Files of overwritten or deleted entries, which are kept because open snapshots may still read them.
+   */
   private final List<Path> obsolete = new ArrayList<>();
 
   private long lastNumber;

@@ -12,13 +12,14 @@ import java.util.zip.DeflaterOutputStream;
 import java.util.zip.InflaterInputStream;
 
 /**
- * A file in which each write is a frame: a length, the same with its bits inverted, and that many
- * bytes in zlib's format, which has a checksum.
+ * A file that stores each write as a frame. A frame consists of the data length, its bitwise complement, and the zlib-compressed data, which includes a checksum.
  */
 final class Frames implements Disk.Output {
   private static final int HEAD = 2 * Integer.BYTES;
 
-  /** Why reading has stopped. */
+  /**
+   * The reason why reading a log file stopped.
+   */
   enum End {
     CLEAN,
     /** The file ends within a frame, as after a crash. */
@@ -26,15 +27,21 @@ final class Frames implements Disk.Output {
     DAMAGED
   }
 
-  /** How many frames were whole, and how many bytes they have. */
+  /**
+   * The result of reading a log file: the number of intact frames, their total size in bytes, and why reading stopped.
+   */
   record Summary(long frames, long valid, End end) {}
 
   private final Disk.Output file;
 
-  /** Where the last whole frame ends. */
+  /**
+   * The file offset at which the last complete frame ends.
+   */
   private long end;
 
-  /** The size as the server counts it, before compression. */
+  /**
+   * The logical file size that the server sees, which counts writes before compression.
+   */
   private long size;
 
   Frames(Disk.Output file) {
@@ -57,7 +64,9 @@ final class Frames implements Disk.Output {
     size += kept;
   }
 
-  /** A log without padding only ever removes what a failed write has left. */
+  /**
+   * Removes the partial data of a failed write. This log format has no padding, so no other truncation is needed.
+   */
   @Override
   public void truncate(long newSize) throws IOException {
     if (newSize != size) {
@@ -81,7 +90,9 @@ final class Frames implements Disk.Output {
     file.close();
   }
 
-  /** Passes on the content of each whole frame. */
+  /**
+   * Reads the file and passes the content of each complete frame to the sink.
+   */
   static Summary read(Disk.Input in, LogSink sink) throws IOException {
     long valid = 0;
     for (long frames = 0; ; frames++) {
@@ -109,7 +120,9 @@ final class Frames implements Disk.Output {
     }
   }
 
-  /** Reads so many bytes; fewer at the end of the file. */
+  /**
+   * Reads {@code count} bytes, or fewer at the end of the file.
+   */
   private static ByteBuffer read(Disk.Input in, int count) throws IOException {
     byte[] bytes = new byte[count];
     int have = 0;

@@ -10,7 +10,9 @@ public final class LargestFirst implements EvictionPolicy, EvictionPolicy.Provid
     return List.of("largest-first");
   }
 
-  /** All stores can share a policy that has no state. */
+  /**
+   * This eviction policy is stateless, so all stores can share one instance.
+   */
   @Override
   public EvictionPolicy create(String name, Parameters parameters) {
     return this;

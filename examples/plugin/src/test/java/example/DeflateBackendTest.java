@@ -36,7 +36,9 @@ class DeflateBackendTest {
     return start("deflate", "yes");
   }
 
-  /** Writes two keys, and returns the file that has them. */
+  /**
+   * Writes two keys and returns the log file that contains them.
+   */
   private Path writeTwoKeys() {
     try (Hydrion server = start()) {
       server.client().set("page", PAGE);
@@ -61,7 +63,7 @@ class DeflateBackendTest {
   void rewrite_replacesTheOldFiles() {
     writeTwoKeys();
     try (Hydrion server = start()) {
-      server.client().call("DISK.PURGE"); // rewrites the log, and waits for that
+      server.client().call("DISK.PURGE"); // rewrites the append log synchronously
       server.client().call("INCR", "last");
     }
     assertEquals(Set.of("2.rdb", "2.log"), Set.of(directory.resolve("deflate").toFile().list()));

@@ -18,7 +18,9 @@ import redis.clients.jedis.RedisClient;
 
 @HydrionTest
 class HelpDeskTest {
-  /** It is in its jar, and runs in this process. */
+  /**
+   * The embedding model, which is bundled in a jar and runs in this process.
+   */
   private static final EmbeddingModel MODEL = new AllMiniLmL6V2QuantizedEmbeddingModel();
 
   private RedisClient redis;

@@ -6,7 +6,9 @@ import org.springframework.stereotype.Service;
 
 @Service
 public class Quotes {
-  /** The number of an offer, which holds for as long as the cache has it. */
+  /**
+   * Returns a quote ID for the article. The ID stays the same for as long as it is cached.
+   */
   @Cacheable("quotes")
   public String quote(String article) {
     return article + "-" + UUID.randomUUID();

@@ -4,7 +4,9 @@ import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.cache.annotation.EnableCaching;
 
-/** An application that knows only Redis. */
+/**
+ * A Spring application that is written for Redis and has no Hydrion-specific code.
+ */
 @SpringBootApplication
 @EnableCaching
 public class Shop {

@@ -20,7 +20,8 @@ class CacheTest extends ShopTest {
   @Test
   void quote_holdsForTenMinutes(LocalDeployment redis) {
     String first = quotes.quote("tea");
-    await().until(() -> redis.primary().store().size() == 1); // Spring may write in the background
+    // Spring may write to the cache asynchronously.
+    await().until(() -> redis.primary().store().size() == 1); 
 
     redis.advanceClock(Duration.ofMinutes(5));
     assertThat(quotes.quote("tea")).isEqualTo(first);
@@ -31,7 +32,9 @@ class CacheTest extends ShopTest {
 
   @Nested
   class Counters {
-    /** These run in parallel, but take turns at their server. */
+    /**
+     * JUnit starts these test repetitions in parallel, but only one at a time may use the shared server.
+     */
     @RepeatedTest(8)
     void eachTest_beginsWithoutKeys(@Autowired StringRedisTemplate template) {
       for (long count = 1; count <= 50; count++) {

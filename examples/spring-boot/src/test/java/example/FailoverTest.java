@@ -35,7 +35,9 @@ class FailoverTest {
     eventually(() -> assertThat(template.opsForValue().get("stock")).isEqualTo("12"));
   }
 
-  /** Commands may fail until the client has noticed what happened, also in the test before. */
+  /**
+   * Retries a step until it succeeds. Commands may fail until the client has noticed a failover, including one from the previous test.
+   */
   private static void eventually(Runnable step) {
     await().atMost(Duration.ofMinutes(2)).ignoreExceptions().untilAsserted(step::run);
   }

@@ -13,7 +13,9 @@ import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.test.context.TestPropertySource;
 
-/** The application has its settings for production, which {@code HydrionTest} replaces. */
+/**
+ * Tests an application with production Sentinel settings, which {@code HydrionTest} overrides.
+ */
 @SpringBootTest(
     properties = {
       "spring.data.redis.sentinel.master=shop",

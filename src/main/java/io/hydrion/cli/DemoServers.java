@@ -93,7 +93,8 @@ final class DemoServers implements AutoCloseable {
   private Config.Builder node(int index) throws IOException {
     return config()
         .set("cluster-enabled", "yes")
-        .set("cluster-node-timeout", "5000") // a JVM pause stalls all demo nodes at once
+        // The timeout must outlast a JVM pause, which stalls all demo nodes at once.
+        .set("cluster-node-timeout", "5000")
         .set("cluster-zone", "zone-" + (1 + (index + index / SHARDS) % SHARDS));
   }
 

@@ -193,7 +193,8 @@ final class DemoShop {
     for (int i = 0; i < SALES; i++) {
       int product = popular(PRODUCTS);
       int quantity = 1 + popular(5);
-      int daysAgo = Math.min(random.nextInt(90), random.nextInt(180)); // favors recent days
+      // Taking the smaller of two random numbers makes recent sale dates more likely.
+      int daysAgo = Math.min(random.nextInt(90), random.nextInt(180));
       sales.append(today.minusDays(daysAgo)).append(',').append(product).append(',');
       sales.append(category(product)).append(',').append(of(CITIES)).append(',');
       sales.append(quantity).append(',');

@@ -27,7 +27,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
 
 /** The entry point that the {@code hydrion} launcher script starts. */
 @Command(name = "hydrion", scope = ScopeType.INHERIT, exitCodeOnInvalidInput = 1)
-@SuppressWarnings("UnusedVariable") // picocli reads the options
+@SuppressWarnings("UnusedVariable") // picocli reads the option fields by reflection
 public final class Main {
   @Option(names = "--help", usageHelp = true, scope = ScopeType.INHERIT, description = "shows this")
   private boolean isHelp;
@@ -44,7 +44,8 @@ public final class Main {
   public static void main(String[] args) {
     List<String> words = args.length == 0 ? List.of("--help") : List.of(args);
     List<String> options = words.subList(1, words.size());
-    if (words.getFirst().equals("train") && options.size() == 2) { // internal launcher command
+    // The launcher script uses the hidden "train" command to build the JVM's startup cache.
+    if (words.getFirst().equals("train") && options.size() == 2) {
       System.exit(Training.run(System.out, Path.of(options.get(1)), options.get(0).equals("node")));
     }
     if (words.getFirst().equals("serve")) {

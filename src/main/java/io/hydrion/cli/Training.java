@@ -158,7 +158,8 @@ final class Training {
    * several nodes.
    */
   private static void addNodes(int port, int busPort, Path folder) throws IOException {
-    for (String name : List.of("second", "third")) { // these nodes run until the process exits
+    // The extra training nodes are never closed; they run until the process exits.
+    for (String name : List.of("second", "third")) {
       Config config =
           Config.builder()
               .port(0)

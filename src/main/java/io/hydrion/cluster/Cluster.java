@@ -231,8 +231,8 @@ public final class Cluster implements AutoCloseable {
     timers.every(LEASE_CHECK_MILLIS, this::invalidateIfCutOff);
     timers.every(LEASE_CHECK_MILLIS, log::check);
     if (group
-        // A replication group keeps store and index definitions in its data, as a single server
-        // does.
+        // Only a sharded cluster keeps store and index definitions in the topology. A replication
+        // group keeps them with its data, as a single server does.
         == null) {
       timers.every(ClusterStores.CHECK_MILLIS, stores::check);
       timers.every(ClusterStores.CHECK_MILLIS, catalog::offer);
@@ -361,7 +361,10 @@ public final class Cluster implements AutoCloseable {
             });
   }
 
-  /** The change that makes this replica the primary, with whatever data it has. */
+  /**
+   * Returns the topology change that promotes this replica to primary, even if it lacks some
+   * writes.
+   */
   public TopologyChange forcedPromotion() {
     expectSwitchover();
     return new TopologyChange.Promote(id, true, replication.history().offset());
@@ -680,7 +683,7 @@ public final class Cluster implements AutoCloseable {
    * call. Returns when none of them is running.
    */
   public void beginSwitchover(BitSet slots) {
-    // Take the permit for undeclared keys first: a script may access slots that it did not declare,
+    // First exclude scripts that may access undeclared keys: they could touch the migrating slots,
     // and cannot be paused midway.
     boolean isAlone = context.keyspace().locks().beginUndeclaredAccess(Long.MAX_VALUE);
     assert isAlone;
@@ -715,8 +718,8 @@ public final class Cluster implements AutoCloseable {
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
       }
-      // The change may still have been committed, so neither node may serve the slots until we
-      // know.
+      // Retry until the outcome is known. The slot handover may have been committed despite the
+      // failure, so neither node may serve the slots meanwhile.
       if (isClosed || Thread.currentThread().isInterrupted()) {
         throw new CancellationException("the server is shutting down");
       }
@@ -765,7 +768,9 @@ public final class Cluster implements AutoCloseable {
         return;
       }
       Topology newest = quorum.topology();
-      next = newest.epoch() > 0 ? newest : known; // "known" may be from a former cluster
+      // Prefer the quorum's current topology, because the one passed in may be from a cluster that
+      // this node has left.
+      next = newest.epoch() > 0 ? newest : known;
       if (changesShard(view, next)) {
         leaveShard(next);
       }
@@ -782,7 +787,8 @@ public final class Cluster implements AutoCloseable {
         BitSet gained = next.slots(id);
         gained.andNot(before.topology().slots(id));
         replication.setCopied(gained, false);
-        // Unhide gained slots now; the import task may notice only later.
+        // Make the keys of newly owned slots visible to scans and key counts now, without waiting
+        // for the slot import to notice the handover.
         context.keyspace().hide(gained, false);
         view = new TopologyView(next, id, settings, held);
         inSync.adopt(view);

@@ -89,7 +89,9 @@ public final class ClusterCatalog {
   private @Nullable String tryChange(UnaryOperator<List<CatalogEntry>> plan, String token) {
     SharedCatalog shared = SharedCatalog.of(cluster.view().topology().shared());
     if (shared.revision().equals(token)) {
-      return null; // already committed: the conflict came from a resend of this very change
+      // Our catalog change is already committed. The reported conflict came from sending the same
+      // change twice.
+      return null;
     }
     List<CatalogEntry> next =
         plan.apply(shared.revision().isEmpty() ? catalog.entries() : shared.entries());

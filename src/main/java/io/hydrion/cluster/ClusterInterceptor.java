@@ -29,7 +29,7 @@ abstract sealed class ClusterInterceptor implements CommandInterceptor
    */
   static final String HELD = "TRYAGAIN The slot is being handed over";
 
-  // Reasons to postpone a command; see Forwarder.
+  // The following errors signal that a command should be postponed and retried; see Forwarder.
   static final String OUT_OF_ORDER = "TRYAGAIN Earlier commands are still being forwarded";
   static final String OUTDATED = "TRYAGAIN This node lacks the newest slot map";
   static final String NO_LEASE = "TRYAGAIN This node is waiting for a new lease";

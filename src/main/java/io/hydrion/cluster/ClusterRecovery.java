@@ -95,7 +95,8 @@ public final class ClusterRecovery {
     while (true) {
       Topology topology = cluster.view().topology();
       for (Node node : topology.nodes()) {
-        // A running primary is still marked as failed while it waits for one of its replicas.
+        // A reachable primary may rightly be marked as failed: after a restart, it waits for
+        // replicas that may have more data.
         boolean mayWait = node.hasFailed() && !topology.replicas(node.id()).isEmpty();
         if (node.hasFailed() == survivors.containsKey(node.id()) && !mayWait) {
           return "ERR This node and the leader disagree on whether node " + node.id() + " runs";

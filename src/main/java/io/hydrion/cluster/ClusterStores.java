@@ -199,7 +199,9 @@ public final class ClusterStores {
       Function<StoreCatalog, Map<String, String>> plan, String revision) {
     StoreCatalog catalog = catalog();
     if (catalog.revision().equals(revision)) {
-      return null; // already committed: the conflict came from a resend of this very change
+      // Our store change is already committed. The reported conflict came from sending the same
+      // change twice.
+      return null;
     }
     Map<String, String> entries = plan.apply(catalog);
     return entries.isEmpty() ? null : cluster.change(catalog.change(entries, revision));

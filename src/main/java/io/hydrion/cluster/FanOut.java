@@ -237,7 +237,8 @@ public final class FanOut {
           continue;
         }
         if (error.equals(Forwarder.IN_DOUBT)) {
-          // A read is safe to retry, so it is never INDOUBT.
+          // Report the node as unreachable instead of replying INDOUBT (outcome unknown), because a
+          // read is always safe to retry.
           throw new CommandError(ForwardingTransport.UNREACHABLE);
         } else if (!error.equals(SlotInterceptor.SLOTS_MOVING)) {
           throw new CommandError(error);
@@ -245,8 +246,9 @@ public final class FanOut {
         cluster.learn(nodes.get(i).id());
         isComplete = false;
       }
-      budget.reserve(
-          replyBytes); // reserve last, or we could wait for memory that the local subquery needs
+      // Reserve memory for the replies only after all have arrived. Otherwise we could wait for
+      // memory that this node's own part of the query needs.
+      budget.reserve(replyBytes);
       return isComplete;
     }
   }

@@ -104,7 +104,7 @@ final class GroupInterceptor extends ClusterInterceptor {
     } else if (self == null || self.isPrimary()) {
       return outage(view);
     } else if (group.isDemoting() || (flags.restrictions() & ServerFlags.READ_ONLY) == 0) {
-      return NO_LEASE; // this node's role is changing
+      return NO_LEASE; // Postpone the command until this node has finished becoming a replica.
     } else if (group.expectsPrimary(request.session())) {
       return Errors.CLUSTER_DOWN;
     } else if (request.isWrite()) {
@@ -170,7 +170,8 @@ final class GroupInterceptor extends ClusterInterceptor {
     if (request.session().isRespClient() && refusal.equals(Errors.CLUSTER_DOWN)) {
       request.session().closeAfterReply();
       if (request.session().isSentinel()) {
-        // Close without a reply: after an error, some libraries skip the other Sentinels.
+        // Close the connection without a reply, because some client libraries do not try the other
+        // Sentinels after an error reply.
         return true;
       }
     }
@@ -182,7 +183,10 @@ final class GroupInterceptor extends ClusterInterceptor {
     return cluster.view().isHolding() && usesData(request);
   }
 
-  /** Blocked clients wait until the node's role changes. */
+  /**
+   * Never redirects a blocked client. In a replication group, it stays blocked until this node's
+   * role changes.
+   */
   @Override
   @Nullable String refuseWaiting(Session session, int slot) {
     return null;

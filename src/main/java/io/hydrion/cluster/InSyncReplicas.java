@@ -112,7 +112,9 @@ public final class InSyncReplicas {
   public synchronized Set<String> report(long leaseEpoch) {
     long now = clock.nanos();
     long offset = history.changedOffset();
-    samples.tailMap(offset, true).clear(); // higher offsets belong to a former replication stream
+    // Drop samples at or above the current offset. Higher offsets can only be left over from an
+    // earlier replication stream.
+    samples.tailMap(offset, true).clear();
     samples.put(offset, now);
     if (samples.size() > SAMPLES_MAX) {
       samples.pollFirstEntry();
@@ -167,7 +169,8 @@ public final class InSyncReplicas {
       member.reachedNanos = now;
     }
     if (acknowledged < offset) {
-      // deferred, since askFor may wait for the disk.
+      // Request the replicas' acknowledgements on the timer thread, because sending the request may
+      // block on disk I/O.
       timers.after(0, () -> replicas.askFor(offset));
     }
     boolean isLate = now - member.reachedNanos > TimeUnit.MILLISECONDS.toNanos(SILENCE_MILLIS_MAX);

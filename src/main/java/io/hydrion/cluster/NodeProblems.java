@@ -70,7 +70,9 @@ public final class NodeProblems {
     TopologyView view = cluster.view();
     openSlot = findOpenSlot(view);
     String found = findOrphanKeys(view);
-    if (view == cluster.view()) { // if the topology changed, this node may own the keys by now
+    // Discard the result if the topology changed during the scan, because this node may now own the
+    // keys that looked orphaned.
+    if (view == cluster.view()) {
       orphanKeys = found;
     }
   }

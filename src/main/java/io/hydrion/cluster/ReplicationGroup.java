@@ -41,8 +41,8 @@ public final class ReplicationGroup {
   private volatile Runnable spreadTopology = () -> {};
 
   /**
-   * Whether the stores declared in the configuration file have been dealt with, which must happen
-   * before this node serves as primary.
+   * Whether this node has tried to create the stores declared in its configuration, if any. It does
+   * not serve as primary before that.
    */
   private volatile boolean hasStores;
 
@@ -157,7 +157,9 @@ public final class ReplicationGroup {
     // disconnect, but would pass an UNBLOCKED error to the application.
     context.sessions().all().stream().filter(Session::isRespClient).forEach(blocking::forget);
     if (before.self() != null && !before.topology().hasSlots(cluster.id())) {
-      endDemotion(); // no need to wait: no Sentinel has ever reported this node as primary
+      // Finish the demotion without first notifying the other nodes, because no Sentinel has ever
+      // reported this node as primary.
+      endDemotion();
       return;
     }
     Thread.startVirtualThread(

@@ -131,12 +131,15 @@ final class Routing implements Request.Route {
     }
     Node target = view.topology().target(slot);
     if (target != null && (view.isSelf(owner) || view.isSelf(target))) {
-      // Keys may move in either direction: redis-cli --cluster fix brings them back to the owner.
+      // Allow key migration commands on both nodes of a migrating slot, because redis-cli --cluster
+      // fix may move keys back to the owner.
       if (request.command().has(CommandTrait.MIGRATES_KEYS)
           || request.command().has(CommandFlags.ASKING)) {
         return Verdict.RUN;
       } else if (usesOtherDatabase(request)) {
-        return Verdict.TRY_AGAIN; // as in Valkey: the other database's key may be on either node
+        // As in Valkey, reject a cross-database command while its slot migrates, because the key in
+        // the other database may be on either node.
+        return Verdict.TRY_AGAIN;
       } else if (view.isSelf(owner)) {
         return missing == 0 ? Verdict.RUN : existing > 0 ? Verdict.TRY_AGAIN : Verdict.ASK;
       } else if (request.session().isAsking()) {

@@ -83,8 +83,8 @@ final class ServiceLog {
     } else {
       reason = "the slots of " + String.join(", ", failed) + " are down";
     }
-    // Mention a problem here only while the cluster is forming. Other problems are reported by the
-    // leader, and are logged if they persist.
+    // Append a cluster problem to the log message only while the cluster is forming. Later problems
+    // are reported by the leader, and are logged if they persist.
     boolean isForming = topology.slots().isEmpty() && !problems.isEmpty();
     return isForming ? reason + ". " + problems.getFirst() : reason;
   }

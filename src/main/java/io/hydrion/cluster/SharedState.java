@@ -46,8 +46,8 @@ public final class SharedState {
           "min-replicas-sync");
 
   /**
-   * This setting is normally cluster-wide, but applies to one node only, as in Redis, when it is
-   * set through the ordinary port of a sharded cluster.
+   * The notify-keyspace-events setting is normally cluster-wide, but applies to one node only, as
+   * in Redis, when it is set through the ordinary port of a sharded cluster.
    */
   private static final String NOTIFICATIONS = "notify-keyspace-events";
 

@@ -135,7 +135,9 @@ final class SlotInterceptor extends ClusterInterceptor {
     }
     boolean isCalledByScript = request.isCalledByScript();
     if (request.session().isPrimary() || (request.isNested() && !isCalledByScript)) {
-      return null; // EXEC was checked together with all its commands
+      // Skip the slot check for replicated commands, and for commands in a transaction, which were
+      // checked when EXEC began.
+      return null;
     }
     if (cluster.isStarting() && !request.isRetry() && needsClusterState(request)) {
       return Errors.LOADING;
@@ -155,7 +157,8 @@ final class SlotInterceptor extends ClusterInterceptor {
         && request.command().has(CommandFlags.LOCKS_QUEUED)
         && request.session().cluster().forwarding() instanceof Forwarder forwarder
         && forwarder.watchedSlot() >= 0) {
-      return Errors.CROSS_SLOT; // makes the proxy try EXEC on the node that has the watched keys
+      // This error makes the proxy forward EXEC to the node on which the client's keys are watched.
+      return Errors.CROSS_SLOT;
     }
     if (mayMissKeys(request, view)) {
       return SLOTS_MOVING;
@@ -179,7 +182,9 @@ final class SlotInterceptor extends ClusterInterceptor {
       return HELD;
     } else if ((verdict != Routing.Verdict.RUN || (routing.slot() < 0 && request.isWrite()))
         && isOutdated(request, view)) {
-      return OUTDATED; // keyless writes wait too, as this replica may have been promoted
+      // Postpone the forwarded command until this node has the sender's topology. That includes
+      // keyless writes, because this replica may have been promoted.
+      return OUTDATED;
     } else if (verdict.isDown() && !cluster.hasJoined()) {
       return Errors.LOADING;
     } else if (verdict.isDown()

@@ -43,7 +43,7 @@ final class StoreCheck {
         && !cluster.isStarting()) {
       return null;
     } else if (request.isNested() && !request.isCalledByScript()) {
-      return null; // EXEC was checked together with all its commands
+      return null; // The commands of a transaction were already checked when EXEC began.
     }
     boolean[] isReady = {true};
     request.forEachCommand(

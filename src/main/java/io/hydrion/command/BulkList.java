@@ -121,7 +121,8 @@ public final class BulkList {
 
   private void writeAll(RespWriter out) {
     for (byte[] full = pages.poll(); full != null; full = pages.poll()) {
-      // The page now counts towards the client's output buffer.
+      // Release the page's bytes from the command's memory budget, because they are charged to the
+      // client's output buffer once written.
       request.budget().release(full.length);
       out.raw(full);
     }

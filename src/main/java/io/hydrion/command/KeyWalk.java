@@ -29,13 +29,19 @@ import org.jspecify.annotations.Nullable;
 public final class KeyWalk {
   public static final String MOVING = "TRYAGAIN Slots are moving, or not served";
 
-  /** How many units of work are done under a lock. A bucket and a key each count as 1. */
+  /**
+   * The work limit of a key scan per acquisition of a shard lock. Each hash bucket and each key
+   * visited costs one unit.
+   */
   public static final int STEP = 512;
 
-  /** The number of bytes that count as one unit of scan work. */
+  /**
+   * A key scan charges one extra unit against its work limit for every this many bytes that it
+   * processes.
+   */
   public static final int BYTES_PER_UNIT = 256;
 
-  /** The units of scan work charged for one disk read. */
+  /** The cost of one disk read against a key scan's work limit, where visiting a key costs 1. */
   public static final int DISK_READ = 64;
 
   /*
@@ -105,7 +111,10 @@ public final class KeyWalk {
       return true;
     }
 
-    /** Charges the reader's own work to the page's work limit. */
+    /**
+     * Charges extra work done by this visitor against the work limit that ends the current page of
+     * keys.
+     */
     protected final void addWork(long units) {
       work += units;
     }

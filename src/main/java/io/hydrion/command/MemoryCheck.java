@@ -10,7 +10,7 @@ import io.hydrion.store.NamedStore;
 
 /** Checks for free memory before a command that could otherwise run out of it half-way. */
 public final class MemoryCheck {
-  /** Requests smaller than this, in bytes, are not checked. */
+  /** Requests smaller than this many bytes skip the up-front check for free memory. */
   private static final int LARGE = 256 * 1024;
 
   /**

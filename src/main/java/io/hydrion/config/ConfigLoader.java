@@ -259,7 +259,10 @@ final class ConfigLoader {
     }
   }
 
-  /** Reads the files named, relative to the current value of {@code dir}, as Redis does. */
+  /**
+   * Loads the files that an include directive names. As in Redis, paths are relative to the current
+   * value of {@code dir}.
+   */
   private void include(String pattern, SourceLine line) {
     if (++includeDepth > INCLUDE_DEPTH_MAX) {
       throw fault(line, "include is nested more than " + INCLUDE_DEPTH_MAX + " deep");
@@ -333,12 +336,18 @@ final class ConfigLoader {
     }
   }
 
-  /** The statements without effect that deserve no warning; complete after {@link #finish}. */
+  /**
+   * Describes the configuration statements that were ignored without a warning. The list is
+   * complete after {@link #finish}.
+   */
   List<String> ignored() {
     return List.copyOf(ignored);
   }
 
-  /** Sets what {@code cluster-shards 1} implies, and refuses the directives that need it. */
+  /**
+   * With {@code cluster-shards 1}, enables clustering and defaults cluster-acks to in-sync. Without
+   * it, rejects cluster-witness and sentinel-port.
+   */
   private void applyClusterShards() {
     if (isSet(CLUSTER_SHARDS, 1L)) {
       values[CLUSTER_ENABLED.index()] = true;

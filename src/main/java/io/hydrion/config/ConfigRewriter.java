@@ -70,8 +70,8 @@ final class ConfigRewriter implements Kind.RewriteSink {
   }
 
   /**
-   * Moves a directive whose lines accumulate after all includes, and starts it with a line that
-   * clears the included values.
+   * For a directive whose lines accumulate, moves its lines behind all include statements, preceded
+   * by an empty value that clears what the included files have added.
    */
   private void overrideIncludes(Directive<?> directive, Settings values) {
     String name = directive.name();

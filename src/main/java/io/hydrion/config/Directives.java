@@ -433,7 +433,7 @@ public final class Directives {
       integer("stream-idmp-duration", 1, 86_400, 100);
   public static final Directive<Integer> STREAM_IDMP_MAXSIZE =
       integer("stream-idmp-maxsize", 1, 10_000, 100);
-  // Payloads are always sanitized.
+  // sanitize-dump-payload has no effect, because Hydrion always validates payloads.
   public static final Directive<String> SANITIZE_DUMP_PAYLOAD =
       choice("sanitize-dump-payload", "no", "no", "yes", "clients").stored();
 

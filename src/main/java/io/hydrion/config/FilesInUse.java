@@ -56,8 +56,8 @@ public final class FilesInUse {
   }
 
   /**
-   * Calls an action for each Redis that appears to run with a configuration file, with that file's
-   * values.
+   * Finds the running Redis processes that appear to use this configuration file, and passes each
+   * to the action together with the file's parsed settings.
    */
   private static void forEachUserOf(
       @Nullable Path file,

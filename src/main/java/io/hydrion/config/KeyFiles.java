@@ -66,7 +66,8 @@ final class KeyFiles {
       boolean isRotated = written == LOGFILE || written == AUDIT_LOGFILE;
       return file.startsWith(target)
           || (isRotated && file.toString().replaceFirst("\\.\\d+$", "").equals(target.toString()))
-          || Files.isSameFile(file, target); // detects hard links
+          // isSameFile also detects hard links, which comparing paths would miss.
+          || Files.isSameFile(file, target);
     } catch (IOException | InvalidPathException missing) {
       return false;
     }

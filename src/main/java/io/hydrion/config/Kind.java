@@ -33,7 +33,7 @@ abstract class Kind {
   /** Receives the lines that CONFIG REWRITE writes to the file. */
   interface RewriteSink {
     /**
-     * Replaces an old line of {@code name}.
+     * Replaces the next existing line for the directive {@code name} in the configuration file.
      *
      * @param force whether to append it if the file has no line of that name left
      */
@@ -81,7 +81,7 @@ abstract class Kind {
     return QuotedWords.quote(ConfigText.toByteString(text));
   }
 
-  /** A statement of a file that sets no value. */
+  /** The kind of a configuration statement, such as {@code include}, that has no stored value. */
   static final class Statement extends Kind {
     @Override
     Object parse(List<String> args, Object current) {

@@ -68,7 +68,7 @@ public final class Settings implements SettingsView {
   }
 
   /** The value of a directive. This is cheap enough for every command. */
-  @SuppressWarnings("unchecked") // each element has its directive's type
+  @SuppressWarnings("unchecked") // the array holds each value with its directive's type
   public <T> T get(Directive<T> directive) {
     return (T) typed[directive.index()];
   }
@@ -363,7 +363,10 @@ public final class Settings implements SettingsView {
     return kind.parse(args, kind.addsUp() ? List.of() : current);
   }
 
-  /** Runs hooks in the order of their directives; if one refuses, reverts all of them. */
+  /**
+   * Runs the hooks that apply changed settings, in order. If one refuses, restores the old values
+   * and reruns the hooks called so far.
+   */
   private @Nullable String runHooks(Map<ApplyHook, String> toRun, Object[] before) {
     List<ApplyHook> done = new ArrayList<>();
     for (Map.Entry<ApplyHook, String> entry : toRun.entrySet()) {

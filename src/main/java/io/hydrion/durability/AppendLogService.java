@@ -249,7 +249,8 @@ public final class AppendLogService implements AutoCloseable {
     if (directory.exists()) {
       wanted = true;
       load(directory);
-      if (wanted && !isPending()) { // appendonly was not turned off during loading
+      // Reopen the append log for writing, unless appendonly was turned off during loading.
+      if (wanted && !isPending()) {
         resumeLoaded(directory);
       }
     } else if (hasOtherLog()) {
@@ -461,7 +462,8 @@ public final class AppendLogService implements AutoCloseable {
    */
   public boolean reload() {
     Keyspace keyspace = context.keyspace();
-    // The permit for undeclared keys also keeps functions from running.
+    // Take the exclusive permit that scripts need for undeclared keys, so that no Lua function runs
+    // during the reload.
     boolean isAlone = keyspace.locks().beginUndeclaredAccess(Long.MAX_VALUE);
     assert isAlone;
     keyspace.locks().lock(keyspace.allShards());
@@ -564,7 +566,8 @@ public final class AppendLogService implements AutoCloseable {
         return "Unable to turn on AOF. Check server logs.";
       }
       wanted = true;
-      // asynchronous, because a rewrite takes locks that the caller must not wait for.
+      // Start the initial AOF rewrite asynchronously, because it takes locks that the caller must
+      // not wait for.
       aofRewriter.checkSoon();
     }
     return null;
@@ -696,7 +699,8 @@ public final class AppendLogService implements AutoCloseable {
       }
       acknowledges |= worked;
       restrict(rewritten.failure());
-      if (!wanted) { // BGREWRITEAOF with appendonly off
+      // With appendonly off, the append log was opened only for BGREWRITEAOF, so close it again.
+      if (!wanted) {
         hasWritten = hasWritten || worked;
         closeLog(() -> Bytes.EMPTY);
         if (worked && rewritten.directory() instanceof AofDirectory aof) {

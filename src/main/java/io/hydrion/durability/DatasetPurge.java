@@ -111,13 +111,15 @@ public final class DatasetPurge {
       if ((UNFINISHED.matcher(name).matches() || others.contains(name))
           && !file.equals(persistence.rdbSaver().file())
           && !snapshots.isOfCopy(file)) {
-        // Without the directory lock, the file might belong to another server.
+        // Lock the data directory before deleting the file, to be sure that no other server is
+        // using it.
         persistence.durability().lockDirectory();
         LOG.info("Deleting the unused file {}", file);
         disk.delete(file);
       }
     }
-    // This also makes earlier deletions by other code durable.
+    // Fsync the directory even if nothing was deleted here, to make earlier file deletions durable
+    // too.
     disk.syncDirectory(settings.get(DIR));
   }
 

@@ -62,7 +62,7 @@ public final class Quarantine {
   private final SnapshotService snapshots;
   private final Disk disk;
 
-  /** Held while files are written or deleted. */
+  /** The lock that is held while quarantine files are written or deleted. */
   private final ReentrantLock lock = new ReentrantLock();
 
   private volatile boolean isStarted;

@@ -428,7 +428,8 @@ public final class RdbSaver implements AutoCloseable {
       return Reload.NOT_SAVED;
     }
     Keyspace keyspace = context.keyspace();
-    // The permit for undeclared keys also keeps functions from running.
+    // Take the exclusive permit that scripts need for undeclared keys, so that no Lua function runs
+    // during the reload.
     boolean isAlone = keyspace.locks().beginUndeclaredAccess(Long.MAX_VALUE);
     assert isAlone;
     keyspace.locks().lock(keyspace.allShards());

@@ -289,7 +289,10 @@ public final class SnapshotService {
     return snapshot;
   }
 
-  /** Idle times or frequencies of keys, whichever the eviction policy uses. */
+  /**
+   * Supplies each key's idle time or access frequency for an RDB snapshot, depending on the
+   * eviction policy.
+   */
   private final class Usage implements Snapshot.Usage {
     private final Stores stores = context.keyspace().stores();
     private final MaxmemoryPolicy policy;
@@ -487,7 +490,9 @@ public final class SnapshotService {
         writer.finish();
       }
     } finally {
-      if (!begun) { // even a snapshot that is never written must mark its keys as visited
+      // If writing never began, drop the snapshot explicitly: it must still scan the keyspace to
+      // mark its keys as visited.
+      if (!begun) {
         snapshot.drop();
       }
     }
@@ -616,7 +621,8 @@ public final class SnapshotService {
       writer.finish();
       writer.sync();
     } finally {
-      // Even a snapshot that is never written must mark its keys as visited.
+      // If writing never began, drop the snapshot explicitly: it must still scan the keyspace to
+      // mark its keys as visited.
       if (!begun && snapshot != null) {
         snapshot.drop();
       }

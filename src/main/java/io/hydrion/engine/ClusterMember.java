@@ -64,7 +64,7 @@ import org.jspecify.annotations.Nullable;
 final class ClusterMember implements AutoCloseable {
   static final String DIRECTORY = "cluster";
 
-  /** The slowest disk that counts as working: 10 MB a second. */
+  /** The lowest disk throughput, 10 MB per second, that is not treated as a stall. */
   private static final long DISK_BYTES_PER_MILLI = 10_000;
 
   /**
@@ -209,8 +209,8 @@ final class ClusterMember implements AutoCloseable {
     @Override
     public void failed(String address) {
       Actor peer = new Actor(0, address, Addresses.ip(address), null, null);
-      // Use a random fingerprint, because challenge responses do not reveal whether the same wrong
-      // password is being repeated.
+      // Record the failed login with a random password fingerprint, so that it counts as a new
+      // guess. Challenge responses do not reveal whether the same wrong password is being repeated.
       logins.failed(peer, "bus", Users.NODE, ThreadLocalRandom.current().nextLong());
     }
   }
@@ -228,7 +228,10 @@ final class ClusterMember implements AutoCloseable {
     }
   }
 
-  /** What a node reports about its data. */
+  /**
+   * Collects the state of this node's data, such as its replication offset, for heartbeats to the
+   * cluster leader.
+   */
   static Progress progress(Engine engine, boolean mayHaveLostWrites) {
     Cluster cluster = engine.cluster();
     SlotMigrations moves = engine.migrations();

@@ -60,7 +60,7 @@ final class Cron implements Scheduler, AutoCloseable {
     busyNanos.add(System.nanoTime() - began);
   }
 
-  /** How long all tasks have run. */
+  /** The total time spent running background tasks, in nanoseconds. */
   long busyNanos() {
     return busyNanos.sum();
   }

@@ -106,7 +106,8 @@ final class DataEncryption {
           throw new EncryptionException(file + " is encrypted, but encryption-key-file is not set");
         }
       } catch (FileSystemException e) {
-        LOG.debug("Cannot look into {}", file, e); // reported later if the file is needed
+        // Skip an unreadable file. The error is reported later if the server needs the file.
+        LOG.debug("Cannot look into {}", file, e);
       }
     }
   }
@@ -139,7 +140,8 @@ final class DataEncryption {
       }
       for (String name : disk.list(settings.get(DIR))) {
         if (name.matches("temp-\\w+-[\\w-]+\\.rdb")) {
-          disk.delete(settings.resolve(name)); // an unfinished snapshot, perhaps in plaintext
+          // Delete unfinished snapshots, which may contain unencrypted data.
+          disk.delete(settings.resolve(name));
         }
       }
       for (Path file : files) {
@@ -205,7 +207,9 @@ final class DataEncryption {
       try {
         disk.list(path).stream().sorted().forEach(name -> files.add(path.resolve(name)));
       } catch (FileSystemException e) {
-        LOG.debug("Cannot list {}", path, e); // reported later if the directory is needed
+        // Skip an unreadable directory. The error is reported later if the server needs the
+        // directory.
+        LOG.debug("Cannot list {}", path, e);
       }
     }
     List<Path> found = new ArrayList<>();

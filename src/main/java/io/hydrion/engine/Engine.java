@@ -381,7 +381,8 @@ public final class Engine implements AutoCloseable {
           new RedisPolicy(kind, settings.get(LFU_LOG_FACTOR), settings.get(LFU_DECAY_TIME)),
           () -> settings.get(MAXMEMORY));
     } else if (stores.serverPolicy() instanceof RedisPolicy) {
-      // An adaptive policy keeps its learned state.
+      // Create the adaptive eviction policy only if it is not already active, so that it keeps what
+      // it has learned.
       stores.setServerPolicy(
           EvictionPolicies.create(EvictionPolicies.DEFAULT), () -> settings.get(MAXMEMORY));
     }
@@ -638,7 +639,8 @@ public final class Engine implements AutoCloseable {
     if (cluster != null) {
       cluster.close();
     }
-    scripts.close(); // first: a script may hold a lock that replication waits for
+    // Stop scripts before replication, which may be waiting for a lock that a script holds.
+    scripts.close();
     replication.close();
     executor.close();
     purge.close();

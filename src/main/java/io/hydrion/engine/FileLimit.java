@@ -35,7 +35,8 @@ final class FileLimit {
     long reserved =
         Math.clamp(limit / 8, RESERVED_MIN, RESERVED_MAX)
             + (long) PER_THREAD * settings.ioThreads();
-    // A client of the proxy may have a connection of its own to another node.
+    // Allow two file descriptors per proxy client, which may have a dedicated connection to another
+    // node.
     int perClient = settings.get(CLUSTER_ENABLED) && settings.get(CLUSTER_PROXY_PORT) != 0 ? 2 : 1;
     long most = (limit - reserved) / perClient;
     if (most < 1) {

@@ -20,7 +20,10 @@ import java.util.stream.Stream;
 
 /** The paths of the HTTP port: those of the core, and those of the server's modules. */
 final class HttpRoutes {
-  /** Paths that are not treated as commands when no route serves the request's method. */
+  /**
+   * HTTP paths that answer 405 for an unsupported method, instead of being interpreted as Redis
+   * commands.
+   */
   private static final List<String> NO_COMMANDS =
       List.of(
           "/pipeline",

@@ -32,7 +32,10 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** What the modules have added to one server. It does not change once they are loaded. */
+/**
+ * The commands, routes and other extensions that modules have registered with one server. They do
+ * not change once the modules are loaded.
+ */
 final class LoadedModules implements ModuleContext {
   final List<CommandDefinition> commands = new ArrayList<>();
   final List<InfoSection> info = new ArrayList<>();

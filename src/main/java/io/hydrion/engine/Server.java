@@ -212,7 +212,9 @@ public final class Server implements AutoCloseable {
   private static Path newTemporaryDirectory() {
     try {
       Path directory = Files.createTempDirectory("hydrion-data").toRealPath();
-      directory.toFile().deleteOnExit(); // removes it if left empty by an unclosed server
+      // If the server is never closed, the JVM deletes the temporary directory at exit, provided
+      // that it is empty.
+      directory.toFile().deleteOnExit();
       return directory;
     } catch (IOException e) {
       LOG.warn("Operations that need files will fail: {}", OsErrors.textWithFile(e));
@@ -543,10 +545,13 @@ public final class Server implements AutoCloseable {
       }
     }
     if (member != null) {
-      member.close(); // lets a replica take over
+      // Stop the cluster agent before closing the client ports, so that a replica can take over.
+      member.close();
     }
     server.close();
-    if (!engine.shutdown.isPrepared()) { // SHUTDOWN may have accepted data loss
+    // Wait for the initial AOF rewrite, unless SHUTDOWN has already saved the data or accepted its
+    // loss.
+    if (!engine.shutdown.isPrepared()) {
       engine.persistence.durability().aofRewriter().awaitLog();
     }
     engine.close();

@@ -84,7 +84,10 @@ public final class ServerLog {
 
   private static final String OWN = "io.hydrion";
 
-  /** Ratis and ScaleCube log verbosely. */
+  /**
+   * The logger names of verbose libraries (Ratis and ScaleCube), which log only errors unless
+   * loglevel is debug.
+   */
   private static final List<String> TALKATIVE = List.of("org.apache.ratis", "io.scalecube");
 
   /** Drops what the throw-away server of the warm-up logs. */
@@ -136,7 +139,8 @@ public final class ServerLog {
     }
     Path file = settings.resolveExternal(settings.get(LOGFILE));
     if (Files.exists(file, NOFOLLOW_LINKS) && !Files.isRegularFile(file, NOFOLLOW_LINKS)) {
-      // Such as /dev/stdout, which must not be renamed.
+      // Do not rotate a log file that is not a regular file, such as /dev/stdout, because rotation
+      // would rename it.
       return builder.newAppender("sink", "File").addAttribute("fileName", file.toString());
     }
     return builder
@@ -202,10 +206,12 @@ public final class ServerLog {
         : new Log4jLogEvent.Builder(event).setContextData(fields).build();
   }
 
-  @SuppressWarnings("deprecation") // only getFormat exposes any message's pattern
+  // Log4j has no other way than getFormat to get the pattern of an arbitrary message.
+  @SuppressWarnings("deprecation")
   private static LogEvent withoutUserData(LogEvent event) {
     if (Config.class.getName().equals(event.getLoggerName())) {
-      return event; // config warnings quote only directive names
+      // Configuration warnings need no redaction, because they quote only directive names.
+      return event;
     }
     Message message = event.getMessage();
     String text = message.getFormattedMessage();

@@ -131,7 +131,9 @@ final class WarmUpTraffic implements Closeable {
       send(socket, commands.get(number % steps()));
     }
     for (Socket socket : sockets) {
-      read(socket.getInputStream(), 0); // any remainder is read with the next reply
+      // A single socket read is enough: any unread part of this reply is consumed with the next
+      // one.
+      read(socket.getInputStream(), 0);
     }
     for (Socket socket : sockets.subList(0, CONNECTIONS / 2)) {
       send(socket, pipelines.get(number % steps()));

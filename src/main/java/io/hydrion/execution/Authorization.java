@@ -64,7 +64,9 @@ public final class Authorization {
    */
   public static @Nullable String refuse(Session session, Request request) {
     if (session.peer() == Session.Peer.NODE && request.command().name().equals("replconf")) {
-      return null; // a node sends REPLCONF to switch the client it forwards for
+      // Always allow REPLCONF from another cluster node, which uses it to switch the user on whose
+      // behalf it forwards commands.
+      return null;
     }
     Denial denial = check(session, request, session.nextDatabase(), contextOf(session));
     return denial == null ? null : "NOPERM " + describe(denial, session, request);

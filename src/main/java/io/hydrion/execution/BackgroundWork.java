@@ -71,7 +71,9 @@ public final class BackgroundWork {
     } catch (NoMemoryException e) {
       LOG.warn("Closing client {}: no memory for its waiting command", session.address());
       work.last().run();
-      session.closeAfterReply(); // no error reply, since the work may have begun
+      // Disconnect instead of replying with an error, because the command's background work may
+      // already have begun.
+      session.closeAfterReply();
       return;
     }
     Job job =
@@ -96,12 +98,15 @@ public final class BackgroundWork {
   }
 
   private void run(Job job, Suspension.Work first) {
-    LogTags.swap(job.session); // no need to restore: the thread ends with the job
+    // The previous logging context need not be restored, because this thread ends with the job.
+    LogTags.swap(job.session);
     try {
       for (Suspension.Work work = first; work != null; ) {
         work = runOnce(job, work);
       }
-      if (!job.isRetained) { // an abandoned task may still read a retained copy
+      // Do not recycle a command buffer that was shared with the background task, because an
+      // abandoned task may still be reading it.
+      if (!job.isRetained) {
         BufferPool.release(job.command.bytes());
       }
     } catch (RejectedExecutionException e) {
@@ -124,7 +129,9 @@ public final class BackgroundWork {
     } catch (RuntimeException | Error e) {
       then =
           (request, out) -> {
-            throw new IllegalStateException(e); // logged and reported as an internal error
+            // Rethrow the background task's failure in a handler, so that it is logged and the
+            // client gets an internal error.
+            throw new IllegalStateException(e);
           };
     }
     Worker worker = workers.take();
@@ -153,7 +160,9 @@ public final class BackgroundWork {
       worker.end();
     }
     if (reply != null) {
-      job.memory.close(); // release before the client can send its next command
+      // Release the command's reserved memory before replying, so that it is available for the
+      // client's next command.
+      job.memory.close();
       job.session.setBackgroundThread(null);
       Blocking.release(
           job.session, reply, worker.appender().takePosition(), worker.takePendingReplies());

@@ -56,8 +56,8 @@ public final class Blocking {
   private @Nullable Worker retrying;
 
   /**
-   * Counts blocked commands that are failed by threads which have no worker statistics of their
-   * own.
+   * The statistics that count blocked commands ended with an error, for threads that have no
+   * statistics of their own.
    */
   private @Nullable WorkerStats refusals;
 

@@ -59,7 +59,10 @@ public final class CollectionViews {
     return set;
   }
 
-  /** A second set, usable at the same time as {@link #set}. */
+  /**
+   * Like {@link #set}, but uses a second reusable view, so that a command can access two sets at
+   * once.
+   */
   public SetValue otherSet(Entry entry) {
     Database.require(entry, ValueType.SET);
     if (otherSet == null) {
@@ -69,7 +72,7 @@ public final class CollectionViews {
     return otherSet;
   }
 
-  /** As {@link #set}, but it stays valid after further calls. */
+  /** Like {@link #set}, but allocates a new view of the set, which later calls do not reuse. */
   public SetValue newSet(Entry entry) {
     Database.require(entry, ValueType.SET);
     SetValue own = new SetValue(db, db.partition(entry), entry);
@@ -135,7 +138,10 @@ public final class CollectionViews {
     return sortedSet;
   }
 
-  /** As {@link #sortedSet}, but it stays valid after further calls. */
+  /**
+   * Like {@link #sortedSet}, but allocates a new view of the sorted set, which later calls do not
+   * reuse.
+   */
   public SortedSetValue newSortedSet(Entry entry) {
     Database.require(entry, ValueType.SORTED_SET);
     SortedSetValue own = new SortedSetValue(db, db.partition(entry), entry);
@@ -155,7 +161,10 @@ public final class CollectionViews {
     return list;
   }
 
-  /** A second list, usable at the same time as {@link #list}. */
+  /**
+   * Like {@link #list}, but uses a second reusable view, so that a command can access two lists at
+   * once.
+   */
   public ListValue otherList(Entry entry) {
     Database.require(entry, ValueType.LIST);
     if (otherList == null) {

@@ -92,7 +92,10 @@ public final class CommandTimer {
     }
   }
 
-  /** Called before a command runs. */
+  /**
+   * Called before a command runs. Ends the current group of jointly timed commands if it is full or
+   * the command may be slow.
+   */
   public void calling(CommandSpec command) {
     if (runLength > 0 && (!command.isConstantTime() || runLength == RUN_MAX)) {
       endRun(clock.nanos(), Long.MAX_VALUE);
@@ -112,14 +115,18 @@ public final class CommandTimer {
         && bytes < GROUPED_BYTES_MAX
         && !flags.timesEachCommand()
         && !isRetry) {
-      if (runLength == RUN_MAX) { // the group can only fill up here in a transaction
+      // End the group of jointly timed commands if it is full. Outside a transaction, that was
+      // already done before the command ran.
+      if (runLength == RUN_MAX) {
         endRun(clock.nanos(), Long.MAX_VALUE);
       }
       run[runLength++] = command.id();
       return IN_RUN;
     }
     long now = clock.nanos();
-    if (runLength > 0) { // a constant-time command with a long reply ends the group
+    // This command is timed individually, for example because of a long reply, so end the pending
+    // group of jointly timed commands.
+    if (runLength > 0) {
       endRun(now, GROUPED_NANOS_MAX);
     }
     // Measure EXEC from its own start, since its nested commands have advanced lastNanos.

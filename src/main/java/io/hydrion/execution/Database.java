@@ -240,7 +240,9 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
       if (removesExpired) {
         signalExpired(entry);
         partition.delete(entry);
-        partition.find(entry); // finds the key's insertion point
+        // Repeat the lookup after deleting the expired key, so that the entry points to where the
+        // key would be inserted.
+        partition.find(entry);
       } else {
         entry.absent();
       }
@@ -410,7 +412,10 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
     store(entry, encoding, length, entry.exists() ? entry.expireAt() : Partition.NEVER, true);
   }
 
-  /** Whether a large value of this size would evict all keys, and then itself. */
+  /**
+   * Whether a value of this size exceeds the whole memory limit, so that storing it would evict all
+   * other keys and then the value itself.
+   */
   public boolean wouldEmptyTheCache(long bytes) {
     return bytes > Heap.UNCHECKED_MAX
         && bytes > worker.context().budget().limit()
@@ -457,7 +462,9 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
       throw new CommandError(store.tooLarge());
     } else if (store != null
         && isNew
-        && expireAt == Partition.NEVER) { // setting the TTL later would copy the record
+        // Apply the store's default TTL now, because adding a TTL later would copy the key and its
+        // value.
+        && expireAt == Partition.NEVER) {
       at = worker.storeRules().defaultExpiry(request, store);
       written(entry);
     }

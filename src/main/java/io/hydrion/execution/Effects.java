@@ -41,13 +41,19 @@ public final class Effects {
   /** The maximum length of a number with its length prefix and line ends. */
   private static final int NUMBER_MAX = 32;
 
-  /** What a worker does with the effects of its commands. */
+  /**
+   * How a worker handles the commands that it records for the append log and replicas: append,
+   * collect or discard them.
+   */
   enum Mode {
-    /** Appends the effects to the journal. */
+    /** Appends the recorded commands to the journal, which feeds the append log and replicas. */
     APPEND,
-    /** Keeps the effects until another worker {@linkplain Effects#takeOver takes them over}. */
+    /**
+     * Buffers the commands to propagate until another worker {@linkplain Effects#takeOver takes
+     * them over}.
+     */
     COLLECT,
-    /** Drops the effects, because the append log is being replayed or the server is closing. */
+    /** Propagates nothing, because the append log is being replayed or the server is closing. */
     DISCARD
   }
 
@@ -78,7 +84,9 @@ public final class Effects {
    */
   private final List<Part> parts = new ArrayList<>();
 
-  /** A range of the record's buffer. */
+  /**
+   * A range of buffered commands that share the same destinations (append log, replicas or both).
+   */
   private record Part(
       int from, int to, int commands, int firstDatabase, int lastDatabase, int targets) {}
 
@@ -112,7 +120,10 @@ public final class Effects {
     this.mode = mode;
   }
 
-  /** Begins a command, whose locks are held. */
+  /**
+   * Starts recording what a command propagates to the append log and replicas. The command's locks
+   * are held.
+   */
   public void begin() {
     isNamed = false;
     // Sub-replicas get the primary's replication stream verbatim, so on a replica only the append
@@ -217,12 +228,15 @@ public final class Effects {
     forget();
   }
 
-  /** Whether the effects of the current command are being recorded for the journal. */
+  /** Whether the current command's changes are being recorded for the append log or replicas. */
   public boolean isKept() {
     return isKept;
   }
 
-  /** Logs only the effects that the handler adds explicitly, not the current command itself. */
+  /**
+   * Propagates only the replacement commands that the handler adds explicitly, not the current
+   * command itself.
+   */
   public Effects named() {
     isNamed = true;
     appender.setAwaited(true);
@@ -230,8 +244,8 @@ public final class Effects {
   }
 
   /**
-   * Logs the current command, which has changed data, unless its handler has supplied replacement
-   * effects.
+   * Propagates the current command, which has changed data, unless its handler has supplied
+   * replacement commands.
    */
   void changed(Request request) {
     appender.setAwaited(true);
@@ -320,7 +334,9 @@ public final class Effects {
     if (!journal.hasReaders()) {
       return;
     }
-    if (request.worker().isNested()) { // keep it in order with the surrounding writes
+    // In a transaction or script, buffer the command with the surrounding writes, so that replicas
+    // receive them in order.
+    if (request.worker().isNested()) {
       prepare(request);
       int before = targets;
       setTargets(before & Journal.READERS);
@@ -530,7 +546,9 @@ public final class Effects {
     forget();
   }
 
-  /** Appends the effects as separate records. */
+  /**
+   * Appends the buffered commands to the journal individually, rather than as one atomic record.
+   */
   void appendEach() {
     if (!parts.isEmpty()) {
       append();
@@ -565,7 +583,10 @@ public final class Effects {
     database = part.lastDatabase;
   }
 
-  /** From now on, keeps the effects of the primary's commands for {@link #takeOver}. */
+  /**
+   * Makes this worker buffer the commands to propagate until another worker calls {@link
+   * #takeOver}. Used when a replica applies its primary's commands in parallel.
+   */
   public void collect() {
     mode = Mode.COLLECT;
   }
@@ -574,7 +595,10 @@ public final class Effects {
     return mode == Mode.COLLECT;
   }
 
-  /** Moves the effects that another worker has collected into this record. */
+  /**
+   * Moves the commands that another worker has buffered for propagation into this worker's journal
+   * record.
+   */
   public void takeOver(Effects other) {
     other.endPart();
     for (Part part : other.parts) {

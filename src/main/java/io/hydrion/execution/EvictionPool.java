@@ -79,7 +79,7 @@ public final class EvictionPool {
     }
   }
 
-  /** Keeps the keys with these hashes out of the pool, until the next call. */
+  /** Excludes the keys with these hashes from the eviction candidates, until the next call. */
   public void spare(IntSet hashes) {
     spared = hashes;
     size = hashes.isEmpty() ? size : 0;

@@ -118,7 +118,8 @@ final class HandlerRunner {
     if (tracking.isActive() && hasRun) {
       track(request);
     }
-    // Parallel replay threads only borrow their locks.
+    // Move values to the disk tier if needed, except on a parallel replay thread, which only
+    // borrows its shard locks from the replication thread.
     if (stores.isUsed() && !worker.effects().isCollecting()) {
       worker.storeRules().demote(request);
     }
@@ -180,8 +181,8 @@ final class HandlerRunner {
   }
 
   /**
-   * Whether a read may skip locking: synchronous replication, stores, key-miss events and client
-   * tracking do not need to see it.
+   * Whether a read may skip locking, which requires that synchronous replication, named stores,
+   * key-miss events and client tracking do not apply to it.
    */
   private boolean isPlainRead(Request request) {
     return !serverFlags.mayHold(false)
@@ -213,7 +214,9 @@ final class HandlerRunner {
   private void hold(
       Worker worker, Request request, RespWriter out, long written, boolean isChange) {
     if (out.drained() + out.length() > written
-        && (isChange || worker.locks().held() != 0) // a held lock means a key was read
+        // A read waits for replicas only if it accessed keys, which is the case if it holds a shard
+        // lock.
+        && (isChange || worker.locks().held() != 0)
         && serverFlags.holds(request.session(), isChange)) {
       long offset = context.journal().changedOffset();
       worker.holdReply(

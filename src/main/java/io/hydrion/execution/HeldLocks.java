@@ -75,8 +75,8 @@ public final class HeldLocks {
 
   private boolean lock(long shards, boolean mayUseUndeclaredKeys, long timeoutNanos) {
     release();
-    // A thread that reloads all data from the append log already holds the permit for undeclared
-    // keys.
+    // Acquire the permit to access undeclared keys, unless this thread already holds it, as it does
+    // while reloading the append log.
     if (mayUseUndeclaredKeys && !locks.hasUndeclaredAccess()) {
       if (!locks.beginUndeclaredAccess(timeoutNanos)) {
         return false;
@@ -91,7 +91,9 @@ public final class HeldLocks {
     return true;
   }
 
-  /** How long to wait before clients are told that the server is busy. */
+  /**
+   * How long a command waits for a shard lock before its client is told that the server is busy.
+   */
   private long timeoutNanos() {
     long millis = settings.get(BUSY_REPLY_THRESHOLD);
     return millis <= 0 ? Long.MAX_VALUE : TimeUnit.MILLISECONDS.toNanos(millis);

@@ -136,7 +136,10 @@ public final class JournalAppender {
     sourceLength = len;
   }
 
-  /** Whether there are bytes for {@link #passSource}. */
+  /**
+   * Whether bytes of the primary's replication stream are waiting for {@link #passSource} to
+   * forward them to sub-replicas.
+   */
   boolean hasSource() {
     return sourceLength > 0;
   }

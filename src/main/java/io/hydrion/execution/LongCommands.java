@@ -71,7 +71,9 @@ public final class LongCommands {
             TimeUnit.SECONDS,
             new LinkedBlockingQueue<>(),
             Thread.ofPlatform().name(name, 0).daemon().factory(),
-            new ThreadPoolExecutor.DiscardPolicy()); // tasks are rejected only after shutdown
+            // Discarding rejected tasks is safe, because the pool rejects tasks only after
+            // shutdown.
+            new ThreadPoolExecutor.DiscardPolicy());
     pool.allowCoreThreadTimeOut(true);
     return pool;
   }
@@ -127,7 +129,9 @@ public final class LongCommands {
   private void run(Batch batch) {
     try {
       runAll(batch);
-    } catch (RuntimeException e) { // otherwise the client would wait forever
+    } catch (RuntimeException e) {
+      // Close the connection after an internal error, or the client would wait forever for its
+      // reply.
       batch.session.output().close(true);
       throw e;
     }

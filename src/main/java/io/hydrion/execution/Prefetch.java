@@ -69,7 +69,8 @@ public final class Prefetch {
   public void prepare(CommandBatch batch, int database, byte[] a) {
     int[] offsets = batch.offsets();
     int[] lengths = batch.lengths();
-    if (slots.length != offsets.length) { // the batch's arrays have grown or shrunk
+    // Resize the slot and hash arrays to match the batch's array of argument offsets.
+    if (slots.length != offsets.length) {
       slots = new int[offsets.length];
       hashes = new int[offsets.length];
     }
@@ -94,7 +95,8 @@ public final class Prefetch {
           && batch.argc(i) > FIRST_SCRIPT_KEY
           && keys < KEYS_MAX) {
         int key = at + FIRST_SCRIPT_KEY;
-        if (a[offsets[key - 1]] != '0') { // the script's numkeys is not 0
+        // Prefetch a script's first key, unless its numkeys argument is 0.
+        if (a[offsets[key - 1]] != '0') {
           touchSlots[keys] = Slots.of(a, offsets[key], lengths[key]);
           touchHashes[keys++] = (int) (SeededHash.of(a, offsets[key], lengths[key], seed) >>> 32);
         }
@@ -140,8 +142,8 @@ public final class Prefetch {
   }
 
   /**
-   * A command's name as a number if it has one to seven bytes and does not lie close to the end of
-   * the array, else 0.
+   * Packs a command name of one to seven bytes into a long for fast comparison. Returns 0 for other
+   * lengths, or if an eight-byte read would overrun the array.
    */
   private static long shortName(byte[] a, int offset, int length) {
     return length == 0 || length > 7 || offset + 8 > a.length

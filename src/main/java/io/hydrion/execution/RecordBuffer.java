@@ -31,7 +31,10 @@ final class RecordBuffer {
 
   byte[] bytes = new byte[1024];
 
-  /** The worker's own array, while {@link #bytes} is a larger one from the pool. */
+  /**
+   * The worker's default buffer, kept for reuse while {@link #bytes} refers to a larger pooled
+   * array.
+   */
   private byte[] kept = bytes;
 
   /**

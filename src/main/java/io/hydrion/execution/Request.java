@@ -176,7 +176,8 @@ public final class Request extends RequestArguments {
     if (subcommand != null) {
       command = subcommand;
       flags = UNKNOWN;
-      hashed = false; // the hashes were computed for the parent command's keys
+      // Discard the precomputed key hashes, which were for the parent command's key positions.
+      hashed = false;
     }
     return subcommand;
   }
@@ -267,14 +268,17 @@ public final class Request extends RequestArguments {
     return millis <= now() && !isReplaying() && !worker.context().flags().isImporting();
   }
 
-  /** Whether a time is still ahead; always false when {@link #ignoresExpiry}. */
+  /**
+   * Whether a timestamp is in the future. Always false if the command {@linkplain #ignoresExpiry
+   * ignores expiry}.
+   */
   public boolean isFuture(long millis) {
     return millis > now() && !ignoresExpiry();
   }
 
   /**
-   * Whether expired keys exist for the command: it is being replayed, or its client copies keys
-   * from another server.
+   * Whether the command treats expired keys as still existing, because it is being replayed or its
+   * client is importing keys from another server.
    */
   boolean ignoresExpiry() {
     return isReplaying()
@@ -335,7 +339,10 @@ public final class Request extends RequestArguments {
     worker.effects().asSent(this);
   }
 
-  /** Logs only the effects that the handler adds explicitly, whatever else the command changes. */
+  /**
+   * Propagates only the replacement commands that the handler adds explicitly, whatever else the
+   * command changes.
+   */
   public void logOnlyNamed() {
     worker.effects().named();
   }
@@ -345,7 +352,7 @@ public final class Request extends RequestArguments {
     worker.effects().propagateToReplicas(this);
   }
 
-  /** Whether the command's effects are logged. */
+  /** Whether the command's changes are being recorded for the append log or replicas. */
   public boolean isLogged() {
     return worker.effects().isKept();
   }
@@ -486,7 +493,10 @@ public final class Request extends RequestArguments {
     return entry;
   }
 
-  /** A second key, usable at the same time as {@link #key}. */
+  /**
+   * Like {@link #key}, but uses a second reusable entry, so that a command can access two keys at
+   * once.
+   */
   public Entry otherKey(int i) {
     return key(i, entries[1]);
   }
@@ -535,7 +545,7 @@ public final class Request extends RequestArguments {
                 && partition.object(entry).linksBeyond(entry.slot())));
   }
 
-  /** An entry for iterating over keys. */
+  /** Returns a reusable {@link Entry} for commands that iterate over keys. */
   public Entry walker() {
     return entries[2];
   }

@@ -115,7 +115,9 @@ public final class RequestMemory {
         && !request.isReplaying()) {
       throw NoMemoryException.forWork(0);
     }
-    if (request.byteCount() > UNRESERVED_MAX) { // key names get copied, e.g. for WATCH and events
+    // Limit the length of key names, because they are copied later, e.g. for WATCH and keyspace
+    // notifications.
+    if (request.byteCount() > UNRESERVED_MAX) {
       request.keys((i, flags) -> checkName(request.length(i)));
       if (request.command().has(CommandFlags.DENYOOM)
           && COLLECTIONS.contains(request.command().group())) {

@@ -142,7 +142,8 @@ public final class StoreRules {
     if (request.command().keySpecs().isEmpty()) {
       return false;
     }
-    // Even EXPIRE makes a value dirty, and each deletion leaves a tombstone.
+    // Writes that add no data also create work for the disk tier: EXPIRE makes a value dirty, and
+    // each deletion leaves a tombstone.
     NamedStore store = stores.of(request.db().index());
     return tier.disk().tombstoneMemory() > worker.context().budget().smallShare()
         || (request.command().needsValues(request)
@@ -271,7 +272,8 @@ public final class StoreRules {
     String group = request.command().group();
     if (request.command().has(CommandFlags.READONLY)
         && (group.equals("string") || group.equals("bitmap"))) {
-      ColdRecord.pointAtDecompressed(found); // a temporary copy suffices for reads
+      // For a read, decompress into a temporary copy and leave the stored value compressed.
+      ColdRecord.pointAtDecompressed(found);
     } else {
       partition
           .copier()

@@ -95,7 +95,10 @@ public final class Suspension {
     attempts.merge(waitedFor, millis, Math::min);
   }
 
-  /** Removes and returns what was passed to {@link #tryAgainAt}. */
+  /**
+   * Returns and clears the per-key retry times for blocked clients that were set with {@link
+   * #tryAgainAt}.
+   */
   Map<DatabaseKey, Long> takeAttempts() {
     if (attempts.isEmpty()) {
       return Map.of();

@@ -72,7 +72,8 @@ public final class Transactions {
       return false;
     }
     if (request.byteCount()
-        // The query buffer is about to be released. Do not count the command there as well.
+        // A large queued command now counts as transaction memory, so subtract it from the query
+        // buffer, which is about to be released.
         > LARGE) {
       session.buffers().queryCapacity =
           Math.max(0, session.buffers().queryCapacity - request.byteCount());
@@ -138,7 +139,8 @@ public final class Transactions {
   public void watch(Request request, int firstKey) {
     Session session = request.session();
     if (session.watched().isDirty()) {
-      return; // EXEC will fail anyway
+      // A watched key has already changed, so EXEC will fail and further watches are pointless.
+      return;
     }
     for (int i = firstKey; i < request.argc() && clientMemory.mayKeepName(session); i++) {
       watches.watch(session, request.db().index(), request.key(i), request.now());

@@ -176,7 +176,7 @@ public final class Worker implements MessageSender {
     return prefetch;
   }
 
-  /** The replies to the running commands. */
+  /** Returns the writer that buffers the replies to the running commands. */
   public RespWriter out() {
     return out;
   }
@@ -513,7 +513,8 @@ public final class Worker implements MessageSender {
       try {
         ownMessages.forEach(this::writeMessage);
       } finally {
-        ownMessages.clear(); // so that no message is released twice
+        // Clear the list even if writing failed, so that no message buffer is released twice.
+        ownMessages.clear();
       }
     }
   }
@@ -524,7 +525,8 @@ public final class Worker implements MessageSender {
     if (to != current) {
       to.output().send(bytes, wanted);
       if (bytes.isPooled() && current != null && to.output().pendingBytes() > BACKLOG_BYTES) {
-        // Backpressure: the reply waits for the receiver's thread, but never for its socket.
+        // Slow the publisher down: its reply waits until the subscriber's I/O thread has caught up,
+        // but not until the subscriber has read the message.
         current.output().flushAfter(CompletableFuture.runAsync(() -> {}, to.output()::execute));
       }
     } else if (isNested() || holdsMessages) {

@@ -43,7 +43,7 @@ record DeploymentSpec(List<String> directives, int shards, int replicas, boolean
     }
   }
 
-  /** Later annotations override earlier ones. */
+  /** Merges a test class's annotations into one spec. Later annotations override earlier ones. */
   static DeploymentSpec of(List<HydrionTest> annotations) {
     List<String> directives = new ArrayList<>();
     int shards = 0;

@@ -77,7 +77,8 @@ final class RedisAddressCheck {
     return switch (source) {
       case CompositePropertySource parts ->
           parts.getPropertySources().stream().flatMap(RedisAddressCheck::names);
-      // Other variables, such as REDIS_URL, are checked through the properties that refer to them.
+      // Check only Spring's and JetCache's environment variables. Others, such as REDIS_URL, are
+      // checked through the properties that refer to them.
       case SystemEnvironmentPropertySource variables ->
           Stream.of(variables.getPropertyNames())
               .map(name -> Bytes.lower(name).replace('_', '.'))

@@ -93,10 +93,11 @@ final class SpringSupport implements ContextCustomizerFactory {
     private LocalDeployment start(DefaultListableBeanFactory beans, boolean needsSentinel) {
       LocalDeployment deployment = (needsSentinel ? spec.withSentinel() : spec).start();
       beans.registerSingleton(BEAN, deployment);
-      // Registered first, so it is closed after the clients.
+      // Register the test servers before any client beans, so that Spring closes the servers last.
       beans.registerDisposableBean(BEAN, deployment::close);
       RootBeanDefinition primary = new RootBeanDefinition(Hydrion.class, deployment::primary);
-      primary.setScope(BeanDefinition.SCOPE_PROTOTYPE); // the primary changes with a failover
+      // Do not cache the bean: a failover changes the primary.
+      primary.setScope(BeanDefinition.SCOPE_PROTOTYPE);
       beans.registerBeanDefinition("hydrionTestPrimary", primary);
       return deployment;
     }
@@ -112,12 +113,15 @@ final class SpringSupport implements ContextCustomizerFactory {
     String password = deployment.password();
     properties.put(RedisAddressCheck.URL_PROPERTY, withPassword(url, password));
     boolean hasUsername = environment.containsProperty(REDIS + "username");
-    if (!hasUsers || !hasUsername) { // keep the login if the test declares its own ACL users
+    // Override the application's credentials, unless it has a username and the test declares its
+    // own ACL users.
+    if (!hasUsers || !hasUsername) {
       if (password != null) {
         properties.put(REDIS + "password", password);
       }
       if (hasUsername || environment.containsProperty(REDIS + "password")) {
-        properties.put(REDIS + "username", "default"); // accepts any password without requirepass
+        // Without requirepass, the default user accepts any password.
+        properties.put(REDIS + "username", "default");
       }
     }
     properties.put(REDIS + "ssl.enabled", deployment.hasTls());

@@ -21,7 +21,10 @@ public final class Budget {
   /** {@link #spend} calls {@link #check} after this many steps. */
   public static final int STEPS_PER_CHECK = 8192;
 
-  /** Filling this many bytes of memory counts as a step. */
+  /**
+   * Reserving memory also counts towards a budget's work limit: one unit of work (a step) is
+   * charged per this many bytes.
+   */
   private static final int BYTES_PER_STEP = 64;
 
   /**
@@ -206,7 +209,7 @@ public final class Budget {
     }
   }
 
-  /** How much has been reserved and not released. */
+  /** Returns the bytes currently reserved through this budget. */
   public long bytes() {
     return bytes.get();
   }

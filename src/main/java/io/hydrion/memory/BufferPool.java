@@ -28,7 +28,10 @@ public final class BufferPool {
   /** The maximum total size of idle arrays, not counting the largest one. */
   private static final long IDLE_BYTES_MAX = Math.min(128L << 20, Heap.capacity() / 16);
 
-  /** The reference is soft, so that the collector takes idle arrays before it gives up. */
+  /**
+   * An unused array in the pool. It is softly referenced, so that the garbage collector frees it
+   * rather than run out of memory.
+   */
   private record Idle(SoftReference<byte[]> array, int length, long sinceNanos) {}
 
   /** The idle arrays by length. Within each length, the most recently used comes last. */
@@ -153,7 +156,7 @@ public final class BufferPool {
     return Bytes.EMPTY;
   }
 
-  /** Counts a server that begins or ceases to zero freed memory. */
+  /** Increments or decrements the number of servers that want released arrays to be zeroed. */
   static void countZeroing(boolean begins) {
     ZEROING.addAndGet(begins ? 1 : -1);
   }

@@ -13,15 +13,21 @@ public final class Fragmentation {
     RETRY,
     /** Defragments even for small gains, because a request is waiting for the memory. */
     URGENT,
-    /** Moves everything, whether that helps or not; for tests. */
+    /** Defragments all chunks, even if that frees no memory. Used by tests. */
     EVERYTHING;
 
-    /** Whether to evacuate a chunk: normally at most nine bytes are copied to gain one. */
+    /**
+     * Whether a chunk is empty enough for defragmentation to move its contents elsewhere. Normally
+     * it must be at most 90 % full.
+     */
     public boolean isSparse(long usedBytes, long capacity) {
       return this == EVERYTHING || usedBytes * 100 <= capacity * (this == URGENT ? 96 : 90);
     }
 
-    /** How many of an allocator's bytes one pass may move; they are in memory twice meanwhile. */
+    /**
+     * Returns how many bytes one defragmentation pass may move. The amount is limited because moved
+     * data is temporarily in memory twice.
+     */
     public long quota(long reservedBytes) {
       return this == EVERYTHING ? Long.MAX_VALUE : reservedBytes / (this == URGENT ? 2 : 16);
     }

@@ -20,10 +20,13 @@ public final class Heap {
    */
   public static final int UNCHECKED_MAX = 1 << 20;
 
-  /** The young generation, which the launcher sizes by the number of cores. */
+  /**
+   * The size of the JVM's young generation in bytes, which the launcher script chooses by the
+   * number of cores.
+   */
   static final long YOUNG_BYTES = Long.getLong("hydrion.youngMb", 16) << 20;
 
-  /** What an empty server keeps on the heap. */
+  /** The heap bytes that a server without data needs, including the young generation. */
   private static final long BASE_BYTES = YOUNG_BYTES + (16L << 20);
 
   private static final long HEADROOM_BYTES =
@@ -31,7 +34,10 @@ public final class Heap {
 
   private static final List<MemoryBudget> BUDGETS = new CopyOnWriteArrayList<>();
 
-  /** Bytes of the arrays that have been found to fit, and are being allocated. */
+  /**
+   * The total bytes of allocations that have passed the free heap check, but have not completed
+   * yet.
+   */
   private static final AtomicLong ALLOCATING = new AtomicLong();
 
   /**
@@ -158,7 +164,8 @@ public final class Heap {
     if (bytes <= UNCHECKED_MAX) {
       return allocation.get();
     }
-    synchronized (Heap.class) { // two threads must not rely on the same free memory
+    // Check and claim heap space atomically, so that two threads cannot claim the same bytes.
+    synchronized (Heap.class) {
       if (!fits(bytes)) {
         return null;
       }
@@ -166,7 +173,7 @@ public final class Heap {
     }
     try {
       return allocation.get();
-    } catch (OutOfMemoryError e) { // the host application has filled the heap
+    } catch (OutOfMemoryError e) { // an application that embeds the server may have filled the heap
       return null;
     } finally {
       ALLOCATING.addAndGet(-bytes);
@@ -196,7 +203,7 @@ public final class Heap {
     return heldBytes() + sum(budget -> budget.work().used());
   }
 
-  /** Bytes of all objects, live or not. */
+  /** Returns the used Java heap in bytes, including garbage. */
   static long usedBytes() {
     return Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory();
   }

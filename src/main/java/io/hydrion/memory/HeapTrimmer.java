@@ -27,8 +27,8 @@ public final class HeapTrimmer {
   private static final long USUAL_BYTES = Heap.YOUNG_BYTES + (32L << 20);
 
   /**
-   * GC cycles take at most 1 / TIME_SHARE of the time. The share grows in proportion to the excess
-   * heap.
+   * Garbage collections that shrink the heap normally take at most 1 / TIME_SHARE of the time. That
+   * share grows in proportion to the excess heap.
    */
   private static final int TIME_SHARE = 20;
 
@@ -93,8 +93,8 @@ public final class HeapTrimmer {
   }
 
   /**
-   * Frees what it can until a condition holds, and returns whether it does. An embedded server
-   * leaves that to the JVM, and gets true.
+   * Drops idle buffers and runs garbage collections until the caller's condition on free memory
+   * holds, and returns whether it does. In an embedded server, does nothing and returns true.
    *
    * @param wouldBeEnough whether the condition would hold if this many more bytes of garbage were
    *     freed
@@ -105,15 +105,18 @@ public final class HeapTrimmer {
 
   private static synchronized boolean collectUntil(LongPredicate wouldBeEnough) {
     BooleanSupplier isEnough = () -> wouldBeEnough.test(0);
-    if (!isEnough.getAsBoolean()) { // another thread may have just collected
+    // recheck: another thread's garbage collection may have freed enough.
+    if (!isEnough.getAsBoolean()) {
       Heap.dropIdle();
     }
-    long counted = Heap.countedBytes(); // read first: memory released during a GC may survive it
+    // Read the accounted memory before collecting, because memory released during a garbage
+    // collection may survive it.
+    long counted = Heap.countedBytes();
     if (!BACKOFF.allows(usage(counted), wouldBeEnough)) {
       return isEnough.getAsBoolean();
     }
     if (!isEnough.getAsBoolean() && wouldBeEnough.test(Heap.YOUNG_BYTES)) {
-      collectYoung(); // most garbage is young, and this is much cheaper than a full cycle
+      collectYoung(); // try a young collection first: it is cheap, and frees most garbage
     }
     // A second GC cycle collects floating garbage, and uncommits the regions that the first has
     // emptied.
@@ -173,8 +176,8 @@ public final class HeapTrimmer {
     long held = Heap.heldBytes();
     long excess = Runtime.getRuntime().totalMemory() - held;
     long usual = USUAL_BYTES + held / 3;
-    // Decay the baseline slowly, so that memory that survived the last GC cycle eventually triggers
-    // another one.
+    // Slowly lower the baseline against which heap overhead is compared, so that memory that
+    // survived the last garbage collection eventually triggers another one.
     level = Math.max(usual, Math.min(level - (level - usual) / 64, excess));
     long urgency =
         (excess - level) / (SLACK_BYTES + held / 32) + (isRequested ? TIME_SHARE / 4 : 0);

@@ -214,7 +214,10 @@ public final class MemoryBudget implements AutoCloseable {
     sumUp();
   }
 
-  /** Asks all parts for their sizes; to be called ten times a second, and before a report. */
+  /**
+   * Samples the size of each memory category. Call it ten times a second, and before reporting
+   * memory usage.
+   */
   public void refresh() {
     for (Part part : PARTS) {
       sampled.set(part.ordinal(), read(part));
@@ -383,7 +386,10 @@ public final class MemoryBudget implements AutoCloseable {
     return restorers.isEmpty() ? 0 : Math.min(Math.max(2 << 20, limit() / 32), capacity / 32);
   }
 
-  /** By how much the data exceeds what the machine has for it, whatever maxmemory is; else 0. */
+  /**
+   * Returns the bytes by which the data exceeds its share of the machine's memory, regardless of
+   * maxmemory, or 0 if it fits.
+   */
   public long machineExcess() {
     return slabs.activeBytes() + slabs.objectBytes() + sampledData < machineLimit() / 16 * 15
         ? 0

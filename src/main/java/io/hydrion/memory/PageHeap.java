@@ -90,13 +90,19 @@ final class PageHeap {
     return dirtyBytes;
   }
 
-  /** A run of pages that have memory already; null when there is none of this length. */
+  /**
+   * Allocates contiguous pages that are already backed by physical memory. Returns null if no such
+   * free run is long enough.
+   */
   synchronized @Nullable Run takeDirty(int length) {
     Run found = bestFit(dirty, length);
     return found == null ? null : cut(found, length);
   }
 
-  /** A run of fresh pages; null when the system has no more address space. */
+  /**
+   * Allocates contiguous pages that are not backed by physical memory yet. Returns null if the
+   * system has no more address space.
+   */
   synchronized @Nullable Run takeClean(int length) {
     Run found = bestFit(clean, length);
     if (found == null) {
@@ -115,7 +121,10 @@ final class PageHeap {
     add(run, dirty);
   }
 
-  /** Adds a dirty run, so that nobody has to wait for its pages to be faulted in. */
+  /**
+   * Touches fresh pages and adds them to the free list, so that later allocations need not wait for
+   * page faults.
+   */
   void prefault(int length) {
     Run run = takeClean(length);
     if (run != null) {

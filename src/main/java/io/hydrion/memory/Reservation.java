@@ -28,7 +28,8 @@ public final class Reservation implements AutoCloseable {
       return false;
     }
     add(more);
-    boolean fits = more <= 0 || memory.hasFree(0); // recheck: others may have reserved concurrently
+    // Recheck the limit: other threads may have reserved memory concurrently.
+    boolean fits = more <= 0 || memory.hasFree(0);
     if (!fits) {
       add(-more);
     }

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * native slabs, or else buffers on the Java heap. Sizes are in bytes. Thread-safe.
  */
 public final class SlabAllocator {
-  /** The longest span. */
+  /** The maximum size of one allocation, in bytes. */
   public static final int SPAN_MAX = Integer.MAX_VALUE - VirtualMemory.PAGE + 1;
 
   /**
@@ -35,7 +35,10 @@ public final class SlabAllocator {
    */
   private static final long DIRTY_MIN = 64 << 20;
 
-  /** A command that begins with this much free does not fail half-way, unless it is large. */
+  /**
+   * The allocator counts as full when fewer than this many bytes are free. This margin keeps small
+   * commands from running out of memory half-way.
+   */
   private static final int HEADROOM = 2 << 20;
 
   /**
@@ -98,7 +101,7 @@ public final class SlabAllocator {
     return isZeroing;
   }
 
-  /** The length of the spans in use. */
+  /** Returns the total bytes of all allocated spans, without rounding up to pages. */
   public long spanBytes() {
     return spanBytes.get();
   }
@@ -191,7 +194,10 @@ public final class SlabAllocator {
     return span;
   }
 
-  /** As {@link #tryAllocate}, for an argument, which may {@linkplain Span#setUse become} data. */
+  /**
+   * Allocates like {@link #tryAllocate}, but accounts the memory to request arguments. If the
+   * argument is later stored as a value, {@link Span#setUse} reclassifies it as data.
+   */
   public @Nullable Span tryAllocateArgument(int length) {
     Span span = tryAllocate(length);
     if (span != null) {
@@ -220,7 +226,7 @@ public final class SlabAllocator {
   private @Nullable Span onHeap(int length) {
     try {
       return new Span(this, ByteBuffer.allocate(length));
-    } catch (OutOfMemoryError e) { // the host application has filled the heap
+    } catch (OutOfMemoryError e) { // an application that embeds the server may have filled the heap
       return null;
     }
   }
@@ -279,7 +285,9 @@ public final class SlabAllocator {
 
   /** Gives back the pages that have been free for a while; to be called ten times a second. */
   public void decay() {
-    checkFull(); // the limit varies with the size of heap objects
+    // Recheck whether the allocator is full, because its limit shrinks as the data on the Java heap
+    // grows.
+    checkFull();
     if (pages != null) {
       pages.decay();
     }

@@ -89,7 +89,7 @@ public final class Span {
     return this;
   }
 
-  /** Drops a reference. */
+  /** Decrements this span's reference count, and frees its memory at zero. */
   public void release() {
     int left = references.decrementAndGet();
     assert left >= 0;

@@ -15,6 +15,9 @@ public interface VirtualMemory {
    */
   @Nullable ByteBuffer reserve(int bytes);
 
-  /** Gives the memory of a range back. It stays accessible, with undefined content. */
+  /**
+   * Returns a range's physical memory to the OS. The range stays accessible, with undefined
+   * content.
+   */
   void discard(ByteBuffer reserved, int offset, int length);
 }

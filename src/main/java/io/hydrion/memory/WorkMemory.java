@@ -84,7 +84,10 @@ public final class WorkMemory {
 
   private volatile int waiting;
 
-  /** Until when memory counts as short because of a refusal, by the monotonic clock. */
+  /**
+   * The monotonic time until which a memory shortage is reported, after a request for work-memory
+   * was refused.
+   */
   private volatile long shortUntilMillis = Long.MIN_VALUE;
 
   WorkMemory(MemoryBudget budget, Clock clock) {
@@ -162,7 +165,10 @@ public final class WorkMemory {
     reservedBy.addAndGet(part.ordinal(), delta);
   }
 
-  /** Whether somebody waits for memory, or has lately been refused some. */
+  /**
+   * Whether work-memory is scarce: it is overcommitted, or a request is waiting for it or was
+   * recently refused.
+   */
   public boolean isShort() {
     return waiting > 0 || clock.monotonicMillis() < shortUntilMillis || available() < 0;
   }

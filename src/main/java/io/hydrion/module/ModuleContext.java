@@ -73,7 +73,10 @@ public interface ModuleContext {
   /** Adds a check for {@code /ready}; it returns an error reply, or null while all is well. */
   void addReadinessCheck(Supplier<@Nullable String> check);
 
-  /** Adds something that must make progress for a node of a cluster to keep its lease. */
+  /**
+   * Registers a component with the watchdog. A cluster node keeps its lease only while that
+   * component makes progress.
+   */
   void addLivenessCheck(Watchdog.Part part);
 
   /** Adds paths to the HTTP port. Pass a lambda: an embedded server may lack the HTTP classes. */

@@ -20,7 +20,7 @@ public interface ServerModule {
    */
   String name();
 
-  /** 10,000 times the major version, plus 100 times the minor one, plus the patch. */
+  /** Returns the module's version as one number: major * 10,000 + minor * 100 + patch. */
   default int version() {
     return 1;
   }

@@ -50,7 +50,10 @@ public final class Errors {
 
   private Errors() {}
 
-  /** Whether an error tells of a lack of memory, which another server may not have had. */
+  /**
+   * Returns whether an error reply is an OOM error. A replayed or replicated command can fail with
+   * one even though it succeeded originally.
+   */
   public static boolean isOutOfMemory(String error) {
     return error.startsWith("OOM ");
   }

@@ -20,13 +20,19 @@ import org.jspecify.annotations.Nullable;
 public final class RespWriter {
   private static final int INITIAL = 256;
 
-  /** A buffer beyond this size is drained to the sink, if there is one, before it grows. */
+  /**
+   * The size beyond which a full reply buffer is flushed to the {@link ReplySink}, if there is one,
+   * before it is enlarged.
+   */
   private static final int DRAIN_AT = 256 * 1024;
 
-  /** A value of this size is offered to the sink without being copied to the buffer. */
+  /**
+   * The minimum length of a bulk string that is offered directly to the {@link ReplySink} instead
+   * of being copied into the reply buffer.
+   */
   private static final int DIRECT_MIN = 32 * 1024;
 
-  /** A buffer beyond this size is released after use. */
+  /** The largest reply buffer that is kept for reuse. Larger ones are released after use. */
   private static final int KEPT_MAX = 1024 * 1024;
 
   /** Space after a large value, so that the rest of its reply does not double the buffer. */
@@ -63,7 +69,8 @@ public final class RespWriter {
   }
 
   /**
-   * @param limit how many bytes a large buffer may have, if the heap has space for them
+   * @param limit supplies the maximum size in bytes to which the reply buffer may grow, provided
+   *     that the heap has space
    */
   public RespWriter(LongSupplier limit) {
     this.limit = limit;
@@ -542,13 +549,15 @@ public final class RespWriter {
 
   private void largeBulk(ReplySink to, ByteBuffer bytes, int off, int len, @Nullable Span span) {
     if (len <= DRAIN_AT) {
-      reserve(len + 32L); // if the value must be buffered, keep it in one piece
+      // Reserve space for the whole bulk string, so that no flush splits it if it has to be copied
+      // into the reply buffer.
+      reserve(len + 32L);
     } else if (!defersOverflow) {
       expect(len);
     }
     header('$', len);
     if (muted) {
-      return; // the reply was truncated for lack of memory
+      return; // Skip the value, because the reply has just been truncated for lack of memory.
     }
     if (to.takeWith(buffer, length, bytes.slice(off, len), span)) {
       drained += (long) length + len;

@@ -143,8 +143,9 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   private boolean isPurging;
 
   /**
-   * The length of the longest record since spilling to disk last caught up. It raises the memory
-   * limit, because nothing can spill while a record is being added.
+   * The length of the longest record added since the backlog last caught up with spilling to disk.
+   * The backlog may exceed its memory limit by this much, because it cannot spill while a record is
+   * being added.
    */
   @GuardedBy("this")
   private long burst;
@@ -312,7 +313,8 @@ final class Backlog implements Journal.Reader, AutoCloseable {
       sharedBlocks--;
       block.span.release();
     } else if (block != null) {
-      // Pool the array: it is in the old generation by now, where garbage would accumulate.
+      // Return the block's array to the pool. It has probably reached the JVM's old generation,
+      // where discarded arrays would pile up between garbage collections.
       BufferPool.release(block.bytes.array());
     }
   }
@@ -519,7 +521,8 @@ final class Backlog implements Journal.Reader, AutoCloseable {
         removeBlock(number);
       }
       first = least;
-      // Zero the purged part of the block, because the whole block may later be spilled to disk.
+      // Zero the discarded bytes in the first remaining backlog block, so that they do not reach
+      // the disk if that block is spilled later.
       if (blocks.containsKey(first / BLOCK)) {
         Arrays.fill(arrayOf(first / BLOCK), 0, (int) (first % BLOCK), (byte) 0);
       }
@@ -546,7 +549,9 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     dropReader(Long.MAX_VALUE);
     trim();
     for (long number : List.copyOf(blocks.keySet())) {
-      arrayOf(number); // copy shared blocks, so that a closed backlog retains no native memory
+      // Copy to the heap any block that refers to a large argument's native memory, so that the
+      // closed backlog does not retain that memory.
+      arrayOf(number);
     }
     notifyAll();
   }
@@ -575,7 +580,9 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     notifyAll();
     dropReader(onDisk * BLOCK);
     first = Math.max(first, onDisk * BLOCK);
-    dropSlowReaders(); // replicas may lag less once spilling to disk is disabled
+    // Check the replicas' lag again, because a lower limit may apply once the backlog no longer
+    // spills to disk.
+    dropSlowReaders();
     trim();
   }
 
@@ -610,8 +617,8 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     if (reader != null) {
       load(reader, number, overflow.read(number));
     } else if (block != null) {
-      // Safe without the lock: if the array is recycled meanwhile, no reader needs this block any
-      // more.
+      // Writing the backlog block to disk without the lock is safe: its array can be recycled
+      // meanwhile only if no reader needs the block any more.
       overflow.add(number, block);
       synchronized (this) {
         removeBlock(number);

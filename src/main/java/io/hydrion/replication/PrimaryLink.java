@@ -122,7 +122,10 @@ public final class PrimaryLink implements Runnable {
   /** The latest replication offset that is as durable as the fsync policy requires. */
   private long safeOffset;
 
-  /** The offset that was on disk at the last acknowledgement. */
+  /**
+   * The replication offset up to which this replica had fsynced its append log when it last sent
+   * REPLCONF ACK.
+   */
   private long syncedOffset;
 
   /**
@@ -346,7 +349,8 @@ public final class PrimaryLink implements Runnable {
           byte[] greeting = Bytes.of(AdmissionControl.REPLICA_GREETING);
           opened.write(greeting, 0, greeting.length);
         }
-        // Local writes must not advance the replication offset after it is sent to the new primary.
+        // A former primary must stop adding its own writes to the replication stream now, so that
+        // the offset that it sends in PSYNC stays valid.
         if (replication.history().isOwn()) {
           applier.runAlone(replication.history()::follow);
         }

@@ -91,8 +91,8 @@ public final class Replicas {
   private volatile Runnable onAcknowledged = () -> {};
 
   /**
-   * The start of the backlog's idle period: the last time this server had a replica, or had no
-   * backlog of its own.
+   * The time from which repl-backlog-ttl is measured: when this server last had a replica, or last
+   * had no backlog of its own to expire.
    */
   private volatile long neededMillis;
 
@@ -310,12 +310,13 @@ public final class Replicas {
       session.output().close(false);
     }
     if (!bySession.containsKey(session) && !away.containsValue(replica)) {
-      // Release the backlog position, which the replica may have been given after it disconnected.
+      // The replica disconnected during the full sync. Stop retaining the backlog for it, in case
+      // the sync started doing so after the disconnect.
       replica.end();
     }
   }
 
-  /** A replica that gets a copy of all keys. */
+  /** Receives the RDB snapshot of a full sync on behalf of one replica. */
   private final class SyncResult implements SnapshotService.Receiver {
     private final Replica replica;
     private final boolean tellsPlace;
@@ -374,7 +375,8 @@ public final class Replicas {
     @Override
     public void begun(RdbFileWriter.Replication at) {
       if (!replica.wantsFileOnly()) {
-        // A PING may have advanced the replication offset since atMoment ran.
+        // Advance the replica's backlog position to the snapshot's offset. A PING may have entered
+        // the replication stream since that position was set.
         replica.skip(at.offset());
       }
       if (tellsPlace) {
@@ -479,7 +481,9 @@ public final class Replicas {
   public void await(Session client, BooleanSupplier isReached) {
     client
         .output()
-        .execute( // deferred, so that this runs after the client is blocked
+        // Register the wait in a later task on the client's thread, so that the client is already
+        // blocked by then.
+        .execute(
             () -> {
               waiting.put(client, isReached);
               journal.signal(GETACK);
@@ -636,8 +640,8 @@ public final class Replicas {
       replica
           .session()
           .output()
-          // Only while the replica is waiting; later, the keepalive newline would corrupt the RDB
-          // transfer.
+          // Send the keepalive newline only if the replica is still waiting for its snapshot.
+          // During the RDB transfer, it would corrupt the data.
           .send(PAUSE, () -> replica.state() == Replica.State.WAITING);
     } else if (replica.isTimedOut(now, SECONDS.toMillis(settings.get(REPL_TIMEOUT)))) {
       LOG.warn("Disconnecting timedout replica: {}", replica.session().address());

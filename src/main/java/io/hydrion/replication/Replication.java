@@ -236,10 +236,12 @@ public final class Replication implements AutoCloseable {
   /** Returns the replication ID, offset and selected database for a snapshot taken now. */
   private RdbFileWriter.Replication place() {
     PrimaryLink current = link;
-    // Read the offset first, because the replication stream may still select another database.
+    // Read the replication offset before the selected database, so that the database reflects every
+    // SELECT in the replication stream up to that offset.
     long offset = context.journal().takenOffset();
     int database = current == null ? context.journal().database() : current.database();
-    // Force a SELECT, because some tools skip the snapshot and so miss the database recorded in it.
+    // Make the replication stream continue with a SELECT, because some tools skip the RDB snapshot
+    // and so miss the selected database recorded in it.
     context.journal().selectAgain();
     return history.isKept()
         ? new RdbFileWriter.Replication(database, history.knownId(offset), offset)
@@ -352,7 +354,7 @@ public final class Replication implements AutoCloseable {
     return isStopping;
   }
 
-  /** Whether this server has received the data of its shard from a primary. */
+  /** Whether this server has received the data of its cluster shard from a primary. */
   public boolean isSynced() {
     return isSynced;
   }
@@ -401,7 +403,10 @@ public final class Replication implements AutoCloseable {
     return nodes;
   }
 
-  /** Becomes the replica of a replica, which is told to take over. */
+  /**
+   * Swaps roles for a failover: tells the replica at this address to become the primary, and starts
+   * replicating it.
+   */
   void failOverTo(String host, int port) {
     replicaOf(host, port, true);
   }
@@ -626,7 +631,8 @@ public final class Replication implements AutoCloseable {
       ReplicationApplier applier, DatasetLoader.Copy copy, ReplicationHandshake.Answer from)
       throws IOException {
     replicas.disconnect(); // this server's own replicas need a full sync too
-    // Replace the module data before the keys, so that a failure causes another full sync.
+    // Replace the module data before adopting the primary's keys and replication ID. If that fails,
+    // the replica still has its old ID, and so gets another full sync.
     replicatedState.replace();
     durability.replaceKeys(
         () ->

@@ -164,7 +164,8 @@ final class ReplicationHandshake {
 
   private void compareKeys() throws IOException {
     Quarantine quarantine = replication.quarantine();
-    // Another full sync would fail too while quarantining is not possible.
+    // Do not request a sync yet: saving this node's data to a quarantine file failed recently, and
+    // a full sync may not replace the data until that succeeds.
     if (quarantine.isBackingOff()) {
       throw new IOException("this node's data has not been quarantined yet");
     }
@@ -179,8 +180,8 @@ final class ReplicationHandshake {
     ReplicationHistory history = replication.history();
     ReplicationHistory.Ids ids = history.ids();
     long offset = history.changedOffset();
-    // Check the previous replication ID too: a node gets a new ID when it starts or is promoted,
-    // even if it then writes nothing.
+    // Also ask whether the primary has this node's changes under the previous replication ID: a
+    // node gets a new ID when it starts or is promoted, even if it then writes nothing.
     return history.isKept()
         && ((offset <= ids.previousEnd() && includes(ids.previousId(), offset))
             || includes(ids.id(), offset));

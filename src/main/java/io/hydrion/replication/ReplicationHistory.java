@@ -167,7 +167,8 @@ public final class ReplicationHistory {
    * gets a new replication ID.
    */
   synchronized Backlog open(boolean isOwn) {
-    // A full sync must carry the current replication ID, under which streaming continues.
+    // A replica is about to learn the current replication ID. From now on, snapshots must carry
+    // that ID rather than the one from before this server's promotion.
     unsharedId = null;
     Backlog current = backlog;
     if (current == null) {

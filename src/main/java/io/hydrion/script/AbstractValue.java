@@ -13,9 +13,9 @@ sealed interface AbstractValue {
      * concatenation.
      */
     PLAIN,
-    /** A table that nothing else refers to yet. */
+    /** A newly created Lua table to which the script has no other reference yet. */
     NEW_TABLE,
-    /** The length of a string or table. */
+    /** A Lua value that is known to be the length of a string or table. */
     LENGTH,
     /** The iterator that {@code string.gmatch} returns. */
     MATCHES,
@@ -25,7 +25,7 @@ sealed interface AbstractValue {
     ARGV,
     /** An element of KEYS, or nil. */
     KEY,
-    /** Several elements of KEYS. */
+    /** Multiple Lua values that are all elements of the script's KEYS table. */
     SEVERAL_KEYS,
     /** The function {@code redis.call} or {@code redis.pcall}. */
     COMMAND_CALL
@@ -34,7 +34,7 @@ sealed interface AbstractValue {
   /** A nil, boolean, number or string literal. */
   record Literal(@Nullable Object value) implements AbstractValue {}
 
-  /** A global table of functions. */
+  /** A Lua library table, such as {@code string} or {@code redis}. */
   record Library(String name) implements AbstractValue {}
 
   /** A library function such as {@code string.sub}, or a global one such as {@code type}. */

@@ -28,7 +28,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Runs the commands that a script calls. Belongs to a {@link LuaHost}. */
 final class CommandCaller {
-  /** Whole numbers below this are passed on without an exponent. */
+  /**
+   * The magnitude below which a whole Lua number passed to {@code redis.call} is formatted as a
+   * plain integer, without an exponent.
+   */
   private static final double WHOLE_MAX = 0x1p52;
 
   private static final int KEPT_MAX = 64 * 1024;

@@ -19,14 +19,16 @@ final class FunctionCost {
   static final long ITERATIONS_MAX = 10_000;
 
   /**
-   * The steps assumed for a loop over data, or for a function that reads all its input. Nesting two
-   * such operations exceeds the limit for bounded scripts.
+   * The cost, in execution steps, that static script analysis assumes for a loop over data of
+   * unknown size, or for a function that reads all its input. A script that nests two such
+   * operations is no longer classified as bounded (short-running).
    */
   static final long DATA_STEPS = 1000;
 
   /**
-   * The cost of concatenating two strings that the script may have built. Each repetition can
-   * double their length.
+   * The cost that static script analysis assigns to concatenating two strings that the script may
+   * have built itself. It is high because repeating {@code s = s .. s} grows a string
+   * exponentially.
    */
   static final long DOUBLING_STEPS = STEPS_MAX / 10;
 
@@ -54,7 +56,10 @@ final class FunctionCost {
     this.function = function;
   }
 
-  /** Adds steps that run in every iteration of the enclosing loops. */
+  /**
+   * Adds an operation's cost to the function's worst-case estimate, multiplied by the iteration
+   * count of the enclosing loops.
+   */
   void add(long count) {
     steps = Math.min(steps + iterations * Math.min(count, STEPS_MAX + 1), STEPS_MAX + 1);
   }

@@ -232,7 +232,8 @@ public final class Functions {
    */
   public int flags(Arguments arguments, int base) {
     Function function = find(arguments);
-    // A function may be loaded or replaced by the time the call runs, even by the same transaction.
+    // Treat the call as long-running if the function is unknown or the call is in a transaction:
+    // the function may be loaded or replaced before the call runs, even by that transaction.
     boolean isBounded =
         function != null
             && function.isBounded()

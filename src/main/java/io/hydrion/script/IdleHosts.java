@@ -16,7 +16,10 @@ final class IdleHosts {
   private static final int SLOTS =
       Integer.highestOneBit(8 * Runtime.getRuntime().availableProcessors());
 
-  /** The distance between slots, which keeps them in different cache lines. */
+  /**
+   * The spacing of the array elements that hold each thread's idle Lua state. It keeps them in
+   * separate cache lines, to avoid false sharing.
+   */
   private static final int STRIDE = 32;
 
   private static final AtomicInteger THREADS = new AtomicInteger();

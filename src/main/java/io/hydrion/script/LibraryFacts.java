@@ -181,12 +181,14 @@ final class LibraryFacts {
               && replacement.length() <= 1;
       case "string.gmatch" ->
           literal(arguments, 1) instanceof LuaString pattern && isLinear(pattern, false);
-      // Exclude %q, because repeated quoting makes a string grow without bound.
+      // The cost of string.format cannot be bounded if the format may contain %q, because quoting a
+      // string repeatedly makes it grow exponentially.
       case "string.format" ->
           literal(arguments, 0) instanceof LuaString format
               && format.length() <= PATTERN_MAX
               && format.toString().indexOf('q') < 0;
-      // Only appending is cheap; inserting at a position shifts elements.
+      // table.insert and table.remove are cheap only without a position argument; with one, they
+      // shift the following elements.
       case "table.insert" -> arguments.size() == 2;
       case "table.remove" -> arguments.size() == 1;
       default -> true;

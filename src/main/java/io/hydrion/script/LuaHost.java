@@ -21,7 +21,10 @@ final class LuaHost {
   private static final LuaString REDIS = LuaString.of("redis");
   private static final LuaString ARGV = LuaString.of("ARGV");
 
-  /** The arguments of EVAL and FCALL before the keys: the name, what to run, how many keys. */
+  /**
+   * The number of EVAL or FCALL arguments before the keys: the command name, the script or
+   * function, and numkeys.
+   */
   private static final int HEAD = 3;
 
   /**

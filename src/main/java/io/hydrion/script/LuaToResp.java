@@ -56,7 +56,7 @@ final class LuaToResp {
     final int count;
     int written;
 
-    /** Where in the table the last key was found. */
+    /** The iteration position of the Lua table key that was last written to the reply. */
     int at;
 
     Open(LuaTable table, Form form, int count) {
@@ -100,7 +100,8 @@ final class LuaToResp {
     while (!open.isEmpty()) {
       long bytes = out.drained() + out.length() - start;
       if (bytes > bytesMax) {
-        // Queried only for large replies, because computing the limit sums over all shards.
+        // Compute the real reply size limit only once the reply is large, because doing so requires
+        // a sum over all shards.
         bytesMax = Math.min(work.max(), REPLY_MAX);
       }
       if (elementsLeft < 0 || bytes > bytesMax) {

@@ -75,8 +75,8 @@ final class RunningScripts {
   }
 
   private void runWatchdog() {
-    // Clear the flag first, so that a script that starts during this check schedules the watchdog
-    // again.
+    // Clear isWatched before checking the running scripts, so that a script that starts meanwhile
+    // schedules the watchdog again.
     isWatched.set(false);
     findSlow();
     stopIfHeapIsExhausted();
@@ -92,7 +92,9 @@ final class RunningScripts {
   private void stopIfHeapIsExhausted() {
     List<ScriptRun> suspects = running.stream().filter(run -> millis(run) >= CHECK_MILLIS).toList();
     if (!suspects.isEmpty() && Heap.isExhausted()) {
-      // A script that fills a cache with keys evicts as it goes, and must not stop half-way.
+      // If the heap is full because of stored keys rather than script memory, do not kill scripts
+      // that have written: eviction frees memory as they go, and killing them would leave their
+      // writes half done.
       boolean isStoreAtFault =
           context.budget().work().available() >= 0 && !context.budget().isWithinLimit();
       suspects.stream()

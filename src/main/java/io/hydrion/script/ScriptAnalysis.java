@@ -169,7 +169,10 @@ final class ScriptAnalysis {
     }
   }
 
-  /** Records that an element may be added to a table. */
+  /**
+   * Records that the analysed script may add an element to a table. If an enclosing loop may be
+   * iterating over that table, the script's running time is no longer bounded.
+   */
   private void write(Expression table) {
     current.writes = true;
     if (!current.iterated.isEmpty()) {
@@ -249,7 +252,11 @@ final class ScriptAnalysis {
         : null;
   }
 
-  /** Returns the entry that identifies a loop's table in {@link FunctionCost#iterated}. */
+  /**
+   * Identifies the table that a Lua loop iterates over, for {@link FunctionCost#iterated}: returns
+   * the only variable that holds it, NEW_TABLE for a new table, KEYS or ARGV, or ANY if it could be
+   * any table.
+   */
   private Object iterated(Expression table, AbstractValue value) {
     Variable variable = ownTable(table);
     if (variable != null) {
@@ -388,7 +395,10 @@ final class ScriptAnalysis {
     return value == Kind.NEW_TABLE ? Kind.ANY : value;
   }
 
-  /** Returns the variable that an expression names, if a new table was assigned to it alone. */
+  /**
+   * If the expression is a variable that was initialized with a newly created table, returns that
+   * variable; otherwise null.
+   */
   private @Nullable Variable ownTable(Expression e) {
     Variable variable = variable(e);
     return variable != null && values.get(variable) == Kind.NEW_TABLE ? variable : null;
@@ -442,8 +452,8 @@ final class ScriptAnalysis {
   }
 
   /**
-   * Reads an argument of {@code redis.register_function}. Only FCALL can run the function that it
-   * is given.
+   * Analyses an argument of {@code redis.register_function}. A callback's cost is checked on its
+   * own instead of being added to the caller's, because only FCALL runs the callback.
    */
   private void register(Expression argument) {
     AbstractValue value = value(argument);

@@ -89,7 +89,8 @@ public final class Scripts {
       script = null;
     }
     if (script == null) {
-      // Assume a slow script, because it may be loaded before the command runs.
+      // The script is not cached, but may be loaded before the command runs. Its running time is
+      // unknown, so treat it as long-running.
       return base | CommandFlags.LONG;
     }
     int flags = script.traits.keepsToKeys() ? base & ~CommandFlags.UNDECLARED_KEYS : base;

@@ -114,8 +114,9 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     boolean hasChanged;
 
     /**
-     * Whether this call's replies may contain data that its writes removed. They may then reach
-     * twice the size limit, because estimates can be low and error replies need space too.
+     * Whether this call's replies may hold data that its commands removed, such as popped elements.
+     * To avoid losing that data, the replies may reach twice the size limit: size estimates can be
+     * low, and error replies need space too.
      */
     boolean removes;
 
@@ -293,7 +294,10 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       }
     }
 
-    /** Whether keys have changed, or are about to, so that the replies must not be dropped. */
+    /**
+     * Returns whether the current call has changed keys or is running a command that may do so. Its
+     * replies must then not be dropped.
+     */
     private boolean writes() {
       return hasChanged()
           || worker.request().hasFlag(CommandFlags.WRITE | CommandFlags.MAY_REPLICATE);
@@ -326,8 +330,8 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     }
 
     private void grow(long needed) {
-      // For a write, require memory for converting the reply as well; otherwise data that the write
-      // removed could be lost.
+      // For a write command, require twice the reply's size, so that the reply can also be
+      // converted, for example to JSON. Running out of memory at that point would lose popped data.
       long wanted = writes() ? 2 * needed : needed;
       boolean isFree = wanted - repliesBytes <= backend.context().budget().work().available();
       byte[] array =
@@ -410,7 +414,8 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   private void completeWhenSafe(Call call) {
     if (repliesBytes > 0) {
       repliesBytes = 0;
-      // Update the client's memory use, or it would be mistaken for a slow reader.
+      // Stop charging the finished replies to the client's memory; otherwise it would look like a
+      // client that is slow to read its output.
       backend.context().clientMemory().update(session);
     }
     session.totals().outputBytes += call.repliesLength;
@@ -514,10 +519,13 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
         resize(call, (int) needed);
       }
       servedBytes = 0;
-      call.hasChanged = true; // assume that keys changed, because another thread ran the command
+      // Another thread ran the command, so whether it changed keys is unknown here. Assume that it
+      // did.
+      call.hasChanged = true;
       for (OwnedBytes part : served) {
         append(call, part.array(), part.length(), servedUnconfirmed);
-        // The pending replica confirmation covers all parts of the reply, so add it only once.
+        // Attach the wait for replica acknowledgements only to the first chunk of the reply,
+        // because that one wait covers all chunks.
         servedUnconfirmed = null;
         part.release();
       }

@@ -175,7 +175,9 @@ public abstract class AggregateValue implements Value {
         : overflow.bytes() > OverflowBlocks.OWN_FROM) {
       try {
         moveParts();
-      } catch (NoMemoryException full) { // The value stays in its current arena.
+      } catch (NoMemoryException full) {
+        // There is no memory to move the value to another arena. The move is optional, so leave the
+        // value where it is.
       }
     }
   }

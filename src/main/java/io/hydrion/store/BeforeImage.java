@@ -56,7 +56,10 @@ public final class BeforeImage {
             + (of.isLinked() ? partition.arenaOf(of).reservedBytes() : 0);
   }
 
-  /** What an image of a large collection or object keeps alive if its key is deleted, in bytes. */
+  /**
+   * Returns how many bytes of a large collection or object a snapshot's point-in-time image would
+   * keep in memory if the key were deleted.
+   */
   public static long sharedBytes(Partition partition, Entry of) {
     return of.isObject() ? partition.object(of).bytes() : partition.arenaOf(of).reservedBytes();
   }
@@ -152,7 +155,10 @@ public final class BeforeImage {
     return value;
   }
 
-  /** Whether this is the {@linkplain #ofUnchanged unchanged} image of a key's record. */
+  /**
+   * Returns whether this image was created by {@link #ofUnchanged} for the given key in the given
+   * partition.
+   */
   public boolean isOf(Partition ofPartition, Entry of) {
     return partition == ofPartition
         && key.length == of.keyLength

@@ -92,8 +92,8 @@ public final class ColdKeys {
   private final Long2LongOpenHashMap clean = new Long2LongOpenHashMap(0);
 
   /**
-   * A separate index of the records whose values could move to disk, since they may be few among
-   * many stubs. Null until needed.
+   * An index of the keys whose values are in memory and could move to disk. Sampling the main index
+   * would rarely find them when most values are already on disk. Null until needed.
    */
   private @Nullable KeyIndex stubbable;
 
@@ -315,7 +315,8 @@ public final class ColdKeys {
         stubbable.insert(entry.slot & slotMask, entry.element());
         stubbableCount++;
       } catch (NoMemoryException full) {
-        // The value cannot be listed for demotion, so it stays in memory until it is written again.
+        // There is no memory to index this value as a candidate for moving to disk, so it stays in
+        // memory until it is written again.
       }
     }
   }
@@ -504,7 +505,9 @@ public final class ColdKeys {
 
   /** Writes a memory-only record to disk and marks it clean. */
   private void write(Entry entry, Compression compression) {
-    partition.beforeChange(entry); // a running snapshot's view of the disk lacks this record
+    // Let any running snapshot capture the record now: the snapshot reads the disk tier as it was
+    // at its start, and so would miss a record written there later.
+    partition.beforeChange(entry);
     byte[] body = ColdRecord.body(partition, entry, compression, serializer);
     byte[] stub = ColdRecord.stub(partition, entry, body.length).chunk.array();
     TierKey key = keyOf(entry);
@@ -703,7 +706,8 @@ public final class ColdKeys {
       loads++;
       markClean(entry, length);
       if (entry.hasFieldExpiry()
-          // Drop the disk copy now, because hash fields expire without notifying the disk tier.
+          // Delete the disk copy of a hash with expiring fields. Fields expire without notifying
+          // the disk tier, so the copy would become stale.
           && disk.writeFailure() == null) {
         beforeChange(entry);
       }
@@ -842,7 +846,8 @@ public final class ColdKeys {
       boolean skipsDamage,
       BiPredicate<Partition, Entry> visitor) {
     boolean[] goesOn = {true};
-    // Scan positions are numbered consecutively across all slots.
+    // Track the scan's progress as one number: slot * TierKey.ORDERS + the position within that
+    // slot.
     long[] place = {shard.firstSlot() * TierKey.ORDERS};
     long end = place[0] + shard.slots() * TierKey.ORDERS;
     for (long leap = 1; place[0] < end && goesOn[0]; ) {
@@ -883,7 +888,9 @@ public final class ColdKeys {
     if (from > nowMillis) {
       return names;
     }
-    long next = from; // after an unexpected failure, retry from the same time
+    // If the scan for expired keys throws unexpectedly, the next scan starts from the same expiry
+    // time.
+    long next = from;
     long[] reached = {from};
     long[] bytes = {0};
     long[] stoppedAt = {Partition.NEVER};

@@ -13,7 +13,10 @@ public final class Defragmenter {
   // A defragmentation round goes through the partitions, and moves blocks out of the sparse chunks
   // of each.
 
-  /** The number of work units in a defragmentation step of about 0.2 ms. */
+  /**
+   * The amount of work to request per defragmentation step, chosen so that a step takes about 0.2
+   * ms.
+   */
   public static final int STEP_WORK = 4096;
 
   private static final long LOCK_TIMEOUT_NANOS = 200_000;

@@ -80,7 +80,10 @@ final class ExpiryIndex {
     lowerDeadline(toSlot, at);
   }
 
-  /** Lowers the earliest deadline for a key that is already present. */
+  /**
+   * Lowers a slot's earliest expiry time to {@code at} if that is sooner. Does not add a key to the
+   * index.
+   */
   void lowerDeadline(int ofSlot, long at) {
     if (at < soonest[ofSlot]) {
       soonest[ofSlot] = at;
@@ -131,7 +134,8 @@ final class ExpiryIndex {
             min = at;
           }
         };
-    // A slot that the last call left half-way is visited again, since its first half is outdated.
+    // If this scan resumes in the middle of a slot, visit that slot again at the end, because keys
+    // in its first part may have expired since the previous call.
     int last = cursor == 0 ? slotMask : slotMask + 1;
     for (int steps = 0; steps <= last && done < most && index != null; ) {
       int at = slot;

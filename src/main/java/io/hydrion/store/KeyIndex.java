@@ -41,8 +41,8 @@ final class KeyIndex {
   private static final int PROBES_MAX = 16;
 
   /**
-   * The log2 capacity of the largest table whose buckets can all be addressed relative to its arena
-   * chunk.
+   * The base-2 logarithm of the largest hash table capacity for which {@link #homeAddress} can
+   * compute the arena address of every bucket.
    */
   private static final int PEEK_LOG_MAX = 16;
 
@@ -56,7 +56,7 @@ final class KeyIndex {
   private final long[] tables;
   private long tableBytes;
 
-  // Where the last sample ended.
+  // The slot and scan cursor at which the next sampling of keys resumes.
   private int handSlot;
   private long handCursor;
 
@@ -158,7 +158,8 @@ final class KeyIndex {
    */
   int homeAddress(int slot, int hash) {
     long table = tables[slot];
-    // A bucket is exactly one arena allocation unit, so buckets can be addressed like blocks.
+    // Arena addresses count in units of exactly one bucket's size, so a bucket's address is the
+    // hash table's address plus the bucket index.
     return table == 0 || (table & LOG_MASK) > PEEK_LOG_MAX
         ? 0
         : (int) (table >>> 32) + home(hash, mask(table));

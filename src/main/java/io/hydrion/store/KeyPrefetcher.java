@@ -75,7 +75,9 @@ public final class KeyPrefetcher {
         at = offset;
       }
     }
-    if (buffers[i] != buffer) { // storing a reference costs a write barrier
+    // Skip the assignment if the buffer is unchanged, because storing a reference costs a GC write
+    // barrier.
+    if (buffers[i] != buffer) {
       buffers[i] = buffer;
     }
     offsets[i] = at;

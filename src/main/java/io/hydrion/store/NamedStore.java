@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
 
 /** A database with a name, settings and statistics of its own. Thread-safe. */
 public final class NamedStore implements EvictionPolicy.Store {
-  /** What is counted for each store. */
+  /** The statistics counters of a named store. */
   public enum Count {
     HITS,
     MISSES,
@@ -29,7 +29,10 @@ public final class NamedStore implements EvictionPolicy.Store {
     REJECTED_WRITES
   }
 
-  /** The progress of reclaiming the memory that the store's latest writes added. */
+  /**
+   * The state of memory reclamation after the store's latest writes: not started, in progress or
+   * finished.
+   */
   private enum Writes {
     NEW,
     SETTLING,
@@ -41,8 +44,8 @@ public final class NamedStore implements EvictionPolicy.Store {
   private static final int FUTILE_DRAWS_MAX = 32;
 
   /**
-   * When values cannot be moved to disk, writes are refused once the store exceeds its memory limit
-   * by the larger of this amount and the limit itself.
+   * The minimum number of bytes by which a store that cannot move values to disk may exceed its
+   * memory limit before writes are refused. The allowed excess is the larger of this and the limit.
    */
   private static final long STUCK_BYTES_MIN = 4 << 20;
 
@@ -53,8 +56,9 @@ public final class NamedStore implements EvictionPolicy.Store {
   private volatile boolean isStuck;
 
   /**
-   * False after a restart that reuses the disk tier, until the values moved to disk at shutdown
-   * have filled the memory again.
+   * Whether the store has had to move values to disk, or its options have changed, since startup.
+   * Until then its free memory is deducted from its disk usage when checking MAXDISK, because a
+   * restart may leave all values on disk.
    */
   private volatile boolean hasFilledMemory;
 
@@ -326,8 +330,8 @@ public final class NamedStore implements EvictionPolicy.Store {
   }
 
   /**
-   * Records a write or an option change. Growth from these may evict other keys, whereas values
-   * that reads load from disk must not.
+   * Records a write or an option change, which enables background eviction for this store. Reads
+   * that load values from disk also use memory, but must not cause evictions.
    */
   public void noteWrite() {
     if (writes.get() != Writes.NEW) {
@@ -341,16 +345,16 @@ public final class NamedStore implements EvictionPolicy.Store {
   }
 
   /**
-   * Whether background eviction is allowed, because writes may have filled the store rather than
-   * only values moving between memory and disk.
+   * Whether keys may be evicted in the background. A store with a disk tier allows this only after
+   * writes, so that merely moving values between memory and disk never evicts keys.
    */
   public boolean mayEvictInBackground() {
     return !isTiered() || writes.get() != Writes.SETTLED;
   }
 
   /**
-   * Runs a task that reclaims memory. If the store is then no longer full, the earlier writes stop
-   * justifying background eviction.
+   * Runs a task that reclaims memory. If a store with a disk tier is no longer full afterwards, its
+   * background eviction is disabled until the next write.
    */
   public void settleWrites(Runnable reclaim) {
     writes.compareAndSet(Writes.NEW, Writes.SETTLING);

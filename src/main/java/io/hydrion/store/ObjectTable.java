@@ -5,15 +5,18 @@ import io.hydrion.store.object.ObjectValue;
 import it.unimi.dsi.fastutil.ints.Int2ObjectOpenHashMap;
 import java.util.function.LongConsumer;
 
-/** The object values of a partition, by the handles that their records hold. */
+/**
+ * Holds a partition's values that are Java objects. A key's record refers to its object by an
+ * integer handle into this table.
+ */
 final class ObjectTable {
-  /** The handle of a record whose object has moved to another key. */
+  /** The null object handle, left in a key's record after its object has moved to another key. */
   static final int NONE = 0;
 
   /** The memory overhead per object: its {@code Slot} record and its share of the map. */
   private static final int SLOT_BYTES = 48;
 
-  /** An object with the size that has been charged for it. */
+  /** An object value and the size recorded for it in the memory accounting. */
   private record Slot(ObjectValue value, long bytes) {}
 
   private final Int2ObjectOpenHashMap<Slot> slots = new Int2ObjectOpenHashMap<>(0);
@@ -41,7 +44,7 @@ final class ObjectTable {
     return slots.get(handle).value;
   }
 
-  /** Updates the memory accounting to an object's current size. */
+  /** Updates the memory accounting to match an object's current size. */
   void recount(int handle) {
     Slot slot = slots.get(handle);
     long now = SLOT_BYTES + slot.value.bytes();

@@ -8,9 +8,9 @@ import io.hydrion.util.Buffers;
 import java.nio.ByteBuffer;
 
 /**
- * The blocks of a value that does not fit into its record, and the root, which stays in the record
- * and points to them. A flyweight: {@link #open} points it at the value of a record, {@link #build}
- * starts a value that has no record yet. Not thread-safe.
+ * Manages the memory blocks of a value that is too large for its key's record. The record holds
+ * only a small header, the root, which points to the blocks. A flyweight: {@link #open} points it
+ * at the value of a record, {@link #build} starts a value that has no record yet. Not thread-safe.
  */
 public final class OverflowBlocks {
   /*
@@ -68,7 +68,10 @@ public final class OverflowBlocks {
     }
   }
 
-  /** Starts a value in an arena, with all fields of its root set to 0. */
+  /**
+   * Starts building a new value whose blocks go into the given arena. Its root, the header that
+   * will be stored in the key's record, is initially all zeros.
+   */
   public void build(Partition inPartition, Arena inArena, int rootBytes) {
     partition = inPartition;
     hasRecord = false;
@@ -85,7 +88,7 @@ public final class OverflowBlocks {
     return arena;
   }
 
-  /** The root of a value under construction. */
+  /** The root (the header that points to the blocks) of a value that is still being built. */
   public ByteBuffer root() {
     return root;
   }

@@ -170,7 +170,7 @@ public final class Partition {
     }
   }
 
-  /** How many values there are of each size. */
+  /** The histogram of this partition's value sizes. */
   SizeHistogram sizes() {
     return sizes;
   }
@@ -187,7 +187,7 @@ public final class Partition {
     return fieldExpiries.size() + (disk != null ? disk.absentFieldExpiring() : 0);
   }
 
-  /** How many values only Redis 8.8 and later can read. */
+  /** The number of values whose format requires Redis 8.8 or later. */
   public int redis88Values() {
     ColdKeys disk = cold;
     return redis88Values + (disk != null ? disk.absentRequiringRedis88() : 0);
@@ -354,7 +354,10 @@ public final class Partition {
         + bytesOutside(entry);
   }
 
-  /** The memory of an entry's value outside its record. */
+  /**
+   * The bytes that an entry's value uses outside the key's record, in overflow blocks or as a Java
+   * object.
+   */
   long bytesOutside(Entry entry) {
     if (entry.isObject()) {
       return objects.bytes(entry.handle());
@@ -363,8 +366,8 @@ public final class Partition {
   }
 
   /*
-   * The steps of prefetching, without the lock: the data may be in the middle of a change, so it is
-   * only read, and each position is checked first.
+   * The following prefetch methods run without the shard's lock. Another thread may be changing the
+   * data, so they only read, and check each position first.
    */
 
   /** The address at which the lookup of a key starts in the index, or 0. */
@@ -372,14 +375,14 @@ public final class Partition {
     return keys.homeAddress(slot & slotMask, hash);
   }
 
-  /** The index element that the lookup of a key will probably find. */
+  /** Returns the key index element that probably belongs to a key, for prefetching. */
   long prefetchIndex(int slot, int hash) {
     return keys.peek(slot & slotMask, hash);
   }
 
   /**
-   * Continues after {@link #prefetchIndex}: reads what lookups of elements will read in the hash
-   * table of the record's value, if it has one.
+   * Prefetches the parts of a collection's hash table that member lookups will read, if the key's
+   * value has such a table. Call it after {@link #prefetchIndex}.
    *
    * @throws IndexOutOfBoundsException when a concurrent change interferes
    */
@@ -435,7 +438,7 @@ public final class Partition {
     return disk != null ? disk.readAbsent(entry) : null;
   }
 
-  /** As {@link #find}, without the keys that are only on disk. */
+  /** Looks up a key like {@link #find}, but ignores keys that are only on disk. */
   public boolean findInMemory(Entry entry) {
     assert shard.isHeld();
     return keys.find(entry.slot & slotMask, entry);
@@ -486,7 +489,7 @@ public final class Partition {
    * {@link Encoding#EDITED}, which copies it if it is shared.
    */
   public @Nullable Span shareableSpan(Entry entry) {
-    // False if the entry points at a decompressed copy.
+    // The entry may point at a decompressed copy outside the arena, which cannot be shared.
     boolean isInArena = entry.chunk == arena.chunkOrNull(entry.address);
     return isInArena && entry.valueLength >= Arena.SHARED_MIN && entry.encoding() == Encoding.RAW
         ? arena.spanOf(entry.address)
@@ -676,7 +679,10 @@ public final class Partition {
     return arena.adopt(offer.span, offer.offset + offer.length - recordBytes, recordBytes);
   }
 
-  /** Allocates a block for a record of an entry's key, and notes its expiries. */
+  /**
+   * Allocates a block for a key's record, and adds the key to the expiry indexes if it or its hash
+   * fields expire.
+   */
   private int allocateFor(Entry entry, long expireAt, long fieldsExpireAt, int bytes) {
     int address = offered == null ? 0 : adoptOffered(offered, bytes);
     if (address == 0) {
@@ -784,9 +790,9 @@ public final class Partition {
   }
 
   /**
-   * Passes the record of an entry, which has been looked up and is about to change, to the current
-   * snapshots. The partition's own methods do this themselves; callers that change a value's bytes
-   * in place must call it.
+   * Lets running snapshots capture a key's record before it changes. The entry must have been
+   * looked up. The partition's own methods call this themselves; code that changes a value's bytes
+   * in place must call it explicitly.
    */
   public void beforeChange(Entry entry) {
     if (shard.isListening() && entry.exists()) {

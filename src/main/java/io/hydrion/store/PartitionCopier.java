@@ -99,7 +99,8 @@ public final class PartitionCopier {
     fromPartition
         .sizes()
         .change(from.type(), SizeHistogram.sizeOf(fromPartition, from), SizeHistogram.NONE);
-    // Leave the source as an empty packed collection.
+    // Turn the source value into an empty packed collection, so that deleting its key does not free
+    // the transferred blocks.
     Buffers.putShort(from.chunk, from.valueOffset, 0);
     from.reshape(from.type().id() | Encoding.PACKED.id() << 4, from.valueLength);
     Arena handedOver = own == 0 ? null : fromPartition.ownArenas().remove(own);

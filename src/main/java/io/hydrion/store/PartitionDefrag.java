@@ -26,10 +26,16 @@ final class PartitionDefrag {
   private final Entry entry = new Entry();
   private final LongArrayList bucket = new LongArrayList();
 
-  /** The keys in the last bucket whose values have fragmented arenas of their own. */
+  /**
+   * The keys from the most recently scanned index bucket whose values have dedicated arenas that
+   * need defragmentation.
+   */
   private final Queue<byte[]> largeKeys = new ArrayDeque<>();
 
-  /** The arena of the first key in {@link #largeKeys}, once its evacuation has begun. */
+  /**
+   * The dedicated arena being defragmented, which belongs to the first key in {@link #largeKeys},
+   * or null if none has been started.
+   */
   private @Nullable Arena large;
 
   private @Nullable DefragCursor largeCursor;
@@ -103,7 +109,8 @@ final class PartitionDefrag {
     for (int i = 0; i < bucket.size(); i++) {
       long element = bucket.getLong(i);
       long hits = step.hits;
-      // Read a record only if it or its blocks may have to move, which is rare.
+      // Load a key's record only if defragmentation may have to move the record or its value's
+      // blocks, which is rare.
       if (hasLinked || partition.arena().isEvacuating(KeyIndex.address(element))) {
         partition.loadWithPosition(entry, shard.firstSlot() + slot, element);
         visitKey(step);
@@ -150,8 +157,8 @@ final class PartitionDefrag {
       large = blocks;
       largeCursor = new DefragCursor(step, true);
     }
-    // If the key no longer has this arena, the operation that took it has already ended the
-    // evacuation.
+    // Continue defragmenting the arena only if it still belongs to this key. Otherwise the
+    // operation that detached the arena has already ended its defragmentation.
     if (blocks == large && largeCursor != null) {
       if (isMovable
           && !(blocks.closeChosen(step)

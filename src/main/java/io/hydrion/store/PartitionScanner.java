@@ -51,8 +51,8 @@ public final class PartitionScanner {
   }
 
   /**
-   * Passes all keys of a slot whose home is the bucket at the cursor to the visitor, and returns
-   * the next cursor; 0 at the end.
+   * Visits the keys of a slot that hash to the cursor's bucket. Returns the next cursor, or 0 at
+   * the end of the slot.
    */
   public long scan(int slot, long cursor, Entry entry, Visitor visitor) {
     return scanBucket(
@@ -174,8 +174,8 @@ public final class PartitionScanner {
       return false;
     }
     KeyIndex index = volatileOnly ? partition.expiries(false).index() : keys;
-    // Draw from consecutive slots, starting at a random one. Include enough keys that uneven slot
-    // sizes cause little bias.
+    // Pick the random key from a run of consecutive hash slots with a random start. The run
+    // includes enough keys that uneven slot sizes cause little bias.
     int local = random.nextInt(slotMask + 1);
     int seen = 0;
     for (int i = 0; i <= slotMask && seen < RANDOM_SAMPLE; i++) {
@@ -211,7 +211,7 @@ public final class PartitionScanner {
       int address = KeyIndex.address(sampled.getLong(i));
       sum += Blocks.get(arena.chunk(address), arena.offset(address));
     }
-    entry.position = sum; // the reads above only prefetch, so that cache misses overlap
+    entry.position = sum; // keeps the JIT compiler from eliminating the prefetch reads
 
     for (int i = 0; i < sampled.size(); i++) {
       partition.load(entry, shard.firstSlot() + sampledSlots.getInt(i), sampled.getLong(i));
@@ -260,7 +260,7 @@ public final class PartitionScanner {
             });
   }
 
-  /** Receives hashes with expired fields, and removes some of these. */
+  /** A callback that removes some or all expired fields from a hash. */
   @FunctionalInterface
   public interface FieldExpiryVisitor {
     /**
@@ -295,7 +295,7 @@ public final class PartitionScanner {
               assert found;
               int looked = visitor.fieldsExpired(entry);
               if (partition.find(entry)
-                  // The visitor may not have removed all expired fields.
+                  // Reschedule the hash's expiry check, since expired fields may remain.
                   && entry.hasFieldExpiry()) {
                 partition.expiries(true).lowerDeadline(local, entry.fieldsExpireAt());
               }

@@ -154,8 +154,8 @@ public final class Shard {
   }
 
   /**
-   * Sets the access bits of a record that an optimistic read has found. Other such reads stay
-   * valid.
+   * Sets the LRU/LFU access bits of a record found by an optimistic (lock-free) read, without
+   * invalidating concurrent optimistic reads.
    *
    * @return false, and nothing has changed, if the stamp is no longer valid
    */
@@ -277,7 +277,7 @@ public final class Shard {
     waiting.forEach(each -> freeAfter(each.partition, each.readers & listening));
   }
 
-  /** Whether there is any current snapshot. */
+  /** Whether any snapshot of this shard is running. */
   boolean isListening() {
     return listening != 0;
   }

@@ -35,7 +35,8 @@ public final class ShardLock extends AbstractQueuedSynchronizer {
   private final AdaptiveSpin spin = new AdaptiveSpin();
 
   /**
-   * @param version even, and higher than the versions of the locks that this one replaces
+   * @param version the initial sequence lock version; must be even (unlocked), and higher than the
+   *     versions of the locks that this one replaces
    */
   ShardLock(long shards, long version) {
     this.shards = shards;
@@ -128,7 +129,7 @@ public final class ShardLock extends AbstractQueuedSynchronizer {
   }
 
   /**
-   * Acquires the lock without changing its version, for a change that readers need not notice.
+   * Acquires the lock without changing its version, so that concurrent optimistic reads stay valid.
    *
    * @return false if the lock is not free soon, or no longer has this version
    */

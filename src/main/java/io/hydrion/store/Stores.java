@@ -86,7 +86,7 @@ public final class Stores {
    */
   private final Set<Integer> reopened = ConcurrentHashMap.newKeySet();
 
-  /** The databases between which keys have been copied or moved since the start. */
+  /** The databases between which keys have been copied or moved since the server started. */
   private final Set<Integer> sharing = ConcurrentHashMap.newKeySet();
 
   Stores(Keyspace keyspace, int plain) {
@@ -104,7 +104,10 @@ public final class Stores {
     return isUsed;
   }
 
-  /** Sets a task that runs before {@link #isUsed} becomes true. It may run more than once. */
+  /**
+   * Sets a task to run before the first named store comes into use, that is, before {@link #isUsed}
+   * becomes true. The task may run more than once.
+   */
   public void beforeUse(Runnable task) {
     assert !isUsed;
     beforeUse = task;
@@ -208,7 +211,10 @@ public final class Stores {
     return all.stream().allMatch(store -> store.options().persists());
   }
 
-  /** The bytes that the stores hold besides their keys. */
+  /**
+   * The memory that the stores use in addition to their keys, in bytes: eviction policies, hit
+   * ratio estimators and the disk tier.
+   */
   public long overhead() {
     long[] sum = {all.stream().mapToLong(NamedStore::overhead).sum() + serverPolicy.memory()};
     all.forEach(
@@ -582,7 +588,7 @@ public final class Stores {
           keyspace.shard(i).drop(capacity + database);
           Partition partition = keyspace.shard(i).partition(database);
           if (partition != null) {
-            partition.markConsumers(); // the values are unread, so assume stream consumers exist
+            partition.markConsumers(); // unread values on disk may include streams with consumers
           }
         }
       } finally {

@@ -185,7 +185,7 @@ public final class RespConnection implements AutoCloseable {
         read();
       }
     } catch (IOException e) {
-      close(); // a late reply would be mistaken for the next command's
+      close(); // otherwise a late reply could be taken for the next command's reply
       throw e instanceof SocketTimeoutException
           ? new IOException("no reply within " + timeoutMillis + " ms", e)
           : e;

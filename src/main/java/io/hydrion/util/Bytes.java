@@ -194,7 +194,7 @@ public final class Bytes {
     if (value < 0) {
       return value == Long.MIN_VALUE ? 20 : 1 + decimalLength(-value);
     }
-    // 1233 / 4096 approximates log10(2).
+    // Estimate the number of decimal digits from the bit length: 1233 / 4096 approximates log10(2).
     int least = (Long.SIZE - Long.numberOfLeadingZeros(value)) * 1233 >>> 12;
     return (value | 1) < POWERS_OF_TEN[least] ? least : least + 1;
   }

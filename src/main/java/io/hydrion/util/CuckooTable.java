@@ -18,7 +18,10 @@ public abstract class CuckooTable {
   /** Stores a fingerprint in a bucket's slot, and returns the previous fingerprint. */
   protected abstract int swap(long bucket, int slot, int fingerprint);
 
-  /** The slot to empty in a step of {@link #displace}; always the same for the same arguments. */
+  /**
+   * Chooses the bucket slot whose fingerprint is kicked out in a step of {@link #displace}. The
+   * result must be the same for the same arguments.
+   */
   protected abstract int victim(long hash, int kick);
 
   public final boolean contains(long hash, int fingerprint) {

@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class FairQueue<T> {
   /**
-   * The child flows in round-robin order, with the next one to be served first. Each element is a
-   * leaf flow, keyed by the element itself.
+   * The sub-queues in round-robin order, with the next one to be served first. Each queued element
+   * is stored as a leaf sub-queue, keyed by the element itself.
    */
   private final SequencedMap<Object, FairQueue<T>> flows = new LinkedHashMap<>();
 

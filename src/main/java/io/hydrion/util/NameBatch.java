@@ -6,8 +6,8 @@ import java.util.Iterator;
 import java.util.List;
 
 /**
- * Copies of the names that a scan finds, to be acted on after it. Names may be long, so a batch is
- * bounded by bytes: it takes a megabyte, or one longer name.
+ * Collects copies of the names found during a scan, for processing after the scan. Names may be
+ * long, so a batch is limited to one megabyte, or to a single name that is longer.
  */
 public final class NameBatch implements Iterable<byte[]> {
   private static final int BYTES_MAX = 1 << 20;

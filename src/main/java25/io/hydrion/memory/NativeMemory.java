@@ -59,8 +59,8 @@ public final class NativeMemory {
     public void discard(ByteBuffer reserved, int offset, int length) {
       long from = MemorySegment.ofBuffer(reserved).address() + offset;
       long to = from + length;
-      // Disable huge pages at the edges of the range, or the kernel would refill the discarded
-      // parts in the background.
+      // Disable huge pages at both ends of the discarded memory range. Otherwise the kernel would
+      // rebuild those huge pages in the background, making the discarded memory resident again.
       advise(from & -HUGE_PAGE, from + HUGE_PAGE - 1 & -HUGE_PAGE, MADV_NOHUGEPAGE);
       advise(to & -HUGE_PAGE, to + HUGE_PAGE - 1 & -HUGE_PAGE, MADV_NOHUGEPAGE);
       advise(from + Libc.PAGE_BYTES - 1 & -Libc.PAGE_BYTES, to & -Libc.PAGE_BYTES, MADV_DONTNEED);

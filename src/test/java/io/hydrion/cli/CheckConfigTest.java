@@ -26,7 +26,10 @@ class CheckConfigTest {
   private final Map<String, String> environment = new HashMap<>();
   private String permissions = "rw-------";
 
-  /** Checks a file whose lines are separated by semicolons. */
+  /**
+   * Writes the semicolon-separated lines to a configuration file and runs the configuration check
+   * on it.
+   */
   private String check(int status, String lines) throws IOException {
     Path file = directory.resolve("a.conf");
     Files.writeString(file, "dir " + directory + "\n" + lines.replace(';', '\n'));
@@ -133,7 +136,7 @@ class CheckConfigTest {
         .contains("can read key", "accepts forged plaintext");
   }
 
-  /** The server may be running. */
+  /** The configuration check must be safe to use while the server is running. */
   @Test
   void check_needsNoPort_andChangesNoFile() throws IOException {
     try (ServerSocket taken = new ServerSocket(0)) {

@@ -99,7 +99,7 @@ class CheckLogTest {
     Path path = log(isWal);
     assertThat(run("", path.toString())).as(printed).isZero();
     assertThat(printed).contains("bytes are valid");
-    // In an AOF the SELECT in front is a record of its own.
+    // In an AOF, the leading SELECT counts as a separate record.
     assertThat(printed).contains(isWal ? "10 records" : "11 records");
   }
 
@@ -204,7 +204,7 @@ class CheckLogTest {
           .containsPattern("events_last_write_status 1");
       assertThat(run("", events, "--fix", "--yes")).as("while the server runs").isOne();
     }
-    bytes = Files.readAllBytes(file); // the server has closed it
+    bytes = Files.readAllBytes(file); // read the file again after the server has closed it
     assertThat(run("", file.toString())).isOne();
     assertThat(printed).contains(file.getFileName() + ", offset", "Version 1 of the stream a");
     assertThat(run("n", events, "--fix")).isOne();

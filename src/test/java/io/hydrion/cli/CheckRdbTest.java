@@ -19,19 +19,20 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What the program says of good and bad files. */
+/** Tests the output of the RDB checker for valid and damaged files. */
 class CheckRdbTest {
   private static final String KEYS =
-      "\u00fe\u0000" // database 0
+      "\u00fe\u0000" // selects database 0
           + "\u0000\u0001k\u0001v"
-          + "\u00fc\u0001\u0000\u0000\u0000\u0000\u0000\u0000\u0000\u0000\u0001e\u0001v" // expired
-          + "\u0002\u0001s\u0002\u0001a\u0001b" // a set
+          // An expired key.
+          + "\u00fc\u0001\u0000\u0000\u0000\u0000\u0000\u0000\u0000\u0000\u0001e\u0001v"
+          + "\u0002\u0001s\u0002\u0001a\u0001b" // a set with two members
           + "\u0004\u0001h\u0000"; // an empty hash
 
   @TempDir Path directory;
   private final ByteArrayOutputStream printed = new ByteArrayOutputStream();
 
-  /** A clock that goes on by three seconds whenever somebody looks. */
+  /** A clock that advances by three seconds each time it is read. */
   private final Clock clock =
       new Clock() {
         private long seconds;

@@ -61,7 +61,8 @@ class DeploymentTest {
   @Test
   void composeFile_hasANodeWithFixedPorts_andFiveThatScale() throws IOException {
     Map<String, Object> file = new Yaml().load(Files.readString(Path.of("docker-compose.yml")));
-    JsonNode services = YAML.valueToTree(file.get("services")); // Jackson does not resolve anchors
+    // Jackson does not resolve YAML anchors.
+    JsonNode services = YAML.valueToTree(file.get("services"));
     assertThat(services).filteredOn(each -> !each.has("profiles")).hasSize(2);
     assertThat(services)
         .noneMatch(each -> each.has("image") || each.get("healthcheck").has("start_interval"));
@@ -76,7 +77,7 @@ class DeploymentTest {
         .get("environment")
         .properties()
         .forEach(
-            each -> // ${NAME:-default}
+            each -> // replace ${NAME:-default} with its default
             environment.put(
                     each.getKey(), each.getValue().asText().replaceAll("\\$\\{\\w+:-(.*)}", "$1")));
     List<String> arguments = texts(service.get("command"));

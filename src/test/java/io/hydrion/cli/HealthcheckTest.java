@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The probe of the Docker image and of the Kubernetes manifest. */
+/** Tests the health probe that the Docker image and the Kubernetes manifest use. */
 @Integration
 class HealthcheckTest {
   private static Config.Builder config() {

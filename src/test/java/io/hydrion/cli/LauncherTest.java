@@ -14,7 +14,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The launcher on systems that lack Java or Maven. Its PATH has only what a test puts there. */
+/**
+ * Tests the launcher script on systems without Java or Maven. The script's PATH contains only what
+ * each test puts there.
+ */
 @Integration
 class LauncherTest {
   @TempDir Path home;

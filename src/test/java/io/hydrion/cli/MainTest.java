@@ -39,7 +39,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The program, in a process of its own. */
+/** Tests the server program in a separate process. */
 @Integration
 class MainTest {
   private static final int WAIT_SECONDS_MAX = 60;
@@ -99,11 +99,12 @@ class MainTest {
             () -> {
               assertThat(process.isAlive()).as(output()).isTrue();
               assertThat(ask(port, "PING")).isEqualTo("+PONG\r\n");
-              assertThat(output()).contains("Ready to accept connections"); // and signals
+              // Signal handlers are ready too.
+              assertThat(output()).contains("Ready to accept connections");
             });
   }
 
-  /** What comes back to a command before QUIT's reply or the end. */
+  /** Sends a command on a new connection and returns the server's reply. */
   private static String ask(int port, String command) throws IOException {
     try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), port)) {
       socket.setSoTimeout(20_000);
@@ -154,7 +155,7 @@ class MainTest {
       client.flush();
       assertThat(client.receive()).isEqualTo(List.of(6L));
     }
-    await() // the last command of the traffic
+    await() // wait for the last command of the demo traffic
         .atMost(Duration.ofSeconds(WAIT_SECONDS_MAX))
         .until(() -> !ask(port, "STORE.INFO images").contains("\nhits\r\n:0"));
     if (!isCluster) { // a cluster refuses some commands while it forms
@@ -166,7 +167,7 @@ class MainTest {
     assertThat(directory.toFile().list()).containsExactly("out");
   }
 
-  /** The example that a file of the console gives. */
+  /** Extracts an example from a source file of the web console. */
   private static String inConsole(String file, String pattern) throws IOException {
     Path folder = Path.of("src/main/resources/io/hydrion/server/http/routes/console");
     Matcher example = Pattern.compile(pattern).matcher(Files.readString(folder.resolve(file)));
@@ -193,7 +194,10 @@ class MainTest {
     assertThat(output()).contains("Failed to write PID file");
   }
 
-  /** Has a script write to the log, through HTTP and with ids. */
+  /**
+   * Runs a script that writes to the server log, using an HTTP request that carries a request ID
+   * and a trace ID.
+   */
   private static void logThroughHttp(int httpPort, String text) throws IOException {
     String body = "[\"EVAL\",\"redis.log(redis.LOG_WARNING, '" + text + "')\",\"0\"]";
     String request =
@@ -372,7 +376,7 @@ class MainTest {
     assertThat(directory.resolve("pid")).doesNotExist();
   }
 
-  /** Writes a database file of so many keys that loading them with a delay takes minutes. */
+  /** Writes an RDB file with enough keys that loading it with a per-key delay takes minutes. */
   private static void saveKeys(Path file) {
     Config config = Config.builder().port(0).dir(file.getParent()).build();
     try (Hydrion server = Hydrion.start(config)) {
@@ -383,7 +387,10 @@ class MainTest {
     }
   }
 
-  /** What memstore has besides: a program with a port, a configuration file, and a journal. */
+  /**
+   * Starts the program with a port, a configuration file and an append log, and checks that it
+   * serves and persists transactions.
+   */
   @Test
   void memstore_cliConfigFileAndJournal_serveAndKeepTransactions() throws Exception {
     int port = TestPorts.free();

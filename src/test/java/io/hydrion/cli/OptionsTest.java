@@ -12,7 +12,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 
-/** What the options of all tools have in common. */
+/** Tests the conventions that the options of all command-line tools share. */
 class OptionsTest {
   @Test
   void toolsThatConnect_haveTheSameOptions() {

@@ -12,7 +12,7 @@ import java.util.Map;
 
 /** Creates certificates for tests in a directory. */
 public record Certificates(Path directory) {
-  /** The directives of a node whose certificate is its own authority. */
+  /** Creates a self-signed certificate and returns the TLS directives of a node that uses it. */
   public Map<String, String> directives(String name) throws Exception {
     Path store = directory.resolve(name + ".p12");
     Process keytool =

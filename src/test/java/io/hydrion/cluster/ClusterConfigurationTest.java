@@ -27,7 +27,10 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** One file describes all nodes, and any of them takes a new one. */
+/**
+ * Tests the cluster configuration file, which describes all nodes and can be updated through any of
+ * them.
+ */
 @Integration
 class ClusterConfigurationTest {
   private static final HttpClient HTTP = HttpClient.newHttpClient();
@@ -86,7 +89,8 @@ class ClusterConfigurationTest {
       assertThat(post(a, json("a").replace("main", "other")).body()).contains("ClusterName");
 
       b.client().set("key", "value");
-      assertThat(post(b, json("a", "c")).statusCode()).isEqualTo(200); // the one that has to go
+      // Sent to the node being removed.
+      assertThat(post(b, json("a", "c")).statusCode()).isEqualTo(200);
       await().atMost(Duration.ofSeconds(60)).until(() -> authority.topology().nodes().size() == 1);
       assertThat(a.client().get("key")).isEqualTo("value");
     }

@@ -39,7 +39,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
-/** Event streams live where their slots live, and any node serves them. */
+/**
+ * Tests that an event stream is stored on the node that owns its slot, and can be accessed through
+ * any node.
+ */
 class ClusterEventsTest extends TwoNodes {
   private static final HttpClient HTTP =
       HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
@@ -359,14 +362,20 @@ class ClusterEventsTest extends TwoNodes {
     }
   }
 
-  /** Appends at the version that a stream has, even if a failover has lost some. */
+  /**
+   * Appends to an event stream after reading its current version, since a failover may have lost
+   * events.
+   */
   private void appendNext(String stream) {
     Matcher last =
         VERSION.matcher(send(request(first, "/streams/" + stream + "?backward=true&count=1")));
     append(first, stream, last.find() ? Integer.parseInt(last.group(1)) + 1 : 0);
   }
 
-  /** Keeps the ids of each stream by version, and the last checkpoint. */
+  /**
+   * A subscriber that records the event IDs of each event stream in version order, and the last
+   * checkpoint.
+   */
   private static final class Follower implements Flow.Subscriber<Event> {
     final Map<String, List<String>> ids = new ConcurrentHashMap<>();
     final List<Object> faults = new CopyOnWriteArrayList<>();
@@ -402,7 +411,7 @@ class ClusterEventsTest extends TwoNodes {
     @Override
     public void onComplete() {}
 
-    /** Waits until each stream has had some more events. */
+    /** Waits until more events have been received from each of the event streams. */
     void awaitMore(List<String> streams) {
       for (String stream : streams) {
         int before = ids.getOrDefault(stream, List.of()).size();
@@ -422,7 +431,8 @@ class ClusterEventsTest extends TwoNodes {
     call(second, "CONFIG SET repl-diskless-sync-delay 0");
     call(replica, "CLUSTER REPLICATE " + id(second));
     await().atMost(PATIENCE).until(() -> call(second, "INFO replication").contains("state=online"));
-    List<String> streams = List.of("a", "b", "c"); // fails over; moves, then fails over; stays
+    // "a" fails over, "b" moves and then fails over, "c" stays.
+    List<String> streams = List.of("a", "b", "c");
     Follower follower = new Follower();
     AtomicBoolean isOver = new AtomicBoolean();
     try (EventClient near =

@@ -24,9 +24,9 @@ import redis.clients.jedis.Protocol;
 import redis.clients.jedis.exceptions.JedisException;
 import redis.clients.jedis.resps.ClusterShardInfo;
 
-/** Six servers that nobody has told more than where the others are. */
+/** Tests that six servers form a cluster when they are given only each other's addresses. */
 @Integration
-@SuppressWarnings("deprecation") // JedisCluster, which applications still use
+@SuppressWarnings("deprecation") // JedisCluster is deprecated, but still widely used
 class ClusterFormationTest {
   private static final Duration PATIENCE = Duration.ofSeconds(60);
 
@@ -52,7 +52,7 @@ class ClusterFormationTest {
                   .set("cluster-enabled", "yes")
                   .set("cluster-node-timeout", "4000")
                   .set("cluster-acks", acks)
-                  .set("cluster-seeds", "127.0.0.1:1@1") // until all have their ports
+                  .set("cluster-seeds", "127.0.0.1:1@1") // a placeholder until all ports are known
                   .build()));
     }
     String seeds =
@@ -111,7 +111,10 @@ class ClusterFormationTest {
     }
   }
 
-  /** A replica that hangs holds replies back, until it is known that it cannot take over. */
+  /**
+   * A hanging replica delays the primary's replies until the cluster has excluded that replica from
+   * failovers.
+   */
   @Test
   void inSync_repliesWhenAllThatMayTakeOverHaveTheWrite() {
     start(2, "in-sync");
@@ -130,7 +133,8 @@ class ClusterFormationTest {
         assertThat(replica.get("a")).isEqualTo("" + i);
       }
       hanging.readonly();
-      CompletableFuture<Void> script = // keeps the key from being changed there
+      // An endless script stops the replica from applying writes to the key.
+      CompletableFuture<Void> script =
           CompletableFuture.runAsync(
               () ->
                   assertThatThrownBy(

@@ -22,9 +22,12 @@ import org.junit.jupiter.params.provider.CsvSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Protocol;
 
-/** Commands that arrive just after a node's lease has run out, or it has given it up to stop. */
+/**
+ * Tests commands that arrive just after a node's lease has expired, or after the node has given up
+ * its lease to shut down.
+ */
 class ClusterGracePeriodTest {
-  /** The grace period lasts until the node has asked about it this often. */
+  /** The number of further calls for which the fake {@code isInGracePeriod} returns true. */
   private final AtomicInteger questionsLeft = new AtomicInteger();
 
   private final LocalQuorum local = new LocalQuorum();
@@ -70,7 +73,7 @@ class ClusterGracePeriodTest {
     assertThat(callWithoutLease(command)).isEqualTo("1");
   }
 
-  /** So it is after a restart, until the leader has answered. */
+  /** After a restart, a node's slot map is empty until the cluster leader has responded. */
   @Test
   void command_waitsForTheLease_alsoIfTheSlotMapIsEmpty() {
     call(client, "CLUSTER FLUSHSLOTS");

@@ -35,7 +35,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
-/** A replica that the cluster may take to be in sync has all acknowledged writes. */
+/** Tests that any replica that the cluster may consider in sync has all acknowledged writes. */
 class ClusterInSyncTest extends TwoNodes {
   private static final int PRIMARY = 1;
   private static final int REPLICA = 3;
@@ -43,7 +43,7 @@ class ClusterInSyncTest extends TwoNodes {
   private final AtomicInteger copiesWithoutMemory = new AtomicInteger();
   private int joined;
 
-  /** The number of the node that has no lease; 0: none. */
+  /** The number of the node that is denied a lease, or 0 if every node has one. */
   private volatile int cutOff;
 
   /** A topology that the primary has received, but not applied. */
@@ -51,7 +51,10 @@ class ClusterInSyncTest extends TwoNodes {
 
   private volatile boolean hasSpace = true;
 
-  /** A replica without room waits for this, with the copy unread, before it gives up. */
+  /**
+   * A replica that is out of memory waits for this latch before it aborts its full sync, without
+   * reading the data.
+   */
   private volatile CountDownLatch stall = new CountDownLatch(0);
 
   @Override
@@ -79,7 +82,10 @@ class ClusterInSyncTest extends TwoNodes {
                 });
   }
 
-  /** A link on which memory runs out as soon as a copy begins, unless {@link #hasSpace}. */
+  /**
+   * Opens a replication link that simulates running out of memory at the start of a full sync,
+   * unless {@link #hasSpace} is set.
+   */
   private Network.Link link(String host, int port, int timeoutMillis) throws IOException {
     Network.Link link = new SocketNetwork().connect(host, port, timeoutMillis);
     StringBuilder received = new StringBuilder();
@@ -105,7 +111,7 @@ class ClusterInSyncTest extends TwoNodes {
             });
   }
 
-  /** Makes the report that a node would send to the leader. */
+  /** Creates the replication progress report that a node would send to the cluster leader. */
   private static Progress report(Hydrion node) {
     return EngineParts.progress(TestServers.engine(node));
   }
@@ -134,7 +140,10 @@ class ClusterInSyncTest extends TwoNodes {
     awaitReply(first, "SET b 2", "OK");
   }
 
-  /** It may have restarted without keys that its replicas have, or whose loss must be reported. */
+  /**
+   * A primary without a lease must not migrate slots. It may have restarted without keys that its
+   * replicas still have, or whose loss must be reported.
+   */
   @Test
   void primaryWithoutALease_givesNoSlotsAway() {
     cutOff = PRIMARY;
@@ -234,7 +243,11 @@ class ClusterInSyncTest extends TwoNodes {
     assertThat(report(first).inSync()).containsExactly(id(wiped)).doesNotContain(oldId);
   }
 
-  /** After a restart, the offset in that snapshot could outrank all nodes of its new shard. */
+  /**
+   * A replica that changes its cluster shard still has its old RDB snapshot. After a restart, the
+   * offset in that snapshot could make it look more up to date than all nodes of its new cluster
+   * shard.
+   */
   @Test
   void replicaOfAnotherShard_isSuspect_untilItHasReplacedItsSnapshot() throws Exception {
     Hydrion replica = addReplica(Map.of());
@@ -250,7 +263,10 @@ class ClusterInSyncTest extends TwoNodes {
         .contains("new-shard");
   }
 
-  /** Keys from before the first replica leave the offset at 0, which a new replica starts with. */
+  /**
+   * Writes made before the first replica connects leave the replication offset at 0, so an empty
+   * new replica has the same offset as its primary.
+   */
   @Test
   void replicaThatHasNotLoadedItsCopy_isNotInSync() throws Exception {
     hasSpace = false;
@@ -262,7 +278,7 @@ class ClusterInSyncTest extends TwoNodes {
       assertThat(call(replica, "CLUSTER REPLICATE " + id(first))).isEqualTo("OK");
       awaitReply(first, "INFO replication", "state=online");
 
-      for (int i = 0; i < 3; i++) { // it takes two reports to get in
+      for (int i = 0; i < 3; i++) { // a replica counts as in sync only after two progress reports
         assertThat(report(first).inSync()).isEmpty();
       }
     } finally {
@@ -270,7 +286,10 @@ class ClusterInSyncTest extends TwoNodes {
     }
   }
 
-  /** The second copy shows that the replica has dealt with the first. */
+  /**
+   * Waits for a full sync to fail for lack of memory. The start of a second attempt shows that the
+   * replica has handled the first failure.
+   */
   private void awaitCopyInVain() {
     int before = copiesWithoutMemory.get();
     await().atMost(PATIENCE).until(() -> copiesWithoutMemory.get() >= before + 2);

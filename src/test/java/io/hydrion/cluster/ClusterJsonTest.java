@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 
-/** JSON documents in a cluster. */
+/** Tests JSON documents in a cluster. */
 class ClusterJsonTest extends TwoNodes {
   @Test
   void documents_areReachedFromAnyNode_andMoveWithTheirSlot() {

@@ -16,7 +16,10 @@ import java.io.UncheckedIOException;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 
-/** The proxy port and slot moves; see {@link LargeAllocations}. */
+/**
+ * Tests that the proxy port and slot migrations check for free heap before large allocations; see
+ * {@link LargeAllocations}.
+ */
 @Nightly
 class ClusterLargeAllocationsTest extends TwoNodes {
   @Override

@@ -18,7 +18,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 
-/** Limits and the audit log on the nodes of a cluster. */
+/** Tests client limits and the audit log in a cluster. */
 class ClusterLimitsTest extends TwoNodes {
   @Override
   Config.Builder configure(Config.Builder config) {

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
-/** {@code GET /cluster/members}. */
+/** Tests the HTTP route {@code GET /cluster/members}. */
 @Integration
 class ClusterMembersRouteTest {
   private static final ObjectMapper JSON = new ObjectMapper();
@@ -117,7 +117,8 @@ class ClusterMembersRouteTest {
       disk.setRoom(0);
       await()
           .atMost(TwoNodes.PATIENCE)
-          .ignoreException(JedisConnectionException.class) // the write that finds the disk full
+          // A write that hits the full disk is disconnected.
+          .ignoreException(JedisConnectionException.class)
           .until(() -> TwoNodes.call(primary, "SET a 2").startsWith("MISCONF"));
 
       String problem = primary.port() + " refuses writes because of its disk";
@@ -158,7 +159,7 @@ class ClusterMembersRouteTest {
       assertThat(get(node, "/cluster/members", "nodes:pw").statusCode()).isEqualTo(403);
       assertThat(get(node, "/cluster/members", "both:wrong").statusCode()).isEqualTo(401);
       HttpResponse<String> allowed = get(node, "/cluster/members", "both:pw");
-      assertThat(allowed.statusCode()).isEqualTo(200); // although no slot is served
+      assertThat(allowed.statusCode()).isEqualTo(200); // succeeds even though the cluster is down
       assertThat(JSON.readTree(allowed.body()).get("state").asText()).isEqualTo("fail");
     }
   }

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import redis.clients.jedis.Jedis;
 
-/** Nodes with real sockets and files leave a cluster, and come back. */
+/** Tests nodes that leave and rejoin a cluster, using real sockets and files. */
 @Integration
 class ClusterMembershipTest extends RealNodes {
   ClusterMembershipTest() {
@@ -223,7 +223,10 @@ class ClusterMembershipTest extends RealNodes {
     assertThat(call(restored, "GET b")).isEqualTo("2");
   }
 
-  /** How much of its challenge the bus sends to a connection from an address. */
+  /**
+   * Connects to the cluster bus from the given address, and returns how many bytes of the
+   * authentication challenge arrive.
+   */
   private static int challengeFor(String source, Hydrion node) throws IOException {
     InetAddress from = InetAddress.getByName(source);
     try (Socket socket = new Socket("127.0.0.1", node.clusterPort(), from, 0)) {
@@ -232,7 +235,7 @@ class ClusterMembershipTest extends RealNodes {
   }
 
   @Test
-  @EnabledOnOs(OS.LINUX) // which has all of 127.0.0.0/8
+  @EnabledOnOs(OS.LINUX) // Linux treats all of 127.0.0.0/8 as loopback
   void addressLists_keepStrangersOffTheBus_butNoMembers() throws IOException {
     Hydrion node = start("a");
     try (Jedis operator = TwoNodes.direct(node)) {

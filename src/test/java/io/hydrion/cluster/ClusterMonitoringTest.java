@@ -17,7 +17,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 
-/** What one node tells of a whole cluster. */
+/** Tests the cluster-wide monitoring data that a single node reports. */
 class ClusterMonitoringTest extends TwoNodes {
   @Override
   Config.Builder configure(Config.Builder config) {
@@ -165,7 +165,7 @@ class ClusterMonitoringTest extends TwoNodes {
     try (Jedis client = connect(node)) {
       List.of("SELECT s", "SET b 1", "NOSUCH").forEach(command -> call(client, command));
       for (int i = 0; i < 500; i++) {
-        client.get("{b}" + i); // the curve follows a sample of the keys
+        client.get("{b}" + i); // the hit-rate curve tracks only a sample of the keys
       }
     }
     List<String> exported = metricsIn((ofReplica + get(node, "/metrics")).replaceAll("#.*", ""));

@@ -17,12 +17,15 @@ import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Pipeline;
 
-/** A value arrives as it was or the move fails, whatever happens to its new node meanwhile. */
+/**
+ * Tests that a slot migration either delivers each value intact or fails, whatever happens on the
+ * target node.
+ */
 class ClusterMoveTargetTest extends TwoNodes {
   private static final int ELEMENTS = 2000;
   private static final String VALUE = "x".repeat(1000);
 
-  /** Gets the length of each message that the first node is about to send. */
+  /** A callback that receives the length of each message that the first node is about to send. */
   private volatile IntConsumer beforeMessage = length -> {};
 
   @Override
@@ -53,7 +56,7 @@ class ClusterMoveTargetTest extends TwoNodes {
         Pipeline pipeline = client.pipelined()) {
       for (int i = 0; i < keys; i++) {
         pipeline.set("{a}" + prefix + i, VALUE);
-        pipeline.get("{a}" + prefix + i); // more often used than what arrives
+        pipeline.get("{a}" + prefix + i); // makes this key hotter than the migrated keys
       }
     }
   }

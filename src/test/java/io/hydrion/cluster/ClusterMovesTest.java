@@ -33,8 +33,8 @@ import redis.clients.jedis.JedisCluster;
 import redis.clients.jedis.RedisClient;
 import redis.clients.jedis.UnifiedJedis;
 
-/** Slots move by themselves, under load, and clients notice nothing. */
-@SuppressWarnings("deprecation") // JedisCluster, which applications still use
+/** Tests that automatic slot migration under load is invisible to clients. */
+@SuppressWarnings("deprecation") // JedisCluster is deprecated, but still widely used
 class ClusterMovesTest {
   private static final Duration PATIENCE = Duration.ofSeconds(60);
   private static final int COUNTERS = 500;
@@ -92,7 +92,7 @@ class ClusterMovesTest {
     return new JedisCluster(Set.of(new HostAndPort("127.0.0.1", servers.getFirst().port())));
   }
 
-  /** Counts in many keys, and knows what the counts have to be. */
+  /** A thread that increments many counter keys and tracks their expected values. */
   private final class Writer extends Thread {
     private final UnifiedJedis client;
     private final String prefix;
@@ -254,7 +254,7 @@ class ClusterMovesTest {
 
     servers.forEach(server -> call(server, "CONFIG", "SET", "cluster-rebalance", "no"));
     Hydrion full = join("maxmemory", "1");
-    call(full, "SCRIPT", "LOAD", "return 1"); // needs memory, too
+    call(full, "SCRIPT", "LOAD", "return 1"); // a cached script also uses memory
     servers.forEach(server -> call(server, "CONFIG", "SET", "cluster-rebalance", "yes"));
     await()
         .atMost(PATIENCE)

@@ -20,7 +20,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
-/** Keyspace notifications on the proxy port, and on the port of the slot map. */
+/** Tests keyspace notifications on the proxy port and on the regular cluster port. */
 class ClusterNotificationsTest extends TwoNodes {
   private static final String EVENTS = "__keyevent@0__:";
 
@@ -41,13 +41,16 @@ class ClusterNotificationsTest extends TwoNodes {
     return subscribe(TestServers.proxyPort(node), EVENTS + "*");
   }
 
-  /** The next notification, as its event and its key. */
+  /** Reads the next keyspace notification, and returns its event name and key. */
   private static String next(TestSocket subscriber) throws IOException {
     List<?> message = (List<?>) subscriber.read();
     return message.get(2).toString().substring(EVENTS.length()) + " " + message.get(3);
   }
 
-  /** All notifications so far: each node marks the end of its own by a miss of a local key. */
+  /**
+   * Reads all pending keyspace notifications. A key miss is triggered on each node as an end
+   * marker.
+   */
   private List<String> drain(TestSocket subscriber, List<Hydrion> nodes) throws IOException {
     Set<String> missing = new HashSet<>();
     for (Hydrion node : nodes) {
@@ -142,7 +145,7 @@ class ClusterNotificationsTest extends TwoNodes {
     try (TestSocket subscriber = subscribe(first);
         Jedis client = connect(first)) {
       Hydrion third = join();
-      subscribe(first).close(); // waits until the new node is sending
+      subscribe(first).close(); // waits until the new node relays notifications
       List<String> expected = new ArrayList<>();
       Runnable write =
           () -> {
@@ -176,7 +179,7 @@ class ClusterNotificationsTest extends TwoNodes {
         subscriber.call("SUBSCRIBE", EVENTS + "expired");
         assertThat(call(second, "CLIENT KILL TYPE normal")).matches("[1-9]");
         call(second, "CONFIG RESETSTAT");
-        await() // the first one is the login
+        await() // wait for a second REPLCONF call, since the first one is the login
             .atMost(PATIENCE)
             .untilAsserted(
                 () ->

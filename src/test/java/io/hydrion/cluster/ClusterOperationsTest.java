@@ -22,7 +22,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 
-/** What real hosts and their orchestrators ask of nodes. */
+/** Tests the node behavior that production hosts and orchestrators rely on. */
 class ClusterOperationsTest extends TwoNodes {
   @Override
   Config.Builder configure(Config.Builder config) {
@@ -95,7 +95,7 @@ class ClusterOperationsTest extends TwoNodes {
         .propose(new TopologyChange.Assign(authority.topology().slots(id(second)), gone, true))
         .join();
 
-    call(first, "CONFIG SET cluster-node-timeout 0"); // no wait for a failover
+    call(first, "CONFIG SET cluster-node-timeout 0"); // do not wait for a failover
     assertThat(call(first, "GET a")).startsWith("CLUSTERDOWN");
   }
 
@@ -192,7 +192,8 @@ class ClusterOperationsTest extends TwoNodes {
             "cluster-secret-alternate new")) {
       for (Hydrion node : List.of(first, second)) {
         assertThat(call(node, "CONFIG SET " + step)).isEqualTo("OK");
-        for (Hydrion each : List.of(first, second)) { // blocking commands get new connections
+        // Blocking commands are forwarded on new connections.
+        for (Hydrion each : List.of(first, second)) {
           assertThat(call(each, "RPUSH a 1") + call(each, "RPUSH b 1")).isEqualTo("11");
           assertThat(call(each, "BLPOP a 1") + call(each, "BLPOP b 1")).isEqualTo("[a, 1][b, 1]");
         }

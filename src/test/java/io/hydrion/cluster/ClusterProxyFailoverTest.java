@@ -31,7 +31,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A client of the first node's proxy port, while the owner of key a fails and is replaced. */
+/**
+ * Tests what a client of the proxy port sees while the node that owns its key fails and is
+ * replaced.
+ */
 class ClusterProxyFailoverTest extends TwoNodes {
   private static final String DOWN = "-" + Errors.CLUSTER_DOWN;
 
@@ -282,7 +285,9 @@ class ClusterProxyFailoverTest extends TwoNodes {
     }
   }
 
-  /** Takes the second node's address, and answers forwarded commands as the test says. */
+  /**
+   * A fake node that replaces the second node and answers forwarded commands with scripted replies.
+   */
   private final class ScriptedOwner implements AutoCloseable {
     private static final int TIMEOUT_MILLIS = 20_000;
 
@@ -297,7 +302,10 @@ class ClusterProxyFailoverTest extends TwoNodes {
       authority.propose(new TopologyChange.Join(owner, info)).join();
     }
 
-    /** Reads commands that begin with these texts, and answers those that set the link up. */
+    /**
+     * Reads commands and expects them to start with the given prefixes. Connection setup commands
+     * are answered automatically.
+     */
     ScriptedOwner expect(String... commands) throws IOException {
       if (link == null) {
         link = port.accept();

@@ -25,7 +25,9 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 
-/** What one client of the proxy can do to others. All clients share one event loop. */
+/**
+ * Tests how one client of the proxy port can affect the others. All clients share one event loop.
+ */
 class ClusterProxyLoadTest extends TwoNodes {
   @Override
   Config.Builder configure(Config.Builder config) {

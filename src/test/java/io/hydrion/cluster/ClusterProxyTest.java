@@ -35,7 +35,7 @@ class ClusterProxyTest extends TwoNodes {
   private static final String LIBRARY =
       "#!lua name=lib\nredis.register_function('f', function() return 7 end)";
 
-  /** Moves the slot of a, and runs a task again and again meanwhile. */
+  /** Migrates the slot of the key "a", and runs a task repeatedly during the migration. */
   private void move(Hydrion from, Hydrion to, Runnable task) {
     await()
         .atMost(PATIENCE)
@@ -268,7 +268,10 @@ class ClusterProxyTest extends TwoNodes {
     }
   }
 
-  /** The new owner may learn the topology before the old one tells it that the move has ended. */
+  /**
+   * A slot's new owner may receive the new topology before the old owner tells it that the
+   * migration has ended.
+   */
   @Test
   void arrivedSlot_isListedAsSoonAsItIsServed() {
     BitSet slots = new BitSet();
@@ -286,7 +289,10 @@ class ClusterProxyTest extends TwoNodes {
     }
   }
 
-  /** No few bits of an id tell all nodes apart, nor a node from itself before a restart. */
+  /**
+   * A SCAN cursor is tied to the topology epoch. A few bits of a node ID would not distinguish all
+   * nodes, or detect a restart.
+   */
   @Test
   void scan_beginsItsSlotAgainInAnotherEpoch() throws IOException {
     try (Jedis client = connect(first)) {

@@ -23,7 +23,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
-/** Wherever a node drops data that no other is known to have, a file keeps it. */
+/**
+ * Tests that a node writes a quarantine file whenever it drops data that no other node is known to
+ * have.
+ */
 class ClusterQuarantineTest extends TwoNodes {
   @Override
   Config.Builder configure(Config.Builder config) {
@@ -74,7 +77,10 @@ class ClusterQuarantineTest extends TwoNodes {
     return slots;
   }
 
-  /** Has the first node delete such a key, as after a crash in a move. */
+  /**
+   * Makes the first node delete a leftover key in a slot that it no longer owns, as after a crash
+   * during a migration.
+   */
   private void sweep(String value) {
     authority.propose(new TopologyChange.Receive(strand(value), id(first))).join();
     awaitSwept();
@@ -174,9 +180,9 @@ class ClusterQuarantineTest extends TwoNodes {
     call(first, "EVENT.APPEND {b}s shared");
     Hydrion replica = replicaOf(first, Map.of());
     assertThat(call(replica, "CLIENT PAUSE 1000000 WRITE")).isEqualTo("OK");
-    call(first, "SET b " + "2".repeat(1 << 20)); // more than the paused replica has read
+    call(first, "SET b " + "2".repeat(1 << 20)); // too large for the paused replica to read ahead
     assertThat(call(first, "CONFIG SET repl-timeout 1")).isEqualTo("OK");
-    assertThat(call(first, "DISK.PURGE")).isEqualTo("OK"); // empties the backlog
+    assertThat(call(first, "DISK.PURGE")).isEqualTo("OK"); // empties the replication backlog
     call(first, "CONFIG SET repl-timeout 60");
     call(replica, "CLIENT KILL TYPE master");
     assertThat(call(replica, "CLIENT UNPAUSE")).isEqualTo("OK");
@@ -190,7 +196,7 @@ class ClusterQuarantineTest extends TwoNodes {
   @Integration
   void nodeThatCannotWriteTheFile_keepsItsData_untilItIsGivenUp() throws Exception {
     Hydrion replica = replicaOf(first, Map.of());
-    Files.createFile(home(first)); // where the directory belongs
+    Files.createFile(home(first)); // a file blocks the creation of the quarantine directory
     failOverWithout(first, replica, "SET b 1");
 
     awaitReply(first, "CLUSTER INFO", "cannot quarantine it", "cluster-quarantine-seconds 0");

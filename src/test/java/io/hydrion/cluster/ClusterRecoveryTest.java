@@ -23,8 +23,8 @@ import org.awaitility.core.ConditionTimeoutException;
 import org.junit.jupiter.api.Test;
 
 /**
- * Nodes with real sockets and files are lost, and return at other addresses. No replica takes over
- * by itself, so a primary that stops leaves the same behind as one that is killed.
+ * Tests nodes that fail and return at different addresses, using real sockets and files. Automatic
+ * failover is off, so stopping a primary has the same effect as killing it.
  */
 @Integration
 class ClusterRecoveryTest extends RealNodes {
@@ -56,12 +56,16 @@ class ClusterRecoveryTest extends RealNodes {
     awaitReply(replica, "CLUSTER INFO", "cluster_replicas_in_sync:1");
   }
 
-  /** Starts two nodes, and returns their names. The only voter is first, also among the servers. */
+  /**
+   * Starts two nodes and returns their names. The only Raft voter comes first, both in the result
+   * and in {@code servers}.
+   */
   private List<String> startTwo() throws IOException {
     Hydrion one = start("one");
     Hydrion two = start("two");
     meet(one, two);
-    // For a moment, the node that has joined still names itself, the voter of its former cluster.
+    // Just after joining, a node still reports itself as the Raft voter, as it was in its former
+    // cluster.
     String voter =
         await()
             .atMost(PATIENCE)
@@ -79,7 +83,10 @@ class ClusterRecoveryTest extends RealNodes {
     return call(server, "CLUSTER INFO").replaceFirst("(?s).*cluster_voters:(.*?)\r.*", "$1");
   }
 
-  /** Tries to write until the node redirects; until then it must refuse. */
+  /**
+   * Asserts that the former primary refuses all writes until it starts redirecting them to its
+   * successor.
+   */
   private static void assertFenced(Hydrion old, Hydrion successor) {
     try {
       await()
@@ -92,7 +99,7 @@ class ClusterRecoveryTest extends RealNodes {
                 return reply;
               },
               reply -> reply.endsWith(":" + successor.port()));
-    } catch (ConditionTimeoutException e) { // its message has the last reply
+    } catch (ConditionTimeoutException e) { // the exception's message contains the last reply
       throw new AssertionError(
           "%s%nOld node:%n%s%nSuccessor:%n%s".formatted(e.getMessage(), view(old), view(successor)),
           e);
@@ -125,7 +132,8 @@ class ClusterRecoveryTest extends RealNodes {
 
     awaitReply(replica, "GET a", "1");
     awaitReply(replica, "ACL USERS", "app");
-    primary = start(names.get(0), "127.0.0.1:1@" + replica.clusterPort()); // both have moved
+    // Both nodes have new ports.
+    primary = start(names.get(0), "127.0.0.1:1@" + replica.clusterPort());
     assertFenced(primary, replica);
     awaitReply(primary, "INFO replication", "master_link_status:up");
     awaitStatus(replica, primary.port() + " has quarantined data");

@@ -19,7 +19,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The nodes of a shard restart, or their disks fill up. The founder is a replica, and stays. */
+/**
+ * Tests restarts and full disks in a cluster shard. The node that founded the cluster starts as a
+ * replica and keeps running.
+ */
 @Integration
 class ClusterReplicasTest extends RealNodes {
   private Hydrion founder;
@@ -36,7 +39,7 @@ class ClusterReplicasTest extends RealNodes {
     return node;
   }
 
-  /** Returns the primary. */
+  /** Forms a cluster of a primary and a replica, and returns the primary. */
   private Hydrion form(Disk foundersDisk, String... settings) throws IOException {
     founder = start("founder", foundersDisk, settings);
     Hydrion primary = join("node", new FileDisk(), settings);
@@ -89,7 +92,8 @@ class ClusterReplicasTest extends RealNodes {
       assertThat(call(founder, "WAIT 1 0")).isEqualTo("1");
       awaitReply(node, "DEBUG DIGEST", call(founder, "DEBUG DIGEST"));
 
-      // Only the primary may remove these, also when the replica starts without knowing its role.
+      // Only the primary may delete expired keys and fields, even if the replica starts without
+      // knowing its role.
       call(founder, "DEBUG SET-ACTIVE-EXPIRE 0");
       call(founder, "SET brief" + restart + " v PX 20");
       call(founder, "HSETEX hash" + restart + " PX 20 FIELDS 1 f v");

@@ -30,8 +30,8 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
 /**
- * The two nodes of a shard are processes that get killed, stopped and started. Three nodes without
- * slots keep the majority.
+ * Kills, stops and restarts the two processes of a cluster shard. Three more nodes without slots
+ * maintain the majority.
  */
 @Integration
 class ClusterRestartTest {
@@ -113,7 +113,7 @@ class ClusterRestartTest {
     bystanders.parallelStream().forEach(Hydrion::close);
   }
 
-  /** The primary founds the cluster, and so leads it. */
+  /** Forms the cluster. The primary creates it, and therefore becomes the cluster leader. */
   private void form(String options) throws IOException {
     primary = new Server("primary", options);
     replica = new Server("replica", options);
@@ -226,7 +226,8 @@ class ClusterRestartTest {
     replica.start();
     awaitInfo("may have more data");
     primary.start();
-    // Nothing bounds what the successor has acknowledged since, so an operator has to decide.
+    // The promoted replica may have acknowledged any number of writes since the failover, so an
+    // operator has to decide.
     awaitInfo("cluster_state:fail", "CLUSTER FAILOVER FORCE on 127.0.0.1 " + primary.port);
     primary.awaitReply("ROLE", "[slave");
     assertThat(primary.call("CLUSTER FAILOVER FORCE")).isEqualTo("OK");
@@ -256,7 +257,7 @@ class ClusterRestartTest {
   @Nightly
   void replicaWithoutMemoryForTwoCopies_quarantinesItsKeys_untilItHasThePrimarys()
       throws Exception {
-    heap = // as with --dev on a system where the keys are on the heap
+    heap = // the JVM options of --dev on a system that keeps keys on the heap
         List.of(
             "-Xmn6m",
             "-Xmx48m",
@@ -273,7 +274,8 @@ class ClusterRestartTest {
     replica.awaitReply("DEBUG DIGEST", primary.call("DEBUG DIGEST"));
     assertThat(replica.call("SAVE")).isEqualTo("OK");
 
-    // First the primary is known to have everything, and then it is not.
+    // Force two full syncs. Only in the first is the primary known to have all of the replica's
+    // data.
     for (String cause : List.of("DISK.PURGE", "DEBUG CHANGE-REPL-ID")) {
       replica.kill();
       awaitInfo("cluster_replicas_in_sync:0");
@@ -375,7 +377,7 @@ class ClusterRestartTest {
           assertThat(reply).isEqualTo(Long.toString(++count));
         }
       } catch (JedisConnectionException stopped) {
-        // It had handed over before.
+        // The server handed over to its replica before it stopped.
       }
       owner = owner == primary ? replica : primary;
     }

@@ -34,7 +34,10 @@ import org.junit.jupiter.params.provider.CsvSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Protocol;
 
-/** Rights, acknowledgements and keys when more than one node is involved. */
+/**
+ * Tests ACL permissions, write acknowledgements and key safety in operations that involve several
+ * nodes.
+ */
 class ClusterSafetyTest extends TwoNodes {
   @Test
   void scriptThatIsPassedOn_hasTheRightsOfItsClient() {
@@ -74,7 +77,10 @@ class ClusterSafetyTest extends TwoNodes {
     assertThat(replica.store().size()).isOne();
   }
 
-  /** A node that has restarted with an old topology would replace its keys by another shard's. */
+  /**
+   * If a former replica that has restarted with a stale topology were allowed to sync, it would
+   * replace its keys with those of another cluster shard.
+   */
   @Test
   void primary_refusesAFormerReplica() throws IOException {
     Hydrion replica = join();
@@ -164,7 +170,8 @@ class ClusterSafetyTest extends TwoNodes {
   }
 
   /**
-   * Makes a socket the primary of "c", and returns the connection by which a node forwards to it.
+   * Registers a fake primary for the slot of "c", and returns the connection on which a real node
+   * forwards commands to it.
    */
   private Socket lure(ServerSocket impostor, Socket client) throws IOException {
     String id = "e".repeat(40);
@@ -179,7 +186,7 @@ class ClusterSafetyTest extends TwoNodes {
     return link;
   }
 
-  /** The words of the next command, joined by a bar. */
+  /** Reads the next command and returns its arguments joined with "|". */
   private static String nextCommand(BufferedReader in) throws IOException {
     List<String> words = new ArrayList<>();
     for (int left = Integer.parseInt(in.readLine().substring(1)); left > 0; left--) {
@@ -229,7 +236,7 @@ class ClusterSafetyTest extends TwoNodes {
   @Test
   void commandThatIsPassedOn_waitsAsItsClientWants() {
     addSilentReplica(second);
-    // As during the first second for which the replica lags.
+    // Simulate the first second in which the replica lags.
     TestServers.engine(second).context().flags().setLagDeadline(ServerFlags.NO_DEADLINE);
     try (Jedis client = connect(first)) {
       call(client, "CLIENT ACKS IN-SYNC");
@@ -320,7 +327,7 @@ class ClusterSafetyTest extends TwoNodes {
     return call(node, "CLUSTER COUNTKEYSINSLOT " + slot(key));
   }
 
-  /** A node that has crashed finds the hand-over in the topology only. */
+  /** After a crash, a node can tell only from the topology that it has handed a slot over. */
   @Test
   void keysOfASlotThatWasHandedOver_areDeleted_butNoOthers() {
     call(first, "SET b 1");
@@ -370,7 +377,8 @@ class ClusterSafetyTest extends TwoNodes {
   void scriptOrTransaction_runsToItsEnd_whenTheClusterGoesDownOrTheNodeIsDeposed(
       String how, boolean isDeposed) throws Exception {
     addSilentReplica(first);
-    authority.propose(new TopologyChange.InSync(id(first), Set.of(), 0)).join(); // or writes wait
+    // Otherwise writes would wait for the replica.
+    authority.propose(new TopologyChange.InSync(id(first), Set.of(), 0)).join();
     TopologyChange change =
         isDeposed
             ? new TopologyChange.Promote("f".repeat(40), true, 0)

@@ -14,7 +14,7 @@ import redis.clients.jedis.Jedis;
 class ClusterScanTest extends TwoNodes {
   private final List<String> found = new ArrayList<>();
 
-  /** Adds the keys of one call to those found, and returns the next cursor. */
+  /** Calls CLUSTERSCAN once, adds the keys to {@code found}, and returns the next cursor. */
   private String step(Jedis client, String cursor, String options) {
     String reply = call(client, "CLUSTERSCAN " + cursor + " " + options);
     assertThat(reply).startsWith("[");

@@ -21,7 +21,7 @@ class ClusterSearchTest extends TwoNodes {
     return config.set("search-timeout", "0");
   }
 
-  /** With a clock that runs, nothing may expire. */
+  /** Creates a search model without key expiry, because the cluster's nodes use a real clock. */
   private static SearchModel model(Hydrion node) {
     return new SearchModel(
         TestSeed.get(),
@@ -121,7 +121,8 @@ class ClusterSearchTest extends TwoNodes {
     List.of("{a}1 n 1", "{a}2 n 2", "b n 3").forEach(fields -> call(first, "HSET " + fields));
     call(first, "CLUSTER SETSLOT " + slot("a") + " IMPORTING " + id(second));
     call(second, "CLUSTER SETSLOT " + slot("a") + " MIGRATING " + id(first));
-    for (String keys : List.of("{a}1 0 5000", "{a}2 0 5000 COPY")) { // the second is on both nodes
+    // COPY leaves the second key on both nodes.
+    for (String keys : List.of("{a}1 0 5000", "{a}2 0 5000 COPY")) {
       assertThat(call(second, "MIGRATE 127.0.0.1 " + first.port() + " " + keys)).isEqualTo("OK");
       assertThat(call(first, "FT.SEARCH i * NOCONTENT SORTBY n")).isEqualTo("[3, {a}1, {a}2, b]");
       assertThat(call(second, "FT.SEARCH i * LIMIT 0 0")).isEqualTo("[3]");
@@ -133,7 +134,7 @@ class ClusterSearchTest extends TwoNodes {
   @Test
   void shardThatIsDown_failsTheQuery() {
     filled();
-    call(first, "CONFIG SET cluster-node-timeout 0"); // no wait for a failover
+    call(first, "CONFIG SET cluster-node-timeout 0"); // do not wait for a failover
     second.close();
     assertThat(call(first, "FT.SEARCH idx *")).matches("(CLUSTERDOWN|TRYAGAIN) .*");
   }

@@ -48,7 +48,7 @@ class ClusterSeriesTest extends TwoNodes {
       assertThat(call(client, "TS.QUERYINDEX l=v")).isEqualTo("[{b}s]");
       assertThat(call(client, "TS.MGET FILTER l=v")).startsWith("NOPERM");
     }
-    call(first, "CONFIG SET cluster-node-timeout 0"); // no wait for a failover
+    call(first, "CONFIG SET cluster-node-timeout 0"); // do not wait for a failover
     second.close();
     assertThat(call(first, "TS.QUERYINDEX l=v")).startsWith("CLUSTERDOWN");
   }

@@ -16,7 +16,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 
-/** The status says what is wrong, on any node, and what ends it. */
+/** Tests that the cluster status on any node reports each problem and how to fix it. */
 class ClusterStatusTest extends TwoNodes {
   @Override
   Config.Builder configure(Config.Builder config) {
@@ -72,7 +72,7 @@ class ClusterStatusTest extends TwoNodes {
     try (Jedis client = connect(first)) {
       client.functionLoad(library);
     }
-    call(first, "CONFIG SET cluster-node-timeout 0"); // no wait for a failover
+    call(first, "CONFIG SET cluster-node-timeout 0"); // do not wait for a failover
     failSecondAndServeTheRest();
     second.close();
 
@@ -136,7 +136,7 @@ class ClusterStatusTest extends TwoNodes {
     String target = id(second);
     AtomicBoolean isFirst = new AtomicBoolean(true);
     authority.onChange(
-        topology -> { // on the thread of the first move, which so cannot end
+        topology -> { // runs on the first migration's thread, and so keeps it from finishing
           if (topology.slots(target).get(slot("b")) && isFirst.getAndSet(false)) {
             startMove("b", second, first);
             await()
@@ -156,7 +156,7 @@ class ClusterStatusTest extends TwoNodes {
   @Test
   @Integration
   void leave_isShown_andEndsWithAnError_whenItsMovesKeepFailing() {
-    call(first, "SET k596 1"); // in slot 0, which moves first
+    call(first, "SET k596 1"); // this key is in slot 0, which migrates first
     call(second, "SET a 1");
     call(second, "CONFIG SET maxmemory 1");
     CompletableFuture<String> reply =

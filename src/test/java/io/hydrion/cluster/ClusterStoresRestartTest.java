@@ -17,7 +17,10 @@ import java.util.HashMap;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** Stores on nodes that stop and return. Node a begins with all slots; there is no secret. */
+/**
+ * Tests named stores on nodes that restart. Node "a" starts with all slots, and no cluster secret
+ * is set.
+ */
 @Integration
 class ClusterStoresRestartTest extends RealNodes {
   private final Map<String, String> ports = new HashMap<>();
@@ -81,7 +84,7 @@ class ClusterStoresRestartTest extends RealNodes {
   @Test
   void primaryThatWasAway_appliesWhatItHasMissed_andNothingElse() throws IOException {
     appendonly = "yes";
-    startAlone(); // three clusters, whose stores have different ids
+    startAlone(); // each node starts as its own cluster, so their stores get different IDs
     on(a, "STORE.CREATE s; STORE.CREATE kept");
     on(b, "STORE.CREATE s");
     on(c, "STORE.CREATE s");
@@ -98,7 +101,7 @@ class ClusterStoresRestartTest extends RealNodes {
     awaitOn(a, "SELECT s; SET k new GET; SELECT kept; GET k", "OK; null; OK; 1");
     assertThat(on(a, "STORE.INFO kept")).contains("ttl, 500");
 
-    a.close(); // as a voter, it now reads the drop in its log again
+    a.close(); // on restart, this voter replays the STORE.DROP from its Raft log
     a = node("a");
     awaitOn(a, "SELECT s; GET k; SELECT kept; GET k", "OK; new; OK; 1");
   }

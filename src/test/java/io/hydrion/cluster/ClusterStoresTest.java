@@ -29,7 +29,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
-/** Stores and databases on all nodes of a cluster. */
+/** Tests named stores and numbered databases across the nodes of a cluster. */
 class ClusterStoresTest extends TwoNodes {
   private static final String NOT_READY = "CLUSTERDOWN The store is not ready on this node";
 
@@ -38,7 +38,10 @@ class ClusterStoresTest extends TwoNodes {
     return config.set("repl-diskless-sync-delay", "0");
   }
 
-  /** Runs commands, separated by semicolons, on one connection, and joins the replies so. */
+  /**
+   * Runs semicolon-separated commands on one connection, and returns the replies joined with
+   * semicolons.
+   */
   static String run(Jedis client, String commands) {
     List<String> replies = new ArrayList<>();
     for (String command : commands.split("; ", -1)) {
@@ -70,7 +73,10 @@ class ClusterStoresTest extends TwoNodes {
     return replica;
   }
 
-  /** Changes the topology as another node would, without waiting for any. */
+  /**
+   * Changes the store catalog in the topology as another node would, without waiting for any node
+   * to apply the change.
+   */
   private void publish(Map<String, String> entries) {
     StoreCatalog catalog = authority.topology().stores();
     authority.propose(catalog.change(entries, catalog.revision() + "+")).join();
@@ -87,7 +93,10 @@ class ClusterStoresTest extends TwoNodes {
     await().atMost(PATIENCE).until(() -> authority.topology().slots(id).get(slot(key)));
   }
 
-  /** Returns once the slot of "b" has its snapshot, which the second node does not get yet. */
+  /**
+   * Starts a slow migration of the slot of "b". Returns once the slot's snapshot has begun, before
+   * the target node receives it.
+   */
   private void beginSlowMove() {
     call(first, "CONFIG SET rdb-key-save-delay 1000000000");
     startMove("b", first, second);
@@ -102,7 +111,10 @@ class ClusterStoresTest extends TwoNodes {
     awaitOwner("b", second);
   }
 
-  /** A node on the directory of a single server that has run these commands. */
+  /**
+   * Runs the commands on a standalone server, and then starts a cluster node on that server's data
+   * directory.
+   */
   private Hydrion joinWithFilesOf(String commands) throws IOException {
     Path home = Files.createTempDirectory(directory, "single");
     try (Hydrion single = Hydrion.start(KeptServers.config(home))) {
@@ -135,7 +147,7 @@ class ClusterStoresTest extends TwoNodes {
     assertThat(on(node, "CLUSTER FLUSHSLOTS")).startsWith("ERR DB must be empty");
     assertThat(on(node, "CLUSTER RESET")).contains("containing keys");
 
-    startMove("a", node, second); // which has one database
+    startMove("a", node, second); // the target node has only one database
     awaitReply(node, "CLUSTER PROBLEMS", "could not move slot 15495");
     assertThat(on(node, "SELECT 1; GET a")).isEqualTo("OK; 1");
     awaitOn(second, "CLUSTER COUNTKEYSINSLOT 15495", "0");

@@ -15,11 +15,11 @@ import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Pipeline;
 
-/** Tables in a cluster. */
+/** Tests the table commands in a cluster. */
 class ClusterTablesTest extends TwoNodes {
   private static final int HASHES = 9000;
 
-  /** So many are in the slot of "a" that it takes several pages. */
+  /** Creates enough hashes in the slot of "a" that reading them takes several pages. */
   @BeforeEach
   void fill() {
     try (Jedis client = connect(first)) {

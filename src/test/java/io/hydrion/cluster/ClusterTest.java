@@ -46,7 +46,7 @@ import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.params.ScanParams;
 import redis.clients.jedis.resps.ScanResult;
 
-/** A cluster of three nodes, for clients that know of it and for others. */
+/** Tests a three-node cluster with both cluster-aware and standalone clients. */
 class ClusterTest {
   private static final int NODES = 3;
   private static final int KEYS = 300;
@@ -57,7 +57,7 @@ class ClusterTest {
   static void start() throws Exception {
     for (int i = 0; i < NODES; i++) {
       Config.Builder config = Config.builder().port(0).bind("127.0.0.1").set("shards", "4");
-      config.set("cluster-rebalance", "no"); // it would move slots while the tests check them
+      config.set("cluster-rebalance", "no"); // rebalancing would move slots during the tests
       SERVERS.add(
           TestServers.start(
               TestServers.withProxyPort(config).set("cluster-enabled", "yes").build(), AUTHORITY));
@@ -102,7 +102,7 @@ class ClusterTest {
   void store_ofAnyNode_reachesTheNodeThatHasTheKey() {
     Store first = SERVERS.getFirst().store();
     Store last = SERVERS.getLast().store();
-    for (String name : List.of("a", "b", "c")) { // one of each node
+    for (String name : List.of("a", "b", "c")) { // one key on each node
       byte[] key = Bytes.of(name);
       first.set(key, key, 100_000);
       assertThat(SERVERS.get(1).client().get(name)).isEqualTo(name);
@@ -155,7 +155,7 @@ class ClusterTest {
       for (int i = 0; i < 5000; i++) {
         int key = random.nextInt(KEYS);
         if (random.nextInt(4) == 0) {
-          replies.add(pipeline.publish("nobody", "")); // is done here, at once
+          replies.add(pipeline.publish("nobody", "")); // runs locally, without forwarding
           expected.add(0L);
         } else {
           replies.add(pipeline.incr("count" + key));
@@ -293,7 +293,7 @@ class ClusterTest {
               .filter(key -> Slots.of(key.getBytes(UTF_8), 0, key.length()) < 20)
               .toList();
       moved.forEach(key -> jedis.set(key, key));
-      for (int to = 1; to >= 0; to--) { // there and back again
+      for (int to = 1; to >= 0; to--) { // move the slots to another node and back
         String output =
             redisCli(
                 "--cluster",

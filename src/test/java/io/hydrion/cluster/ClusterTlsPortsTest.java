@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.Jedis;
 
-/** Nodes that have a plain port and a TLS port. */
+/** Tests cluster nodes that have both a plaintext port and a TLS port. */
 @Integration
 class ClusterTlsPortsTest extends TwoNodes {
   private static TestAuthority ours;
@@ -88,7 +88,7 @@ class ClusterTlsPortsTest extends TwoNodes {
 
   @Test
   void bus_isStillAnnouncedWhereItIs_whenTheTlsPortMoves() throws Exception {
-    int port = TestPorts.free(); // the bus is 10000 above it
+    int port = TestPorts.free(); // the cluster bus uses this port plus 10000
     Config.Builder config = configure(Config.builder().bind("127.0.0.1").set("port", "0"));
     config.set("tls-port", "" + port).set("cluster-enabled", "yes");
     try (Hydrion node = Hydrion.start(config.build());

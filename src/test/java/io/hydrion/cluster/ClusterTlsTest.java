@@ -47,7 +47,7 @@ class ClusterTlsTest extends TwoNodes {
   @Test
   void nodeOfAnotherAuthority_exchangesNoData() throws Exception {
     Hydrion stranger = join(new Certificates(directory).directives("theirs"));
-    call(stranger, "CONFIG SET cluster-node-timeout 0"); // no wait for a failover
+    call(stranger, "CONFIG SET cluster-node-timeout 0"); // do not wait for a failover
     assertThat(call(stranger, "SET a 1")).startsWith("CLUSTERDOWN");
     call(first, "SET b 1");
     assertThat(call(first, "MIGRATE 127.0.0.1 " + stranger.port() + " b 0 60000"))

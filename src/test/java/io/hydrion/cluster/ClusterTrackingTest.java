@@ -19,7 +19,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Client-side caching on the proxy port, and on the port of the slot map. */
+/** Tests client-side caching on the proxy port and on the regular cluster port. */
 class ClusterTrackingTest extends TwoNodes {
   private volatile boolean hasMajority = true;
 

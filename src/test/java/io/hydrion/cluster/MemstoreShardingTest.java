@@ -25,8 +25,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * memstore's shards come and go while it runs. Here these are the nodes of a cluster; the number of
- * shards within a node changes by CONFIG SET ({@code StripesTest}); see decision 126.
+ * Tests transactions while nodes join and leave a running cluster. {@code StripesTest} covers
+ * changing the number of shards within one node; see decision 126.
  */
 @Timeout(120)
 @Integration
@@ -36,7 +36,7 @@ class MemstoreShardingTest {
   private final LocalQuorum authority = new LocalQuorum();
   private final HttpClient http = HttpClient.newHttpClient();
 
-  /** The value that both keys of each pair have. */
+  /** The expected value of both keys in every key pair. */
   private String value = "";
 
   private Hydrion join() {

@@ -13,14 +13,17 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.io.TempDir;
 
-/** For tests of nodes with a real bus and real files. A name leads to the same directory again. */
+/**
+ * The base class for tests of nodes with a real cluster bus and real files. A node that is
+ * restarted under the same name reuses its directory.
+ */
 abstract class RealNodes {
   final List<Hydrion> servers = new ArrayList<>();
   private final String[] settings;
   @TempDir Path directory;
 
   /**
-   * @param settings of all nodes: names and values by turns
+   * @param settings the directives for all nodes, as alternating names and values
    */
   RealNodes(String... settings) {
     this.settings = settings;

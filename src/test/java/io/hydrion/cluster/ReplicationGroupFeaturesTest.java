@@ -34,7 +34,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** HTTP, events, the modules and the status tool, through each node of a replication group. */
+/** Tests HTTP, events, the modules and the status tool through each node of a replication group. */
 @Integration
 @Timeout(120)
 class ReplicationGroupFeaturesTest {
@@ -54,7 +54,7 @@ class ReplicationGroupFeaturesTest {
     group.close();
   }
 
-  /** A line has a method, a path, and optionally a body. */
+  /** Builds an HTTP request from a line that contains the method, the path and an optional body. */
   private static HttpRequest request(Hydrion node, String line) {
     String[] parts = line.split(" ", 3);
     return HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + node.httpPort() + parts[1]))

@@ -19,7 +19,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** Replication groups that form by themselves, over a real bus. */
+/** Tests that replication groups form automatically over a real cluster bus. */
 @Integration
 class ReplicationGroupFormationTest extends RealNodes {
   private final Map<String, Integer> busPorts =

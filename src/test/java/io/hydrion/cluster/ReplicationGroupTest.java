@@ -51,7 +51,8 @@ import redis.clients.jedis.SslVerifyMode;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
 /**
- * The three ports of a replication group. The test gives the nodes their roles and their leases.
+ * Tests the three client ports of a replication group. The test itself assigns the nodes' roles and
+ * leases.
  */
 class ReplicationGroupTest {
   private final LocalQuorum quorum = new LocalQuorum();

@@ -19,13 +19,13 @@ import java.util.Iterator;
 import java.util.List;
 import redis.clients.jedis.Jedis;
 
-/** Runs the commands of the page on disasters, as they stand there. */
+/** Runs the commands in docs/operate/disasters.md exactly as they are written there. */
 final class Runbook {
   private static final Path PAGE = Path.of("docs/operate/disasters.md");
 
   private Runbook() {}
 
-  /** The lines of the page that are commands, without their comments. */
+  /** Returns the command lines of the disaster recovery page, without their comments. */
   static List<String> commands() {
     try {
       return Files.readAllLines(PAGE).stream()
@@ -38,9 +38,10 @@ final class Runbook {
   }
 
   /**
-   * Returns the reply of redis-cli, or the output of hydrion and a line with its exit status.
+   * Runs a documented command. Returns the reply of redis-cli, or the output of hydrion followed by
+   * its exit status.
    *
-   * @param values replace the words in capitals, in order
+   * @param values the replacements for the uppercase placeholders, in order
    */
   static String run(Hydrion node, String command, Object... values) {
     assertThat(commands()).contains(command);
@@ -62,7 +63,10 @@ final class Runbook {
     return out.toString(UTF_8) + "exit " + status;
   }
 
-  /** MEET gives up after some seconds, which a busy machine may need. */
+  /**
+   * Retries CLUSTER MEET until it succeeds, because its timeout of a few seconds may be too short
+   * on a busy machine.
+   */
   static void meet(Hydrion from, Hydrion to) {
     await()
         .atMost(PATIENCE)

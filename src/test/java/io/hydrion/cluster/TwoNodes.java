@@ -28,7 +28,10 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.util.SafeEncoder;
 
-/** For tests of two nodes: the first has the slot of "b", the second that of "a". */
+/**
+ * The base class for tests of a two-node cluster. The first node owns the key "b", and the second
+ * owns "a".
+ */
 public abstract class TwoNodes {
   public static final Duration PATIENCE = Duration.ofSeconds(60);
 
@@ -78,7 +81,7 @@ public abstract class TwoNodes {
     servers.forEach(Hydrion::close);
   }
 
-  /** To the proxy port, if there is one. */
+  /** Connects to the server's proxy port, or to its regular port if it has none. */
   static Jedis connect(Hydrion server) {
     int port = TestServers.proxyPort(server);
     return port == 0 ? direct(server) : new Jedis("127.0.0.1", port, 60_000);
@@ -88,7 +91,7 @@ public abstract class TwoNodes {
     return new Jedis("127.0.0.1", server.port(), 60_000);
   }
 
-  /** The reply or the error, as text. */
+  /** Runs a command and returns its reply or error as text. */
   public static String call(Jedis client, String command) {
     String[] words = command.split(" ");
     try {

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Transactions and messages when clients of several threads meet. */
+/** Tests transactions and Pub/Sub messages with concurrent clients on several threads. */
 class ConcurrencyTest {
   private static final int CLIENTS = 4;
 
@@ -49,7 +49,7 @@ class ConcurrencyTest {
     threads.awaitTermination(10, TimeUnit.SECONDS);
   }
 
-  /** Runs a task on so many threads, and waits for all. */
+  /** Runs a task on the given number of threads, and waits for all of them. */
   private void parallel(int count, Callable<Void> task) throws Exception {
     List<Future<Void>> running = new ArrayList<>();
     for (int i = 0; i < count; i++) {
@@ -177,7 +177,7 @@ class ConcurrencyTest {
   @Integration
   void noMessage_followsTheEndOfItsSubscription() throws Exception {
     String[][] commands = new String[302][];
-    Arrays.fill(commands, words("PING")); // messages come while these run
+    Arrays.fill(commands, words("PING")); // published messages arrive during these PINGs
     commands[300] = words("UNSUBSCRIBE", "news");
     String[][] messages = new String[50][];
     Arrays.fill(messages, words("PUBLISH", "news", "m"));
@@ -204,7 +204,7 @@ class ConcurrencyTest {
                 s.send(commands);
                 Object reply = s.read();
                 while (reply instanceof List<?> list && !list.get(0).equals("unsubscribe")) {
-                  reply = s.read(); // a message or a pong
+                  reply = s.read(); // skip published messages and PING replies
                 }
                 assertThat(reply).isEqualTo(List.of("unsubscribe", "news", 0L));
                 assertThat(s.read()).isEqualTo("PONG");

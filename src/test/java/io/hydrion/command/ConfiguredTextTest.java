@@ -11,7 +11,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Letters beyond ASCII in a configuration file are those that clients send. */
+/** Tests that non-ASCII text in a configuration file matches the same bytes sent by clients. */
 class ConfiguredTextTest {
   /** The bytes of "пароль" in UTF-8, with one character for each. */
   private static final String PASSWORD =

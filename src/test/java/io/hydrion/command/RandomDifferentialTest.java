@@ -27,8 +27,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Random commands of two connections, transactions among them, to Hydrion and to a real Redis: the
- * same replies, the same messages of keyspace events, and the same keys in the end.
+ * Sends random commands and transactions on two connections to both Hydrion and a real Redis. The
+ * replies, the keyspace notifications and the final keys must match.
  */
 @Integration
 class RandomDifferentialTest {
@@ -37,7 +37,7 @@ class RandomDifferentialTest {
   private static final int WAIT_MILLIS = 20_000;
   private static final int HISTORY = 60;
 
-  /** Up to how many elements collections are packed. */
+  /** The directives that limit how many elements a collection may have in its compact encoding. */
   private static final List<String> THRESHOLDS =
       List.of(
           "hash-max-listpack-entries",
@@ -46,7 +46,10 @@ class RandomDifferentialTest {
           "list-max-listpack-size",
           "stream-node-max-entries");
 
-  /** How far apart the servers' clocks and turns may be. */
+  /**
+   * The tolerance for comparing times from the two servers, which do not run a command at the same
+   * moment.
+   */
   private static final long APART_MILLIS_MAX = 60_000;
 
   private static SideBySide servers;
@@ -81,7 +84,7 @@ class RandomDifferentialTest {
   private static final List<String> LARGE =
       List.of("skiplist", "quicklist", "hashtable", "listpack");
 
-  /** The same connection to both servers. */
+  /** A pair of connections, one to Redis and one to Hydrion, that are sent the same commands. */
   private static final class Pair {
     final String name;
     final RawSocket redis;
@@ -128,7 +131,8 @@ class RandomDifferentialTest {
 
     void run() throws IOException {
       both(a, "FLUSHALL");
-      // SMOVE tells of a new key first, lest a member be lost where memory is short.
+      // Omit "new key" notifications with collections, because their order differs: our SMOVE
+      // creates the destination first, so that running out of memory cannot lose the member.
       both(a, "CONFIG", "SET", "notify-keyspace-events", hasCollections ? "KEAm" : "KEAmn");
       boolean convertsEarly = random.nextBoolean();
       for (String directive : THRESHOLDS) {
@@ -157,7 +161,7 @@ class RandomDifferentialTest {
       check(theirs.equals(ours), pair, theirs, ours, words);
     }
 
-    /** Some commands in one go, and then their replies. */
+    /** Sends a pipeline of random commands to both servers and compares the replies. */
     private void batch(Pair pair) throws IOException {
       int size = 1 + random.nextInt(random.nextBoolean() ? 4 : BATCH_MAX);
       List<String[]> batch = new ArrayList<>();
@@ -220,7 +224,7 @@ class RandomDifferentialTest {
         case "TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME" -> near(theirs, ours);
         case "RANDOMKEY", "OBJECT", "MEMORY" ->
             !theirs.startsWith("-") && RawReply.kind(theirs).equals(RawReply.kind(ours));
-        case "SCAN" -> // with a small COUNT, any part of the keys may come
+        case "SCAN" -> // with a small COUNT, SCAN may return any subset of the keys
             RawReply.sorted(theirs).equals(RawReply.sorted(ours))
                 || (theirs.startsWith("*2") && ours.startsWith("*2") && !contains(words, "1000"));
         case "KEYS",
@@ -236,20 +240,21 @@ class RandomDifferentialTest {
             "HSCAN",
             "SSCAN" ->
             RawReply.sorted(theirs).equals(RawReply.sorted(ours));
-        case "ZSCAN" -> // Redis writes some scores with 17 digits here
+        case "ZSCAN" -> // Redis's ZSCAN prints some scores with 17 digits
             RawReply.sorted(shortest(theirs)).equals(RawReply.sorted(shortest(ours)));
         case "SRANDMEMBER", "HRANDFIELD", "ZRANDMEMBER" ->
             RawReply.kind(theirs).equals(RawReply.kind(ours))
                 && (!RawReply.isAggregate(theirs)
                     || RawReply.elements(theirs).size() == RawReply.elements(ours).size());
-        // Redis refuses a number when the one that it converted last, by any command, was too large
+        // Redis's SORT rejects a valid number if the previous conversion, by any command,
+        // overflowed.
         case "SORT", "SORT_RO" ->
             theirs.startsWith("-ERR One or more scores") && RawReply.isAggregate(ours);
         default -> false;
       };
     }
 
-    /** A reply in which fractions have as few digits as tell them apart. */
+    /** Normalizes the floating-point numbers in a reply to their shortest representation. */
     private static String shortest(String reply) {
       return Pattern.compile("\\$\\d+\r\n(-?\\d+(?:\\.\\d+)?(?:e[-+]?\\d+)?)\r\n")
           .matcher(reply)
@@ -269,7 +274,7 @@ class RandomDifferentialTest {
       return first >= 0 && second >= 0 && Math.abs(first - second) < APART_MILLIS_MAX;
     }
 
-    /** What came to the connection that listens. */
+    /** Compares the Pub/Sub messages that the subscriber has received from the two servers. */
     private void messages() throws IOException {
       try (RawSocket redis = new RawSocket(servers.redisPort);
           RawSocket hydrion = new RawSocket(servers.hydrionPort())) {

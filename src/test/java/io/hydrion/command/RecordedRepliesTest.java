@@ -20,14 +20,17 @@ import org.junit.jupiter.api.DynamicNode;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
 
-/** All transcripts are answered as {@link RecordedReplies}; this needs no other server. */
+/**
+ * Checks the replies to all command transcripts against {@link RecordedReplies}, so no real Redis
+ * is needed.
+ */
 class RecordedRepliesTest {
   /** Most of the time goes into waiting, so several files run at once, each on its own server. */
   @AutoClose private final ExecutorService threads = Executors.newFixedThreadPool(4);
 
   @TempDir Path directory;
 
-  /** Where all values go after each command. */
+  /** Returns the storage engine to which every value is moved after each command. */
   String engine() {
     return "memory";
   }
@@ -41,7 +44,7 @@ class RecordedRepliesTest {
     return Hydrion.start(
         config
             .dir(Files.createTempDirectory(directory, "server"))
-            .set("io-threads", "1") // so that it sees connections end and begin in their order
+            .set("io-threads", "1") // one I/O thread sees connects and disconnects in order
             .set("enable-protected-configs", "yes")
             .set("enable-debug-command", "yes")
             .set("tier-every-value", engine())
@@ -63,7 +66,7 @@ class RecordedRepliesTest {
     return TranscriptTest.tests(file, sections, threads.submit(() -> differences(file, sections)));
   }
 
-  /** Of each section. */
+  /** Returns the differences from the recorded replies for each section of a transcript file. */
   private List<List<String>> differences(Path file, List<Section> sections) throws Exception {
     List<String> lines = Files.readAllLines(file);
     List<List<String>> differences = new ArrayList<>();

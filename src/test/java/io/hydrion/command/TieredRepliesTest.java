@@ -6,7 +6,10 @@ import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The same replies with every value forced to disk after each command. */
+/**
+ * Checks that the replies still match the recorded ones when every value is forced to disk after
+ * each command.
+ */
 @ParameterizedClass
 @ValueSource(strings = {"hybrid", "disk"})
 @Nightly

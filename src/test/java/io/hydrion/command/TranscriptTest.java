@@ -32,7 +32,8 @@ import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Each {@link Transcript} in the resources, answered by Hydrion and by a real Redis: same bytes.
+ * Runs each {@link Transcript} in the test resources against Hydrion and a real Redis, and expects
+ * byte-identical replies.
  */
 @Integration
 public class TranscriptTest {
@@ -66,7 +67,10 @@ public class TranscriptTest {
     return tests(file, sections, threads.submit(() -> differences(file, sections)));
   }
 
-  /** A test for each section of a file, which passes if there is no difference for it. */
+  /**
+   * Creates a test for each section of a transcript file, which passes if no replies differ in that
+   * section.
+   */
   static DynamicNode tests(
       Path file, List<Section> sections, Future<List<List<String>>> differences) {
     String name = file.getFileName().toString();
@@ -124,12 +128,18 @@ public class TranscriptTest {
     };
   }
 
-  /** What a server at a port answers to each line, nothing where no answer is meant to come. */
+  /**
+   * Runs a transcript section against the server on the given port, and returns the reply to each
+   * line. The entry is empty where no reply is expected.
+   */
   public static List<String> run(int port, Section section) throws Exception {
     return run(port, section, (line, replies) -> false);
   }
 
-  /** As above, without waiting for more once the replies to a line are known to be complete. */
+  /**
+   * Runs a transcript section and returns the reply to each line. Stops waiting for further replies
+   * to a line once {@code isComplete} returns true.
+   */
   public static List<String> run(int port, Section section, BiPredicate<Line, String> isComplete)
       throws Exception {
     Map<Integer, Connection> connections = new HashMap<>();
@@ -174,22 +184,22 @@ public class TranscriptTest {
       socket.call("CLIENT", "UNPAUSE");
       socket.call("FLUSHALL");
       socket.call("SCRIPT", "FLUSH");
-      socket.call("CLIENT", "KILL", "TYPE", "normal"); // those of the last section
+      socket.call("CLIENT", "KILL", "TYPE", "normal"); // closes the previous section's clients
       socket.call("CLIENT", "KILL", "TYPE", "pubsub");
       socket.call("PING");
       socket.call("CONFIG", "RESETSTAT");
-      socket.awaitClose(); // or the section might still see this client
+      socket.awaitClose(); // otherwise the test might still see this client
     }
   }
 
-  /** A connection of a transcript, and what it has asked for. */
+  /** A connection used by a transcript, with the reply modes that its commands have enabled. */
   private static final class Connection {
     final RawSocket socket;
 
-    /** May get several replies to a command, or messages. */
+    /** Whether this connection may receive pushed messages or several replies to one command. */
     boolean chatty;
 
-    /** May get no reply to a command. */
+    /** Whether commands on this connection may get no reply. */
     boolean mute;
 
     Connection(int port) throws IOException {

@@ -8,7 +8,10 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 
-/** Whatever bytes come in: a configuration or a {@link ConfigException}, and nothing else. */
+/**
+ * Fuzzes the configuration parser. Any input must yield either a configuration or a {@link
+ * ConfigException}.
+ */
 @Tag("fuzz")
 class ConfigFuzzTest {
   @FuzzTest

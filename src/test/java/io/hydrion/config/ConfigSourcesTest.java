@@ -12,7 +12,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** CONFIG SOURCES. */
+/** Tests the CONFIG SOURCES command. */
 class ConfigSourcesTest {
   @TempDir Path directory;
 

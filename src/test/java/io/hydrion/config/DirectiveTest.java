@@ -29,7 +29,9 @@ class DirectiveTest {
     assertThat(Directive.find("nosuch")).isNull();
   }
 
-  /** What CONFIG GET shows must be a value that CONFIG SET and a file take. */
+  /**
+   * Every value that CONFIG GET returns must be accepted by CONFIG SET and in a configuration file.
+   */
   @Test
   void defaultText_everyRow_parsesToTheDefault() throws Exception {
     for (Directive<?> directive : Directive.all()) {

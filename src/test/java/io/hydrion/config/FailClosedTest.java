@@ -15,7 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** A configuration exposes no more here than in Redis. */
+/** Tests that a configuration never leaves Hydrion more exposed than it would leave Redis. */
 class FailClosedTest {
   private static Settings settings(Config.Builder config) {
     return new Settings(config.build());

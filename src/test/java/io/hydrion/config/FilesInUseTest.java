@@ -30,7 +30,10 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** A server leaves the files of other running servers alone. */
 class FilesInUseTest {
-  /** No such process exists, so its directory is unknown, like that of another user's process. */
+  /**
+   * A fake Redis process with a nonexistent PID. Its working directory cannot be read, as with
+   * another user's process.
+   */
   private static final RedisProcess HIDDEN =
       new RedisProcess(999_999_999, List.of("redis-server", "127.0.0.1:6390"));
 

@@ -19,11 +19,14 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What other servers have in their files is known here, and what nobody has is corrected. */
+/**
+ * Tests that directives of other Redis-compatible servers are recognized, and that misspelled ones
+ * get a suggestion.
+ */
 class ForeignDirectivesTest {
   @TempDir Path directory;
 
-  /** A new server's value of a directive is one that starts ours. */
+  /** Asserts that Hydrion knows a directive and accepts another server's default value for it. */
   private void accept(String name, String value) {
     assertThat(Directive.find(name)).as(name).isNotNull();
     if (!value.isEmpty()) {

@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The commented configuration that comes with the server is true. */
+/** Tests that the commented example configuration, conf/hydrion.conf, is accurate. */
 class HydrionConfTest {
   private static final Path FILE = Path.of("conf", "hydrion.conf");
 

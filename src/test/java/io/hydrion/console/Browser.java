@@ -28,7 +28,10 @@ import org.openqa.selenium.logging.LogType;
 
 /** A headless Chromium, used as a person would. Each step waits until the page is ready for it. */
 final class Browser implements AutoCloseable {
-  /** An open dialog hides the rest of the page. */
+  /**
+   * JavaScript that finds an element by its label. If a dialog is open, only the dialog is
+   * searched.
+   */
   private static final String FIND =
       """
       const [selector, label, near] = arguments;
@@ -47,7 +50,7 @@ final class Browser implements AutoCloseable {
             .addArguments("--headless", "--disable-gpu", "--no-proxy-server")
             .addArguments("--window-size=1400,1000", "--disable-dev-shm-usage");
     if (System.getProperty("user.name").equals("root")) {
-      options.addArguments("--no-sandbox"); // it does not start otherwise
+      options.addArguments("--no-sandbox"); // as root, Chromium starts only without its sandbox
     }
     options.setCapability("goog:loggingPrefs", Map.of(LogType.BROWSER, "SEVERE"));
     driver =
@@ -65,11 +68,12 @@ final class Browser implements AutoCloseable {
         .pollDelay(Duration.ZERO)
         .pollInterval(Duration.ofMillis(40))
         .atMost(Duration.ofSeconds(60))
-        .ignoreExceptionsInstanceOf(WebDriverException.class) // the page has just changed
+        // Retry if the page changed during the check.
+        .ignoreExceptionsInstanceOf(WebDriverException.class)
         .untilAsserted(check);
   }
 
-  /** Loads the console anew. */
+  /** Loads the web console from scratch at the given view. */
   void open(Hydrion server, String view) {
     driver.get("about:blank");
     driver.get("http://127.0.0.1:" + server.httpPort() + "/#/" + view);
@@ -145,14 +149,15 @@ final class Browser implements AutoCloseable {
     driver.findElement(By.cssSelector("input[type=file]")).sendKeys(file.toString());
   }
 
-  /** Clicks on a button that saves a file, and returns that with a character for each byte. */
+  /** Clicks a download button, and returns the downloaded file decoded as Latin-1. */
   String download(String label, Path folder, String name) throws IOException {
     driver.executeCdpCommand(
         "Browser.setDownloadBehavior",
         Map.of("behavior", "allow", "downloadPath", folder.toString()));
     click(label);
     Path file = folder.resolve(name);
-    eventually(() -> assertThat(file).isNotEmptyFile()); // it gets its name when it is complete
+    // A download gets its final name only when it is complete.
+    eventually(() -> assertThat(file).isNotEmptyFile());
     String content = Files.readString(file, StandardCharsets.ISO_8859_1);
     Files.delete(file);
     return content;
@@ -170,7 +175,9 @@ final class Browser implements AutoCloseable {
     }
   }
 
-  /** Exceptions and violations of the content security policy since the last call. */
+  /**
+   * Returns the JavaScript exceptions and Content Security Policy violations since the last call.
+   */
   List<String> errors() {
     return driver.manage().logs().get(LogType.BROWSER).getAll().stream()
         .map(LogEntry::getMessage)

@@ -18,7 +18,10 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Timeout;
 
-/** A browser for each class of tests, and a server for each test. */
+/**
+ * The base class of the web console tests. It starts one browser per test class and one server per
+ * test.
+ */
 @Timeout(180)
 @Integration
 abstract class ConsoleFixture {
@@ -37,7 +40,10 @@ abstract class ConsoleFixture {
     assertThat(browser.errors()).isEmpty();
   }
 
-  /** Arguments and replies have a character for each byte. */
+  /**
+   * Runs a command and returns its reply. Arguments and replies are strings with one character per
+   * byte.
+   */
   String call(String... command) {
     return text(client.call(Stream.of(command).map(Bytes::of).toArray(byte[][]::new)));
   }

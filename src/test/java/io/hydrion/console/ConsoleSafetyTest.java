@@ -8,7 +8,9 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.openqa.selenium.Keys;
 
-/** The console neither misleads people, nor turns their slips into damage. */
+/**
+ * Tests that the web console does not mislead users, and that their mistakes do not cause damage.
+ */
 class ConsoleSafetyTest extends ConsoleFixture {
   private static void runLines(String... lines) {
     browser.type("Command", String.join(Keys.chord(Keys.SHIFT, Keys.ENTER), lines) + Keys.ENTER);

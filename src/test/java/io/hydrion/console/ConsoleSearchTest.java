@@ -6,7 +6,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.openqa.selenium.Keys;
 
-/** The console's view of search indexes, and of a vector set. */
+/** Tests the web console's views of search indexes and vector sets. */
 class ConsoleSearchTest extends ConsoleFixture {
   @BeforeEach
   void allowForABusyMachine() {
@@ -29,7 +29,7 @@ class ConsoleSearchTest extends ConsoleFixture {
     open("search?store=shop");
     browser.sees("This store has no index");
     run(String.valueOf(browser.run("return document.querySelector('.empty code').innerText")));
-    run("FT.SEARCH products *"); // waits for the build
+    run("FT.SEARCH products *"); // waits until the index is built
     browser.click("Read again");
     browser.sees("45 hits", "<b>kettle</b>", "1 write could not be indexed", "product:odd");
 
@@ -85,7 +85,7 @@ class ConsoleSearchTest extends ConsoleFixture {
     run("FT.SEARCH i *");
     open("keys");
     browser.sees("No keys");
-    browser.run( // a real build would be over too soon
+    browser.run( // fake a running index build, since a real one would finish too soon
         """
         window.real = fetch;
         window.fetch = async (...request) => {

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.openqa.selenium.Keys;
 
-/** The console in a real browser. */
+/** Tests the web console in a real browser. */
 class ConsoleTest extends ConsoleFixture {
   private static final String MARKUP = "<img src=x onerror=alert(1)>";
   private static final String ALL_BYTES =
@@ -61,7 +61,8 @@ class ConsoleTest extends ConsoleFixture {
     call("SET", "user:brief", "x".repeat(500), "EX", "500");
     open("keys?order=BYTES");
     browser.sees("153 keys");
-    call("EVAL", "for i = 1, 20000 do redis.call('SET', 'z:' .. i, '') end", "0"); // several pages
+    // Enough keys for several pages.
+    call("EVAL", "for i = 1, 20000 do redis.call('SET', 'z:' .. i, '') end", "0");
     browser.click("Count again");
     browser.sees("20,153 keys", "20,000");
     browser.click("user:");
@@ -143,7 +144,7 @@ class ConsoleTest extends ConsoleFixture {
     assertThat(call("GET", name)).isEqualTo(ALL_BYTES + "\376");
     assertThat(call("TTL", name)).matches("\\d+");
 
-    showKey("__proto__"); // a text area would lose its mark of byte order, or its CR
+    showKey("__proto__"); // a text area would drop this value's byte order mark or CR
     browser.click("Edit");
     browser.append("Value", "!");
     browser.confirm("Save");
@@ -157,7 +158,8 @@ class ConsoleTest extends ConsoleFixture {
   @Test
   void link_cannotAddCommandsToARequest() {
     call("SET", "kept", "x");
-    String type = "x\"],[\"FLUSHALL".replace('"', '\u0122'); // whose low byte is a quote
+    // The low byte of U+0122 is a double quote.
+    String type = "x\"],[\"FLUSHALL".replace('"', '\u0122');
     open("keys?type=" + URLEncoder.encode(type, StandardCharsets.UTF_8));
     browser.sees("An argument is not valid");
     assertThat(call("DBSIZE")).isEqualTo("1");
@@ -500,7 +502,7 @@ class ConsoleTest extends ConsoleFixture {
     browser.sees("the third", "Next version\n2");
     assertThat(browser.text()).doesNotContain("the second");
 
-    // The page's own timer, which is due after those of the polls, reports what they have asked.
+    // A timer in the page fires after the polling timers, and reports how many requests they made.
     browser.run(
         """
         const real = fetch;
@@ -525,7 +527,8 @@ class ConsoleTest extends ConsoleFixture {
     call("CONFIG", "SET", "slowlog-log-slower-than", "0", "masterauth", "not-for-screens");
     call("ECHO", MARKUP);
     call("CONFIG", "SET", "slowlog-log-slower-than", "-1");
-    http.get("/ping", "authorization", "Basic bWFsbG9yeTp4"); // mallory:x
+    // Base64 for the credentials mallory:x.
+    http.get("/ping", "authorization", "Basic bWFsbG9yeTp4");
     open("cluster");
     browser.sees("not in a cluster", "No replicas");
     browser.press("8");

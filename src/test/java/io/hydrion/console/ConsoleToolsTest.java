@@ -13,7 +13,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.openqa.selenium.Keys;
 
-/** The console's editors, saved results and live views, and its own traffic. */
+/**
+ * Tests the web console's editors, saved results and live views, and the traffic that the console
+ * itself causes.
+ */
 class ConsoleToolsTest extends ConsoleFixture {
   private static final String RUN = Keys.chord(Keys.CONTROL, Keys.ENTER);
 
@@ -87,7 +90,8 @@ class ConsoleToolsTest extends ConsoleFixture {
 
   @Test
   void jsonLayout_agreesWithTheBrowser_onAllShortTexts() throws IOException {
-    // The page's policy lets no script of a test import a module.
+    // Inline the JavaScript module, because the page's Content Security Policy does not let test
+    // scripts import it.
     String module =
         Files.readString(
             Path.of("src/main/resources/io/hydrion/server/http/routes/console/layout.js"));

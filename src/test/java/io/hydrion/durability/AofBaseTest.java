@@ -30,7 +30,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The base of a log in commands ({@code aof-use-rdb-preamble no}), beside a real Redis's. */
+/**
+ * Compares an AOF base file written as commands ({@code aof-use-rdb-preamble no}) with that of a
+ * real Redis.
+ */
 @Integration
 class AofBaseTest {
   private static final Duration WAIT_MAX = Duration.ofSeconds(60);
@@ -62,7 +65,7 @@ class AofBaseTest {
     return RealRedis.start(directory, port, args.toArray(String[]::new));
   }
 
-  // ---- the data
+  // ---- test data
 
   private String word() {
     return switch (random.nextInt(5)) {
@@ -74,7 +77,10 @@ class AofBaseTest {
     };
   }
 
-  /** Commands that make keys of every type in every encoding, the same ones at any time. */
+  /**
+   * Returns commands that create keys of every type and encoding. Their result does not depend on
+   * the current time.
+   */
   private List<String[]> dataset() {
     List<String[]> all = new ArrayList<>();
     for (int database : DATABASES) {
@@ -140,7 +146,7 @@ class AofBaseTest {
     return Stream.of(a, b).flatMap(Stream::of).toArray(String[]::new);
   }
 
-  /** The words as {@link RealRedis} sends them. */
+  /** Encodes arguments in the same way as {@link RealRedis}. */
   private static String[] encoded(String... words) {
     return Stream.of(words)
         .map(word -> Bytes.string(ConfigText.encode(word)))
@@ -153,7 +159,7 @@ class AofBaseTest {
     }
   }
 
-  // ---- the files
+  // ---- reading AOF files
 
   private static Path base(Path directory, int number) {
     return directory.resolve("appendonlydir/appendonly.aof." + number + ".base.aof");
@@ -194,8 +200,8 @@ class AofBaseTest {
   }
 
   /**
-   * The commands of each key in their order. Those of collections without one are said by how many
-   * elements each has, and by all of the elements.
+   * Groups commands by key, in order. For an unordered collection, the result has each command's
+   * element count, followed by all elements sorted.
    */
   private static Map<String, List<String>> byKey(List<List<String>> commands) {
     Map<String, List<String>> all = new TreeMap<>();
@@ -225,7 +231,7 @@ class AofBaseTest {
     return all;
   }
 
-  // ---- tests
+  // ---- test cases
 
   @Test
   void rewrite_isWhatRedisWrites_andBothLoadIt() throws Exception {
@@ -267,13 +273,13 @@ class AofBaseTest {
     }
   }
 
-  /** Files of an empty start, after Redis's. */
+  /** A server that starts without data must create the same AOF files as Redis. */
   @ParameterizedTest
   @ValueSource(strings = {"yes", "no"})
   void emptyStart_makesTheFilesOfRedis(String timestamps) throws Exception {
     redis(theirs, "--aof-timestamp-enabled", timestamps).close();
     start("aof-timestamp-enabled", timestamps).close();
-    String offsets = " startoffset .*"; // they tell how the server ended, too
+    String offsets = " startoffset .*"; // manifest offsets depend on how the server stopped
     assertThat(manifest(ours).replaceAll(offsets, ""))
         .isEqualTo(manifest(theirs).replaceAll(offsets, ""));
     String base = Files.readString(base(ours, 1));
@@ -298,7 +304,10 @@ class AofBaseTest {
     }
   }
 
-  /** What the setting says at the moment of a rewrite counts; a wal takes no notice. */
+  /**
+   * Each AOF rewrite uses the current value of {@code aof-use-rdb-preamble}. The WAL format ignores
+   * the setting.
+   */
   @Test
   void setting_isReadAtEachRewrite() throws Exception {
     try (Hydrion server = start("aof-use-rdb-preamble", "yes")) {
@@ -354,7 +363,7 @@ class AofBaseTest {
     }
   }
 
-  /** What a command takes is bounded in bytes, too. */
+  /** An AOF rewrite limits each command by its size in bytes as well as by its element count. */
   @Test
   void largeElements_areSaidInShorterCommands() throws Exception {
     String digest;
@@ -410,7 +419,7 @@ class AofBaseTest {
     }
   }
 
-  /** Libraries that Redis has in its log are kept for it. */
+  /** Function libraries in an AOF written by Redis must survive a rewrite by Hydrion. */
   @Test
   void functions_areKept() throws Exception {
     String one = "#!lua name=one\nredis.register_function('f', function() return 1 end)";

@@ -10,7 +10,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Whose directory it is that servers keep their keys in. */
+/** Tests that only one server at a time may persist its keys in a directory. */
 class DirectoryTest {
   @TempDir Path directory;
   @TempDir Path other;
@@ -24,7 +24,7 @@ class DirectoryTest {
   void directory_ofAnotherServer_isNotUsed() {
     try (Hydrion first = start(directory, "save", "3600 1")) {
       assertThat(run(first.client(), "SET", "a", "1")).isEqualTo("OK");
-      try (Hydrion second = start(directory)) { // which keeps nothing, and so may
+      try (Hydrion second = start(directory)) { // allowed, because this server persists nothing
         HydrionClient client = second.client();
         assertThat(run(client, "CONFIG", "SET", "save", "3600 1"))
             .startsWith("-ERR CONFIG SET failed (possibly related to argument 'save') - ")

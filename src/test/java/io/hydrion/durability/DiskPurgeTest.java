@@ -34,12 +34,15 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** After DISK.PURGE has said OK, no file has deleted data, and all other data is still there. */
+/**
+ * Tests that after a successful DISK.PURGE, no file contains deleted data and all other data is
+ * intact.
+ */
 class DiskPurgeTest {
   private static final Duration PATIENCE = Duration.ofSeconds(60);
   private static final String FAILED = "-ERR Deleted data may still be on disk: ";
 
-  /** Commands that write a marker, and those that delete it. */
+  /** Pairs of a command that writes a recognizable string and a command that removes it. */
   private static final String[][] MARKED = {
     {"SET gone-key x", "DEL gone-key"},
     {"SET string gone-value", "SET string kept"},
@@ -411,7 +414,7 @@ class DiskPurgeTest {
         .anyMatch(line -> line.contains("disk.purge") && line.contains("\"success\""));
   }
 
-  /** Each call of the disk fails in turn; then the power is cut. */
+  /** Each run makes a different disk operation fail, and then simulates a power cut. */
   @ParameterizedTest
   @ValueSource(strings = {"aof", "wal"})
   @Integration

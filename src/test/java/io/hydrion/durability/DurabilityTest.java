@@ -44,18 +44,24 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What was acknowledged is there after faults of the disk, power cuts and restarts. */
+/** Tests that acknowledged writes survive disk faults, power cuts and restarts. */
 class DurabilityTest {
   private final int cutCount = TestEffort.times(15);
   private final int faultCount = TestEffort.times(5);
   private static final int CALLS_MAX = 120;
 
-  /** The list that is written gets too long to be read again and again. */
+  /**
+   * The number of power cuts per server. Beyond that, the test's list would grow too long to verify
+   * after every cut.
+   */
   private static final int CUTS_OF_ONE_SERVER = 50;
 
   private static final int PUSHES_BETWEEN_CUTS = 200;
 
-  /** A power cut under everysec costs a second; the rest is for threads that had to wait. */
+  /**
+   * The window of writes that a power cut may lose with {@code appendfsync everysec}: one second,
+   * plus a margin for thread scheduling.
+   */
   private static final long LOST_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(1500);
 
   private static final Duration LONG = Duration.ofSeconds(30);
@@ -73,7 +79,7 @@ class DurabilityTest {
     await().atMost(LONG).until(() -> info(client, "aof_rewrite_in_progress").equals("0"));
   }
 
-  /** Pushes numbers one after the other, and knows how many have been acknowledged. */
+  /** A client that pushes consecutive numbers to a list and counts the acknowledged ones. */
   private static final class Pusher implements AutoCloseable {
     private final int port;
     private RawSocket socket;
@@ -85,7 +91,10 @@ class DurabilityTest {
       socket = new RawSocket(port);
     }
 
-    /** Pushes the next number; returns the reply, or that the connection has been closed. */
+    /**
+     * Pushes the next number to the list. Returns the reply, or a marker if the connection was
+     * closed.
+     */
     String push() throws IOException {
       socket.send("RPUSH", "list", Integer.toString(next));
       String reply = socket.reply(20_000);
@@ -109,7 +118,7 @@ class DurabilityTest {
     }
   }
 
-  /** How many numbers there are, which must be the first ones in order. */
+  /** Returns the length of the list, after asserting that it holds consecutive numbers from 0. */
   private static int pushed(Hydrion server) {
     List<?> found = (List<?>) CommandTest.run(server.client(), "LRANGE", "list", "0", "-1");
     assertThat(found)
@@ -117,7 +126,7 @@ class DurabilityTest {
     return found.size();
   }
 
-  // ---- what is in the log
+  // ---- contents of the append log
 
   private static void write(Path file, String... commands) throws IOException {
     StringBuilder all = new StringBuilder();
@@ -167,13 +176,13 @@ class DurabilityTest {
     assertThatThrownBy(() -> start(new FileDisk(), "appenddirname", "other"))
         .hasMessageContaining("Can't open or create append-only dir other: Not a directory");
     SimulatedDisk full = new SimulatedDisk(new Random(1));
-    full.failAfter(2, "No space left on device"); // the directory is there
+    full.failAfter(2, "No space left on device"); // fails after the directory has been created
     assertThatThrownBy(() -> start(full))
         .hasMessageContaining(
             "Write error writing append only file on disk: No space left on device");
   }
 
-  // ---- faults
+  // ---- disk faults
 
   @ParameterizedTest
   @ValueSource(strings = {"aof", "wal"})
@@ -354,7 +363,7 @@ class DurabilityTest {
     }
   }
 
-  // ---- beginning and end
+  // ---- starting and stopping the append log
 
   @ParameterizedTest
   @ValueSource(strings = {"aof", "wal"})

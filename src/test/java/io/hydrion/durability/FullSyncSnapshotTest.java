@@ -15,12 +15,15 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Replicas that ask at nearly the same time get the same copy, while it is made. */
+/**
+ * Tests that replicas that request a full sync at nearly the same time share one snapshot while it
+ * is being written.
+ */
 class FullSyncSnapshotTest {
   private static final int KEYS = 200;
   private static final String VALUE = "x".repeat(10_000);
 
-  /** Long enough for the test to do everything else meanwhile. */
+  /** A per-key snapshot delay that keeps the snapshot running for the rest of the test. */
   private static final String SLOWLY = "100000";
 
   @TempDir Path directory;
@@ -64,7 +67,7 @@ class FullSyncSnapshotTest {
       delayKeys("0");
       assertThat(first.copy()).isEqualTo(second.copy()).doesNotContain("later");
       for (FakeReplica replica : new FakeReplica[] {first, second}) {
-        assertThat(replica.line()).isEqualTo("*2"); // SELECT 0
+        assertThat(replica.line()).isEqualTo("*2"); // the replication stream starts with SELECT 0
         for (int i = 0; i < 4; i++) {
           replica.line();
         }
@@ -79,7 +82,7 @@ class FullSyncSnapshotTest {
     try (FakeReplica replica = new FakeReplica(server.port())) {
       replica.send("REPLCONF", "capa", "eof");
       assertThat(replica.line()).isEqualTo("+OK");
-      delayKeys("20000"); // the whole takes seconds
+      delayKeys("20000"); // makes the snapshot take several seconds
       replica.send("PSYNC", "?", "-1");
       assertThat(replica.line()).startsWith("+FULLRESYNC ");
       String head = replica.line();
@@ -103,7 +106,7 @@ class FullSyncSnapshotTest {
       replica.send("PSYNC", "?", "-1");
       assertThat(replica.line()).startsWith("+FULLRESYNC ");
     }
-    try (FakeReplica replica = new FakeReplica(server.port())) { // gets a new one
+    try (FakeReplica replica = new FakeReplica(server.port())) { // this replica gets a new snapshot
       replica.send("PSYNC", "?", "-1");
       assertThat(replica.line()).startsWith("+FULLRESYNC ");
       delayKeys("0");

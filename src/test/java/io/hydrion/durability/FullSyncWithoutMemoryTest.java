@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** A primary whose disk is full passes a full sync through a little memory. */
+/** Tests that a primary whose disk is full streams a full sync through a small memory buffer. */
 class FullSyncWithoutMemoryTest {
   private static final Duration PATIENCE = Duration.ofSeconds(30);
   private static final String VALUE = "x".repeat(10_000);
@@ -101,7 +101,7 @@ class FullSyncWithoutMemoryTest {
   @Test
   @Integration
   void replicaThatTakesNothing_isDroppedOnceWritersWaitForIt() throws IOException {
-    int keys = 5000; // far more than the buffers of a socket take
+    int keys = 5000; // far more data than the socket buffers can hold
     start(keys, "repl-timeout", "3600");
     disk.setRoom(0);
     try (FakeReplica replica = silentReplica()) {

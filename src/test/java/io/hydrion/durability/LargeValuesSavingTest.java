@@ -22,7 +22,7 @@ import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A snapshot of values that are written last, while clients change them. */
+/** Tests snapshots of large values, which are saved last, while clients modify them. */
 @Integration
 class LargeValuesSavingTest {
   private static final int CHANGES = 400;
@@ -69,7 +69,7 @@ class LargeValuesSavingTest {
         disk.writes.drainPermits();
         assertThat(info(both.saved, "rdb_last_bgsave_status")).isEqualTo("ok");
         assertThat(loadedDigest()).as("round %d, %s", round, seed).isEqualTo(moment);
-        change(both, CHANGES); // takes back what was lent
+        change(both, CHANGES); // modifies values that the snapshot had borrowed
         assertThat(run(both.saved, "DEBUG", "DIGEST"))
             .as("round %d, %s", round, seed)
             .isEqualTo(run(both.control, "DEBUG", "DIGEST"));
@@ -77,7 +77,9 @@ class LargeValuesSavingTest {
     }
   }
 
-  /** Two servers that are told the same; of one there are snapshots. */
+  /**
+   * Two servers that receive the same commands. One takes snapshots, and the other is the control.
+   */
   private record Both(HydrionClient saved, HydrionClient control) {
     void call(String... words) {
       assertThat(run(saved, words)).as(String.join(" ", words)).isEqualTo(run(control, words));
@@ -90,7 +92,7 @@ class LargeValuesSavingTest {
     }
   }
 
-  /** Gives every key, if it has none, a value that takes long to encode. */
+  /** Creates each missing key with a value that takes a long time to serialize. */
   private void fill(Both both) {
     for (String key : KEYS) {
       if (run(both.saved, "EXISTS", key).equals("1")) {
@@ -189,7 +191,7 @@ class LargeValuesSavingTest {
     return ofWholeKeys[random.nextInt(ofWholeKeys.length)];
   }
 
-  /** Writes as often as it is allowed to. */
+  /** A disk on which each write blocks until the test releases a permit. */
   private static final class SlowDisk extends FileDisk {
     final Semaphore writes = new Semaphore(0);
 

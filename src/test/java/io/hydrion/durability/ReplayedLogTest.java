@@ -31,7 +31,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Random commands, and then another server that begins with their append log: it has the same keys.
+ * Runs random commands, and checks that a new server that replays the append log ends up with the
+ * same keys.
  */
 @Integration
 public class ReplayedLogTest {
@@ -40,7 +41,10 @@ public class ReplayedLogTest {
   private static final int DATABASES = 16;
   private static final int WAIT_MILLIS = 20_000;
 
-  /** What hangs on chance, on the clock, and on how values lie in memory. */
+  /**
+   * Templates of commands whose effects depend on randomness, the clock or the memory layout of
+   * values.
+   */
   public static final String[] FORMS = {
     "SPOP <s> [<i>]",
     "SPOP <s> 2",
@@ -77,7 +81,7 @@ public class ReplayedLogTest {
     "BITFIELD <k> OVERFLOW FAIL INCRBY u2 <boff> 5 INCRBY i5 <boff> 100",
   };
 
-  /** What Redis 7.0 does not know, and where it leaves to chance which of two comes first. */
+  /** Templates of commands that Redis 7.0 lacks, or for which it breaks ties arbitrarily. */
   private static final String[] NEWER_FORMS = {
     "SORT <s> ALPHA BY {a}n* STORE <l>",
     "HSET <h> <fv>+",
@@ -137,7 +141,10 @@ public class ReplayedLogTest {
   private RandomCommands commands;
   private boolean hasNewer;
 
-  /** Whether values may have been packed anew meanwhile. */
+  /**
+   * Whether values may have been re-encoded, as by an AOF rewrite, so that their encodings cannot
+   * be compared.
+   */
   private boolean isRewritten;
 
   private void prepare(String title) {
@@ -185,7 +192,10 @@ public class ReplayedLogTest {
     }
   }
 
-  /** Such a trim ends with a block, and a snapshot packs the entries into other blocks. */
+  /**
+   * An ACKED stream trim stops at a block boundary, and loading a snapshot packs the entries into
+   * different blocks.
+   */
   @ParameterizedTest
   @ValueSource(
       strings = {
@@ -307,7 +317,7 @@ public class ReplayedLogTest {
           rewrite(server);
           change(server, false);
         }
-        isRewritten = true; // Redis does not say how it packs as Hydrion does
+        isRewritten = true; // Redis reports encodings differently from Hydrion
         before = keys(server.port());
       }
       try (Hydrion server = start(Clock.system(), "aof-checksums", checksums)) {
@@ -331,7 +341,10 @@ public class ReplayedLogTest {
     }
   }
 
-  /** Finds the very command that the log misses something of, which later ones may cover up. */
+  /**
+   * Checks the append log after every command, because later commands could mask a change that was
+   * not logged.
+   */
   @Test
   void whatChangesKeys_isLogged() {
     prepare("logged");
@@ -339,7 +352,7 @@ public class ReplayedLogTest {
     try (Hydrion server = start(clock)) {
       HydrionClient client = server.newClient();
       HydrionClient observer = server.newClient();
-      run(observer, "DEBUG", "SET-ACTIVE-EXPIRE", "0"); // only commands change anything
+      run(observer, "DEBUG", "SET-ACTIVE-EXPIRE", "0"); // so that only commands change keys
       String digest = run(observer, "DEBUG", "DIGEST");
       for (int i = 0; i < commandCount; i++) {
         String[] words = nextCommand();
@@ -352,7 +365,8 @@ public class ReplayedLogTest {
         if (!after.equals(digest) && logSize(observer) <= logged) {
           await("seed " + seed + ", " + List.of(words) + " replies " + reply)
               .atMost(Duration.ofMillis(WAIT_MILLIS))
-              .until(() -> logSize(observer) > logged); // it tells of a write in two steps
+              // The reported log size is updated in two steps.
+              .until(() -> logSize(observer) > logged);
         }
         digest = after;
         if (random.nextInt(20) == 0) {
@@ -376,7 +390,9 @@ public class ReplayedLogTest {
     };
   }
 
-  /** Whether a command waits for a time that does not end while the clock stands still. */
+  /**
+   * Returns whether a command may block, which would never time out while the test clock is frozen.
+   */
   private static boolean mayWait(String[] words) {
     return words[0].startsWith("B") && !words[0].startsWith("BIT");
   }
@@ -443,9 +459,9 @@ public class ReplayedLogTest {
     assertThat(difference.toString()).as(title).isEmpty();
   }
 
-  // ---- what there is
+  // ---- reading the keyspace
 
-  /** All keys that have not expired, and what they hold; what has expired is gone then. */
+  /** Returns all unexpired keys and their values. As a side effect, expired keys are deleted. */
   private TreeMap<String, String> keys(int serverPort) throws IOException {
     TreeMap<String, String> all = new TreeMap<>();
     try (RawSocket socket = new RawSocket(serverPort)) {
@@ -455,7 +471,8 @@ public class ReplayedLogTest {
         scan(socket);
         for (String key : bulks(socket.call("KEYS", "*"))) {
           String value = value(socket, key);
-          if (!value.startsWith("none") && !value.endsWith("{}")) { // all fields have expired
+          // Skip hashes whose fields have all expired.
+          if (!value.startsWith("none") && !value.endsWith("{}")) {
             all.put(db + " " + key, value);
           }
         }
@@ -464,7 +481,7 @@ public class ReplayedLogTest {
     }
   }
 
-  /** Takes the expiry from keys that would not be there when the next server is. */
+  /** Removes the TTL from keys that would expire before the next server has started. */
   private void keepShort(RawSocket socket) throws IOException {
     for (String key : hasNewer ? List.<String>of() : bulks(socket.call("KEYS", "*"))) {
       if (isShort(socket.call("PTTL", key))) {
@@ -488,14 +505,14 @@ public class ReplayedLogTest {
   private String value(RawSocket socket, String key) throws IOException {
     String type = socket.call("TYPE", key).substring(1).trim();
     if (type.equals("none")) {
-      return type; // all its fields have just been removed
+      return type; // the hash's last fields have just expired
     }
     String value =
         switch (type) {
           case "string" -> socket.call("GET", key);
           case "list" -> socket.call("LRANGE", key, "0", "-1");
           case "set" -> bulks(socket.call("SMEMBERS", key)).stream().sorted().toList().toString();
-          case "zset" -> // a score of -0 is 0 in a snapshot
+          case "zset" -> // a snapshot stores a score of -0 as 0
               socket
                   .call("ZRANGE", key, "0", "-1", "WITHSCORES")
                   .replace("$2\r\n-0\r\n", "$1\r\n0\r\n");
@@ -505,10 +522,12 @@ public class ReplayedLogTest {
           default -> throw new AssertionError(type);
         };
     String expiry = socket.call("PEXPIRETIME", key);
-    // Reading can change that of a string; taking much out of a set puts it together anew.
+    // Ignore the encoding of strings, which a read can change, and of sets, which are rebuilt after
+    // large removals.
     boolean tells = !isRewritten && !type.equals("string") && !type.equals("set");
     String encoding = tells ? bulks(socket.call("OBJECT", "ENCODING", key)).get(0) : "";
-    encoding = encoding.replace("listpackex", "listpack"); // it has had fields that expire
+    // Listpackex only means that the hash once had field TTLs.
+    encoding = encoding.replace("listpackex", "listpack");
     return type + " " + expiry + encoding + value;
   }
 
@@ -523,8 +542,9 @@ public class ReplayedLogTest {
   }
 
   /**
-   * All but when consumers were seen, since claims only tell when they were given something, and
-   * the count of blocks, since a trim that is logged as MINID may leave an empty one.
+   * Describes a stream, omitting what a replay may change: consumers' seen times, which are logged
+   * only with deliveries, and the block count, since a trim logged as MINID may leave an empty
+   * block.
    */
   private String stream(RawSocket socket, String key) throws IOException {
     String all = socket.call("XINFO", "STREAM", key, "FULL", "COUNT", "0");
@@ -535,7 +555,7 @@ public class ReplayedLogTest {
     return all.replaceAll(masked + "\r\n:-?\\d+", "$1");
   }
 
-  /** The texts of an array of bulk strings, or of a bulk string. */
+  /** Extracts the strings from a RESP bulk string or array of bulk strings. */
   private static List<String> bulks(String reply) {
     List<String> texts = new ArrayList<>();
     List<String> elements = RawReply.isAggregate(reply) ? RawReply.elements(reply) : List.of(reply);

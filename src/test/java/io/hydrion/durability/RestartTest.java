@@ -14,7 +14,7 @@ import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What has expired, and what an older Redis has logged, when a server begins with its log. */
+/** Tests loading an append log that contains expired data or was written by an older Redis. */
 class RestartTest {
   @TempDir Path directory;
 
@@ -72,7 +72,8 @@ class RestartTest {
     }
     assertThat(manifest()).endsWith(" type i startoffset 0 endoffset 2\n");
     try (Hydrion server = start()) {
-      assertThat(manifest()).endsWith(" type i startoffset 0\n"); // it may be killed now
+      // No end offset while the server could be killed.
+      assertThat(manifest()).endsWith(" type i startoffset 0\n");
       assertThat(run(server.client(), "INFO", "replication"))
           .contains("\r\nmaster_repl_offset:2\r\n");
     }
@@ -91,7 +92,7 @@ class RestartTest {
     }
   }
 
-  /** A sorted set as Redis 6 dumps it: a ziplist, in which a score of -0 is a text. */
+  /** Loads a sorted set in Redis 6's ziplist format, which stores a score of -0 as text. */
   @Test
   void scoreOfMinusZero_ofAnOldFile_keepsItsSign() throws IOException {
     byte[] ziplist = {15, 0, 0, 0, 13, 0, 0, 0, 2, 0, 0, 1, 'm', 3, 2, '-', '0', (byte) 0xff};
@@ -101,7 +102,7 @@ class RestartTest {
     System.arraycopy(head, 0, file, 0, head.length);
     file[head.length] = (byte) ziplist.length;
     System.arraycopy(ziplist, 0, file, head.length + 1, ziplist.length);
-    file[file.length - 9] = (byte) 0xff; // and no checksum
+    file[file.length - 9] = (byte) 0xff; // the RDB end marker, followed by a zero checksum
     Files.write(directory.resolve("dump.rdb"), file);
     try (Hydrion server = start()) {
       assertThat(run(server.client(), "ZSCORE", "z", "m")).isEqualTo("-0");

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The database file: that it has all keys of one moment, and what happens when it cannot be had.
+ * Tests that an RDB file is a point-in-time snapshot, and what happens when it cannot be written.
  */
 class SavingTest {
   private static final int ROUNDS = 12;
@@ -78,7 +78,10 @@ class SavingTest {
     }
   }
 
-  /** Otherwise a log or a replica would apply the later changes twice. */
+  /**
+   * A snapshot must not include later changes to functions, or log replay and replicas would apply
+   * them twice.
+   */
   @Test
   void snapshot_hasTheFunctionsOfItsMoment() {
     try (Hydrion server = start()) {
@@ -97,7 +100,10 @@ class SavingTest {
     }
   }
 
-  /** The digest of what is in the file: of a small sorted set its scores of -0 are 0 there. */
+  /**
+   * Loads the RDB file into a new server and returns its digest. Scores of -0 in small sorted sets
+   * become 0.
+   */
   private String loadedDigest() {
     try (Hydrion other = start()) {
       return run(other.client(), "DEBUG", "DIGEST");
@@ -209,7 +215,7 @@ class SavingTest {
       assertThat(run(client, "SET", "a", "3")).isEqualTo("OK");
       assertThat(info(client, "rdb_changes_since_last_save")).isEqualTo("1");
     }
-    try (Hydrion server = start()) { // saved when it was closed
+    try (Hydrion server = start()) { // the previous server saved on shutdown
       assertThat(run(server.client(), "GET", "a")).isEqualTo("3");
     }
     try (var files = Files.list(directory)) {
@@ -221,7 +227,7 @@ class SavingTest {
   @Test
   void changes_thatWaitForAFileThatCannotBeBegun_goOn() throws Exception {
     String value = "x".repeat(100_000);
-    int keys = 300; // more than the queue and the buffers hold
+    int keys = 300; // more data than the snapshot's queue and buffers hold
     try (Hydrion server = start("rdbcompression", "no");
         RawSocket changer = new RawSocket(server.port())) {
       HydrionClient client = server.client();
@@ -233,7 +239,7 @@ class SavingTest {
       for (int i = 0; i < keys; i++) {
         changer.send("APPEND", "key" + i, "y");
       }
-      for (int i = 0; changer.reply(500) != null; i++) { // until one waits
+      for (int i = 0; changer.reply(500) != null; i++) { // read replies until a write blocks
         assertThat(i).isLessThan(keys - 1);
       }
       disk.gate.release();
@@ -448,7 +454,10 @@ class SavingTest {
     assertThat(synced()).matches("\\$[0-9]+\r\nREDIS0010");
   }
 
-  /** What a client that asks for the database file is sent until its connection ends. */
+  /**
+   * Requests the RDB file over a connection, and returns everything received until the connection
+   * closes.
+   */
   private String synced() throws IOException {
     disk.gate.release();
     try (Hydrion server = start();
@@ -461,8 +470,8 @@ class SavingTest {
   }
 
   /**
-   * Lets a database file be begun only when it is allowed, or not at all. What is read fails after
-   * so many bytes of a file.
+   * A disk on which creating an RDB file blocks until the test allows it, or fails. Reads can be
+   * made to fail after a given number of bytes.
    */
   private static final class GatedDisk extends FileDisk {
     static final int CANNOT_OPEN = -1;

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Snapshots that are made at the same time: each has the keys of its own moment. */
+/** Tests that concurrent snapshots each contain the keys as of their own start. */
 class SeveralSnapshotsTest {
   private static final int COMMANDS = 400;
 
@@ -79,7 +79,7 @@ class SeveralSnapshotsTest {
     Path before = files.write(files.begin(), "before");
     Snapshot snapshot = files.begin();
     CompletableFuture<Long> deleted = new CompletableFuture<>();
-    snapshot.delayKeys(deleted::join); // the walk waits, but the file takes what is encoded
+    snapshot.delayKeys(deleted::join); // stalls the key scan, but not the file writer
     CompletableFuture<Path> after =
         CompletableFuture.supplyAsync(() -> files.write(snapshot, "after"));
 

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A real valkey-server's data directory, and keys that it sends. */
+/** Tests loading the data directory of a real valkey-server, and receiving keys from it. */
 @Integration
 class ValkeyDataTest {
   private static final String EXPIRY = "4000000000000";
@@ -52,7 +52,7 @@ class ValkeyDataTest {
     Object call(String... words) throws IOException;
   }
 
-  /** Keys of all types, the last of them a hash of which a field expires. */
+  /** Creates keys of all types. The last is a hash with an expiring field. */
   private static List<String> fill(Server valkey) throws IOException {
     valkey.call("SET", "string", "v".repeat(1000));
     valkey.call("SET", "number", "12", "PXAT", EXPIRY);
@@ -73,7 +73,7 @@ class ValkeyDataTest {
         "string", "number", "list", "set", "numbers", "scores", "hash", "stream", "expiring");
   }
 
-  /** Valkey's digest does not contain when fields expire. */
+  /** Checks the hash field's expiry time separately, because Valkey's digest does not cover it. */
   private static void assertExpires(HydrionClient client) {
     assertThat(run(client, "HPEXPIRETIME", "expiring", "FIELDS", "1", "field"))
         .isEqualTo("[" + EXPIRY + "]");
@@ -99,7 +99,7 @@ class ValkeyDataTest {
                       .call("INFO", "persistence")
                       .getFirst()
                       .contains("aof_rewrite_in_progress:0"));
-      valkey.call("SELECT", "5"); // from here on the log has commands
+      valkey.call("SELECT", "5"); // later writes appear in the AOF as commands
       fill(valkey::call);
       valkey.call("SET", "string", "new", "IFEQ", "v".repeat(1000));
       valkey.call("DELIFEQ", "number", "12");
@@ -120,7 +120,7 @@ class ValkeyDataTest {
       PrintStream out = new PrintStream(new ByteArrayOutputStream());
       assertThat(Main.run(new CheckRdb(out), List.of(base.toString()))).isZero();
     }
-    for (int round = 0; round < 2; round++) { // first from its log, then from ours
+    for (int round = 0; round < 2; round++) { // load Valkey's AOF first, and then our own
       try (Hydrion server = Hydrion.start(KeptServers.config(directory, "appendonly", "yes"))) {
         HydrionClient client = server.client();
         for (String database : round == 0 ? new String[] {"3", "5", "0"} : new String[] {"0"}) {
@@ -135,7 +135,10 @@ class ValkeyDataTest {
     }
   }
 
-  /** Unless there are hash fields that expire, for which the two have different formats. */
+  /**
+   * Valkey can load our data unless it has expiring hash fields, which the two servers store in
+   * different formats.
+   */
   @Test
   void ourData_opensThere() throws Exception {
     String digest;

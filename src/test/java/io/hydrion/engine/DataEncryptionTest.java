@@ -281,7 +281,7 @@ class DataEncryptionTest {
     try (Hydrion server = start("", "aof-use-rdb-preamble", "no")) {
       run(server.client(), "SET", "a", MARKER);
     }
-    Files.write(find("base.aof"), new byte[0]); // as Redis begins
+    Files.write(find("base.aof"), new byte[0]); // Redis starts with an empty AOF base file
     try (Hydrion server = start(key, "encryption-migrate", "yes")) {
       assertThat(run(server.client(), "GET", "a")).contains(MARKER);
     }
@@ -300,7 +300,7 @@ class DataEncryptionTest {
             .doesNotContain(data.toString());
       }
     } finally {
-      Configurator.reconfigure(new DefaultConfiguration()); // writes what is queued
+      Configurator.reconfigure(new DefaultConfiguration()); // flushes queued log lines
     }
     assertThat(Files.readString(log)).containsOnlyOnce("from position 0 on are missing");
   }

@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** The {@code store} statements of the configuration. */
+/** Tests stores that are declared with {@code store} statements in the configuration. */
 class DeclaredStoresTest extends StoreServers {
   private Path file(String name, String content) throws IOException {
     return Files.writeString(directory.resolve(name), content);

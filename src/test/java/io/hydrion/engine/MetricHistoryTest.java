@@ -20,7 +20,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 
-/** The samples of INFO.HISTORY. */
+/** Tests the metric samples that INFO.HISTORY returns. */
 class MetricHistoryTest {
   private final ManualClock clock = new ManualClock();
   private final Server server =
@@ -32,7 +32,7 @@ class MetricHistoryTest {
           null);
   private final Jedis client = new Jedis("127.0.0.1", server.port(), 60_000);
 
-  /** One that no timer samples. */
+  /** A separate metric history that only the test samples, not the server's timer. */
   private final MetricHistory history = new MetricHistory(server.engine().sources);
 
   @AfterEach
@@ -120,7 +120,7 @@ class MetricHistoryTest {
         .atMost(TwoNodes.PATIENCE)
         .until(
             () -> {
-              clock.advanceMillis(1); // a sample replaces one of the same time
+              clock.advanceMillis(1); // samples with the same timestamp replace each other
               return TwoNodes.call(client, "INFO.WARNINGS").contains("commands-refused");
             });
     clock.advanceMillis(60_000);

@@ -34,7 +34,7 @@ class ServerLogEscapingTest {
       LogManager.getLogger(getClass()).warn("<{}>", forged, new IOException(forged));
       LogManager.getLogger(getClass()).warn("<next>");
     } finally {
-      Configurator.reconfigure(new DefaultConfiguration()); // writes what is queued
+      Configurator.reconfigure(new DefaultConfiguration()); // flushes queued log lines
     }
     List<String> lines = Files.readAllLines(file);
     assertThat(lines.getFirst()).endsWith(" # <a?1:M forged???>");

@@ -24,7 +24,10 @@ class UnusedFeaturesTest {
   private final TestClient client = new TestClient(engine);
   private final Keyspace keyspace = engine.context().keyspace();
 
-  /** For each recorded change: its key, with a ! if its command ran alone. */
+  /**
+   * The key of each recorded change, followed by "!" if the command held the permit for undeclared
+   * keys.
+   */
   private final List<String> recorded = new CopyOnWriteArrayList<>();
 
   @BeforeEach

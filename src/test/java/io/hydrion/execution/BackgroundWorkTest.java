@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The memory of commands that wait. */
+/** Tests the memory accounting of commands that wait for background work. */
 class BackgroundWorkTest {
   private static final String LONG = "1".repeat(60_000);
 

@@ -26,7 +26,10 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Threads that push, pop, move, give up and leave: no item is lost and none comes twice. */
+/**
+ * Stress test in which threads push, pop and move items, time out and disconnect. No item may be
+ * lost or delivered twice.
+ */
 class BlockingStressTest {
   private static final int ITEMS = 4000;
   private static final List<String> KEYS = List.of("a", "b", "c", "d");
@@ -102,7 +105,7 @@ class BlockingStressTest {
         client.call(push);
       }
       if (random.nextInt(20) == 0) {
-        pause(client); // so that waits end in vain as often as not
+        pause(client); // so that about half of the blocking pops time out
       }
     }
     pushing.decrementAndGet();
@@ -138,13 +141,13 @@ class BlockingStressTest {
     return null;
   }
 
-  /** Lasts until the server has ended a wait of one or two ms. */
+  /** Pauses for one or two milliseconds by letting a blocking pop time out. */
   private static void pause(TestClient client) {
     client.call("TBPOP", "nothing comes here", "1");
     client.awaitReply();
   }
 
-  /** Unblocks whoever waits, and exchanges databases back and forth. */
+  /** Repeatedly unblocks all blocked clients and swaps databases back and forth. */
   private Void disturb(RandomGenerator random) {
     TestClient client = new TestClient(engine);
     while (pushing.get() > 0) {

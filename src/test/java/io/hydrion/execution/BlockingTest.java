@@ -16,7 +16,9 @@ import java.util.SplittableRandom;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Clients that wait: who is served, with what, when, and what ends a wait. */
+/**
+ * Tests blocked clients: the order in which they are served, their replies, and what unblocks them.
+ */
 class BlockingTest {
   private final ManualClock clock = new ManualClock();
   private final Engine engine =

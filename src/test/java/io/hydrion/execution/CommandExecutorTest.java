@@ -42,7 +42,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** What holds for every command, however it comes to run. */
+/** Tests the guarantees that hold for every command, however it is invoked. */
 @Timeout(60)
 class CommandExecutorTest {
   private static final int ACCOUNTS = 12;
@@ -93,7 +93,7 @@ class CommandExecutorTest {
     out.ok();
   }
 
-  /** Runs two commands within this one, the second on a key of any shard. */
+  /** A test command that runs two nested commands, the second on a key that may be in any shard. */
   private static void transfer(Engine parts, Request request, RespWriter out) {
     String amount = request.text(3);
     Request nested = request.worker().beginNested();
@@ -131,7 +131,10 @@ class CommandExecutorTest {
     return ((List<?>) balances).stream().mapToLong(each -> Long.parseLong((String) each)).sum();
   }
 
-  /** Who takes locks on the way meets others who do, and those who take several in order. */
+  /**
+   * Commands that acquire more shard locks while running compete with each other, and with commands
+   * that lock all their shards up front.
+   */
   @Test
   void locksTakenOnTheWay_leaveNobodyWaitingForEver_andNobodySeesAHalf() throws Exception {
     String[] all = new String[ACCOUNTS + 1];
@@ -205,7 +208,7 @@ class CommandExecutorTest {
             "SET f 8");
   }
 
-  /** All readers get the same bytes, and the offset counts them. */
+  /** All journal readers receive the same bytes, and the journal's offset equals their count. */
   @Test
   void journal_hasOneOrderForAllReaders_withoutAnAppendLog() throws Exception {
     Journal journal = engine.context().journal();
@@ -333,7 +336,9 @@ class CommandExecutorTest {
     assertThat(sent.toByteArray()).isEqualTo(Bytes.of("-TRYAGAIN\r\n"));
   }
 
-  /** A subscriber that looks, whenever it is sent something, whether the sender holds locks. */
+  /**
+   * On each message, the test's subscriber checks whether the publishing thread holds shard locks.
+   */
   @Test
   void transaction_publishesWhatItHasDone_withoutLocks_andInOrder() {
     assertThat(settings.set("notify-keyspace-events", "KA")).isNull();

@@ -17,7 +17,9 @@ import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** Any argument may be large, and then lies in another buffer than its neighbors. */
+/**
+ * Tests commands whose arguments are in separate buffers, as happens to any argument that is large.
+ */
 @Integration
 class DetachedArgumentsTest {
   private static final int WAITS =

@@ -38,7 +38,8 @@ class DirectAccessTest {
                 System.gc();
                 return slab.refersTo(null);
               });
-      assertThat(access.get(KEY)).isNull(); // and it has been reachable until here
+      // Also keeps DirectAccess from being garbage collected earlier.
+      assertThat(access.get(KEY)).isNull();
     }
   }
 

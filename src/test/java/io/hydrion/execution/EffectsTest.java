@@ -28,18 +28,22 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * What commands leave in the append log: the same as in that of a real Redis. Times may be a little
- * apart.
+ * Tests that commands write the same effects to the AOF as in a real Redis. Timestamps may differ
+ * slightly.
  */
 @Integration
 class EffectsTest {
   private static final int WAIT_MILLIS = 20_000;
 
-  /** How far apart the servers' clocks and turns may be. */
+  /**
+   * The tolerance for comparing times from the two servers, which do not run a command at the same
+   * moment.
+   */
   private static final long APART_MILLIS_MAX = 300_000;
 
   private static final Pattern TIME = Pattern.compile("\\d{13}");
-  private static final Pattern ID = Pattern.compile("(\\d{13})-[01]"); // two may be of one ms
+  // Two stream IDs may share a millisecond.
+  private static final Pattern ID = Pattern.compile("(\\d{13})-[01]");
 
   @TempDir static Path directory;
 
@@ -47,13 +51,13 @@ class EffectsTest {
   private static RealRedis target;
   private static int targetPort;
 
-  /** What stands for words that cannot be written down here. */
+  /** Maps placeholders in the test cases to arguments that cannot be written literally. */
   private static final Map<String, String> WORDS = new HashMap<>();
 
   private static Server redis;
   private static Server hydrion;
 
-  /** The connections to a server. */
+  /** The test's connections to one of the two compared servers. */
   private static final class Server implements AutoCloseable {
     final Path directory;
     final String targetDatabase;
@@ -71,7 +75,7 @@ class EffectsTest {
       other = new RawSocket(port);
     }
 
-    /** Makes the server empty, and the other connection new. */
+    /** Flushes the server and reopens the second connection. */
     void reset() throws IOException {
       other.close();
       other = new RawSocket(port);
@@ -89,14 +93,17 @@ class EffectsTest {
       return all.subList(seen, all.size() - 1).stream().map(EffectsTest::show).toList();
     }
 
-    /** All commands that have been logged, up to one that marks the end: the file may be behind. */
+    /**
+     * Returns all commands in the AOF. The file may lag behind, so this writes a marker command and
+     * waits for it to appear.
+     */
     private List<List<String>> logged() throws IOException {
       String mark = "mark " + marks++;
       one.call("SET", "mark", mark);
       await()
           .atMost(Duration.ofMillis(WAIT_MILLIS))
           .pollInterval(Duration.ofMillis(5))
-          .ignoreExceptions() // of a command of which only a part is there
+          .ignoreExceptions() // the last command may be only partly written
           .until(() -> LoggedCommands.in(directory).getLast().getLast().equals(mark));
       return LoggedCommands.in(directory);
     }
@@ -109,9 +116,9 @@ class EffectsTest {
   }
 
   /**
-   * Commands to be run one after the other.
+   * A test case of commands that run in order.
    *
-   * @param ours what is expected of Hydrion, where that is not what Redis does, on purpose
+   * @param ours the effects expected from Hydrion, if they differ from Redis's on purpose
    */
   private record Case(String title, List<String> steps, List<String> ours) {
     @Override
@@ -206,14 +213,15 @@ class EffectsTest {
   }
 
   private static long micros(Server server) throws IOException {
-    String[] lines = server.one.call("TIME").split("\r\n"); // "*2", "$10", s, "$6", µs
+    // Lines 2 and 4 hold the seconds and microseconds.
+    String[] lines = server.one.call("TIME").split("\r\n");
     return Long.parseLong(lines[2]) * 1_000_000 + Long.parseLong(lines[4]);
   }
 
   /**
-   * Runs a command on both servers; one after "other:" on another connection, where it blocks;
-   * "served" waits for its reply, "keys: " until there are so many, "later: " until their clocks
-   * have gone on by so many ms.
+   * Runs one test step, normally a command, on both servers. The prefix "other:" sends a blocking
+   * command on a second connection, and "served" waits for its reply. "keys: N" waits until there
+   * are N keys, and "later: N" until the clocks have advanced by N ms.
    */
   private static void run(String step) throws Exception {
     List<String> replies = new ArrayList<>();

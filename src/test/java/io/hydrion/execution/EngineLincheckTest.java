@@ -44,13 +44,18 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** What the engine's threads share, against the same without threads. */
+/**
+ * Uses Lincheck to compare the engine's concurrent data structures with sequential specifications.
+ */
 @Tag("lincheck")
 @Nightly
 class EngineLincheckTest {
   private static final ManualClock CLOCK = new ManualClock();
 
-  /** One for all: a new one for each of thousands of runs would take longer than the runs. */
+  /**
+   * All Lincheck runs share this engine, because creating one per run would take longer than the
+   * runs themselves.
+   */
   private static final Engine ENGINE =
       new Engine(
           new Settings(Config.builder().set("shards-max", "4").set("io-threads", "2").build()),
@@ -80,7 +85,7 @@ class EngineLincheckTest {
         .sequentialSpecification(model);
   }
 
-  /** A client that counts what it is told. */
+  /** A fake client that counts how often it is resumed. */
   private static final class Client implements ClientOutput {
     final Session session =
         new Session(1, this, new SessionAddresses("a:1", "b:2", true, false), 0);
@@ -106,9 +111,12 @@ class EngineLincheckTest {
     public void execute(Runnable task) {}
   }
 
-  // ---- Store: reads, writes and expiries of the embedding process's threads
+  // ---- Store: concurrent reads, writes and expiry through the embedded API
 
-  /** Keys of its own for each run, on the shared engine. */
+  /**
+   * The concurrent operations on the embedded store. Each run uses its own keys on the shared
+   * engine.
+   */
   @Param(name = "key", gen = IntGen.class, conf = "0:1")
   @Param(name = "value", gen = IntGen.class, conf = "1:3")
   public static class StoreModel {
@@ -152,7 +160,7 @@ class EngineLincheckTest {
     }
   }
 
-  /** The same as a map of values and deadlines. */
+  /** The sequential specification of the store: a map of values and expiry times. */
   public static class MapModel {
     private record Value(String text, long deadline) {}
 
@@ -195,8 +203,9 @@ class EngineLincheckTest {
   // ---- PubSub: two clients, each on a thread of its own, and publishers
 
   /**
-   * Counts of what a publisher and the clients are told. A client that goes leaves one channel
-   * after the other, so all others look at the same one.
+   * The concurrent Pub/Sub operations, which return subscription and receiver counts. A
+   * disconnecting client leaves its channels one by one, so all other operations use a single
+   * channel.
    */
   @Param(name = "channel", gen = IntGen.class, conf = "0:1")
   public static class PubSubModel {
@@ -247,7 +256,7 @@ class EngineLincheckTest {
     }
   }
 
-  /** The same as two sets. */
+  /** The sequential specification of Pub/Sub: a set of channels for each of two clients. */
   public static class SetsModel {
     private final List<Set<Integer>> sets = List.of(new HashSet<>(), new HashSet<>());
 
@@ -284,9 +293,9 @@ class EngineLincheckTest {
     sized(new StressOptions(), 10, 1000, SetsModel.class).check(PubSubModel.class);
   }
 
-  // ---- Watches: two clients and those who change keys
+  // ---- WATCH: two watching clients and concurrent writers
 
-  /** WATCH, EXEC and changes, with the locks that commands take. */
+  /** Concurrent WATCH, EXEC and key changes, using the same locks as the real commands. */
   @Param(name = "key", gen = IntGen.class, conf = "0:2")
   public static class WatchModel {
     private static final byte[][] NAMES = {Bytes.of("a"), Bytes.of("b"), Bytes.of("c")};
@@ -361,7 +370,10 @@ class EngineLincheckTest {
     }
   }
 
-  /** The same as sets of keys and two flags. */
+  /**
+   * The sequential specification of WATCH: a set of watched keys and a dirty flag for each of two
+   * clients.
+   */
   public static class FlagsModel {
     private final List<Set<Integer>> watched = List.of(new HashSet<>(), new HashSet<>());
     private final boolean[] dirty = new boolean[2];
@@ -406,7 +418,7 @@ class EngineLincheckTest {
     sized(new ModelCheckingOptions(), 5, 60, FlagsModel.class).check(WatchModel.class);
   }
 
-  // ---- Pause: whoever is postponed is resumed once
+  // ---- CLIENT PAUSE: each postponed client is resumed exactly once
 
   /** Pauses that begin and end while two clients send commands. */
   @Param(name = "client", gen = IntGen.class, conf = "0:1")
@@ -422,7 +434,7 @@ class EngineLincheckTest {
     private final Client[] clients = {new Client(), new Client()};
 
     public PauseModel() {
-      CLOCK.advanceMillis(2_000_000); // what an earlier run began is over
+      CLOCK.advanceMillis(2_000_000); // expires any pause from an earlier run
     }
 
     @Operation
@@ -451,7 +463,10 @@ class EngineLincheckTest {
     }
   }
 
-  /** The same as a flag, a set and two counts. */
+  /**
+   * The sequential specification of CLIENT PAUSE: a paused flag, the set of waiting clients, and
+   * how often each was resumed.
+   */
   public static class CountsModel {
     private final Set<Integer> waiting = new HashSet<>();
     private final int[] resumed = new int[2];

@@ -21,8 +21,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * What commands newer than Redis 7.0 leave in the append log: the same as in the versions that have
- * brought them.
+ * Tests that commands newer than Redis 7.0 write the same effects to the AOF as the Redis versions
+ * that introduced them.
  */
 class HashEffectsTest {
   @TempDir Path directory;
@@ -40,7 +40,7 @@ class HashEffectsTest {
     client = server.client();
     run("DEBUG SET-ACTIVE-EXPIRE 0");
     run("HSET h a 1 b 2 c 3");
-    seen = 2; // SELECT is the first
+    seen = 2; // skip the logged SELECT and HSET
   }
 
   @AfterEach
@@ -60,14 +60,14 @@ class HashEffectsTest {
     seen = all.size();
   }
 
-  /** All that has been logged, up to a command that marks the end. */
+  /** Writes a marker command, and returns all commands in the AOF once the marker has appeared. */
   private List<List<String>> logged() throws IOException {
     String mark = "mark" + marks++;
     run("SET end " + mark);
     await()
         .atMost(Duration.ofSeconds(20))
         .pollInterval(Duration.ofMillis(5))
-        .ignoreExceptions() // of a command of which only a part is there
+        .ignoreExceptions() // the last command may be only partly written
         .until(() -> LoggedCommands.in(directory).getLast().getLast().equals(mark));
     return LoggedCommands.in(directory);
   }

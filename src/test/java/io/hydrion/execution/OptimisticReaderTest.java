@@ -27,8 +27,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Reads without locks, while other threads free, move and reuse the memory. Assertions poison what
- * is freed.
+ * Tests lock-free reads while other threads free, move and reuse the memory. With assertions
+ * enabled, freed memory is overwritten with garbage.
  */
 class OptimisticReaderTest {
   private static final int PAIRS = 6;
@@ -43,7 +43,7 @@ class OptimisticReaderTest {
       clock.advanceMillis(5000);
       Keyspace keyspace = engine.context().keyspace();
       Shard shard = keyspace.shardOfSlot(Slots.of(Bytes.of("k"), 0, 1));
-      synchronized (keyspace.defragmenter()) { // or it would lock the shard
+      synchronized (keyspace.defragmenter()) { // keeps the defragmenter from locking the shard
         long stamp = shard.beginOptimisticRead();
         assertThat(client.call("GET", "k")).isEqualTo("v");
         assertThat(client.call("MGET", "k", "missing")).isEqualTo(Arrays.asList("v", null));
@@ -80,7 +80,8 @@ class OptimisticReaderTest {
   }
 
   /**
-   * Its first two characters and its key determine the rest. Most values are overwritten in place.
+   * Builds a value that a reader can verify from its key and its first two characters. Most values
+   * have the same length, so they are overwritten in place.
    */
   private static String value(String key, int version) {
     return (version + key).repeat(version < 70 ? 200 : 3 * version);
@@ -96,7 +97,7 @@ class OptimisticReaderTest {
         case 0 -> client.call("FLUSHALL");
         case 1 -> client.call("SWAPDB", "0", "1");
         case 2 -> keyspace.locks().restripe(random.nextInt(1, 17));
-        case 3 -> clock.advanceMillis(1000); // readers then write access bits
+        case 3 -> clock.advanceMillis(1000); // makes readers update the keys' access times
         case 4, 5 -> {
           keyspace.defragmenter().request(Fragmentation.Effort.EVERYTHING);
           keyspace.defragmenter().step(1000);
@@ -114,7 +115,7 @@ class OptimisticReaderTest {
     }
   }
 
-  /** Returns how many values it has seen. */
+  /** Reads and verifies values until the writer is done, and returns how many were seen. */
   private static int read(TestClient client, SplittableRandom random, Future<?> writer) {
     int seen = 0;
     while (!writer.isDone()) {

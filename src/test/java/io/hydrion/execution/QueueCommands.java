@@ -10,7 +10,10 @@ import io.hydrion.store.Partition;
 import io.hydrion.util.Bytes;
 import java.util.List;
 
-/** Queues made of strings, an item a word: what is blocked on before there are lists. */
+/**
+ * Test-only queue commands that store space-separated items in a string, so that blocking can be
+ * tested without lists.
+ */
 final class QueueCommands {
   static final List<CommandDefinition> TABLE =
       List.of(
@@ -54,7 +57,7 @@ final class QueueCommands {
     request.db().setString(entry, value, 0, value.length, Partition.NEVER);
   }
 
-  /** Takes the first item of a queue that is there. */
+  /** Removes and returns the first item of an existing queue. */
   private static String take(Request request, Entry entry) {
     String items = Bytes.string(entry.copyValue());
     int blank = items.indexOf(' ');

@@ -35,7 +35,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** CONFIG SET shards. */
+/** Tests changing the number of shard locks at runtime with CONFIG SET shards. */
 @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class StripesTest {
   private static final String[] ACCOUNTS =
@@ -66,7 +66,7 @@ class StripesTest {
     return TestServers.backend(server).context().keyspace();
   }
 
-  /** How many shards do not share the lock of the one before them. */
+  /** Counts the distinct shard locks. Adjacent shards may share one. */
   private int countLocks() {
     int locks = 0;
     for (int i = 0; i < keyspace().shardCount(); i++) {
@@ -154,7 +154,8 @@ class StripesTest {
     assertThat(locks.beginUndeclaredAccess(Long.MAX_VALUE)).isTrue();
     locks.lock(1L << 12);
     other.start();
-    await().until(() -> other.getState() == Thread.State.TIMED_WAITING); // for shard 13
+    // The thread now waits for shard 13.
+    await().until(() -> other.getState() == Thread.State.TIMED_WAITING);
     locks.lockUndeclared(1L << 0);
     assertThat(keyspace().shard(1).isHeld()).isTrue();
     locks.unlock(1L << 0 | 1L << 12);
@@ -199,7 +200,10 @@ class StripesTest {
     return socket.call("EXEC");
   }
 
-  /** Money moves between accounts in all ways that lock; every view of them must add up to 0. */
+  /**
+   * Transfers money between accounts using every way of locking keys. Every view of the balances
+   * must add up to 0.
+   */
   @Test
   void transfersScriptsAndSnapshots_stayAtomic_whileTheLocksChange() throws Exception {
     start("shards-max", "64", "busy-reply-threshold", "0");

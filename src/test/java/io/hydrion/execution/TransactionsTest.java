@@ -3,7 +3,7 @@ package io.hydrion.execution;
 import io.hydrion.testing.CommandTest;
 import org.junit.jupiter.api.Test;
 
-/** MULTI, EXEC, DISCARD and WATCH: what is answered to whom does it right, and wrong. */
+/** Tests the replies to valid and invalid uses of MULTI, EXEC, DISCARD and WATCH. */
 class TransactionsTest extends CommandTest {
   @Test
   void exec_answersAsRedis() {

@@ -13,7 +13,10 @@ import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
 import org.springframework.test.context.support.TestPropertySourceUtils;
 
-/** Which properties a Spring test may have. examples/spring-boot has tests with real clients. */
+/**
+ * Tests which properties are allowed in a Spring test. Tests with real clients are in
+ * examples/spring-boot.
+ */
 class SpringSupportTest {
   @HydrionTest("requirepass secret")
   private static final class Application {}

@@ -18,11 +18,12 @@ public final class Allocations {
   }
 
   /**
-   * The median of several rounds: the first ones fill the pools, and background work adds to any.
+   * Returns the bytes allocated per round as a multiple of {@code size}. Uses the median, because
+   * the first rounds fill the buffer pools and background work may add to any round.
    */
   public static double copies(int size, LongSupplier allocated, Executable round) throws Throwable {
     long[] bytes = new long[ROUNDS];
-    BufferPool.clear(); // arrays of earlier tests would hide a leak
+    BufferPool.clear(); // pooled arrays from earlier tests would hide a leak
     for (int i = 0; i < ROUNDS; i++) {
       long before = allocated.getAsLong();
       round.execute();

@@ -20,7 +20,7 @@ class BudgetTest {
   private final WorkMemory work = server.work();
   private final Budget budget = new Budget(work.reservation(Part.QUERIES), 1000, clock);
 
-  /** Leaves 7 MB for large work. */
+  /** Sets the memory limits so that 7 MB are available for large reservations. */
   @BeforeEach
   void fill() {
     server.register(Part.KEYS, () -> MB);
@@ -78,7 +78,10 @@ class BudgetTest {
     assertThat(work.used()).isEqualTo(MB);
   }
 
-  /** Keeps memory that it has not reserved, until its budget ends that. */
+  /**
+   * A program that keeps allocating memory without reserving it, until its memory budget throws an
+   * exception.
+   */
   static final class Leak {
     static void main() {
       MemoryBudget server = new MemoryBudget(new SlabAllocator(null), Clock.system());
@@ -101,7 +104,10 @@ class BudgetTest {
     }
   }
 
-  /** During a shortage the server closes stalled clients, which may be what fills the heap. */
+  /**
+   * A nearly full heap must count as a memory shortage, because the server then closes stalled
+   * clients, which may be the cause.
+   */
   @Test
   @Integration
   void forgottenReservation_endsTheWorkBeforeTheHeapIsFull_andCountsAsAShortage() throws Exception {

@@ -18,7 +18,10 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Commands on one server; see {@link LargeAllocations}. */
+/**
+ * Tests that commands on a single server check for free heap before large allocations; see {@link
+ * LargeAllocations}.
+ */
 @Nightly
 class LargeAllocationsTest extends CommandTest {
   static final String COMMANDS =

@@ -25,7 +25,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Values on their way to replicas, from files, and to and from disk; see {@link LargeAllocations}.
+ * Tests that replication, loading and the disk tier check for free heap before large allocations;
+ * see {@link LargeAllocations}.
  */
 @Nightly
 class LargeTransfersTest extends StoreServers {
@@ -137,7 +138,7 @@ class LargeTransfersTest extends StoreServers {
         directory,
         () -> {
           succeed(server, values + "STORE.ALTER d MAXMEMORY 1");
-          clock.advanceMillis(2000); // large values stay for a second after their use
+          clock.advanceMillis(2000); // large values stay in memory for a second after use
           awaitTicking(() -> number(server, "d", "keys_on_disk") == 4);
           succeed(
               server,

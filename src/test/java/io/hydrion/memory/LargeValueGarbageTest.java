@@ -39,13 +39,17 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
-/** Requests with large values reuse their memory. In the cases, {@code @} stands for a value. */
+/**
+ * Tests that requests with large values reuse their buffers. In the test cases, {@code @} stands
+ * for a large value.
+ */
 @Nightly
 class LargeValueGarbageTest {
   private static final int[] SIZES = {200_000, 1_500_000};
 
   /**
-   * Less than another copy, and well above the 100 KB that an event's request takes at any size.
+   * The tolerated extra allocation, as a fraction of the value's size. It is less than one more
+   * copy, but well above the fixed 100 KB that an event request allocates.
    */
   private static final double OVERHEAD = 0.8;
 
@@ -193,7 +197,7 @@ class LargeValueGarbageTest {
     }
   }
 
-  /** Makes a stream with an event and a snapshot; returns their data in Base64. */
+  /** Creates an event stream with one event and a snapshot, and returns their data in Base64. */
   private String createStream(String name, int size) throws IOException {
     String data = Base64.getEncoder().encodeToString(Bytes.of("v".repeat(size)));
     request("POST", "/streams/" + name, "{\"data\":\"@\"}", data);
@@ -237,7 +241,7 @@ class LargeValueGarbageTest {
     }
   }
 
-  /** By gRPC-Web, whose client can run in this thread. */
+  /** Uses gRPC-Web, so that the client can run on the test's own thread. */
   @ParameterizedTest
   @ValueSource(strings = {"ReadStream", "LoadSnapshot"})
   void grpcReads_allocateOnlyTheEvent(String method) throws Throwable {

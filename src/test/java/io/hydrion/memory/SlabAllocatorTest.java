@@ -20,7 +20,7 @@ class SlabAllocatorTest {
   private static final int MB = 1 << 20;
   private static final int PAGE = VirtualMemory.PAGE;
 
-  /** One small slab, whose discarded pages lose their content. */
+  /** Fake virtual memory that provides one small slab. Discarded pages lose their content. */
   private static final class SimulatedMemory implements VirtualMemory {
     final BitSet discarded = new BitSet();
     private boolean isReserved;

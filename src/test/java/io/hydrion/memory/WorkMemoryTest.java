@@ -30,7 +30,7 @@ class WorkMemoryTest {
   private final List<String> decisions = new ArrayList<>();
   private long keys = 500 * MB;
 
-  /** A full cache, beside which large work may have 70 MB. */
+  /** Simulates a full cache that leaves 70 MB for large reservations. */
   @BeforeEach
   void fill() {
     budget.register(Part.KEYS, () -> keys);

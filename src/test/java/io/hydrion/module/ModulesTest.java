@@ -26,7 +26,10 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The core works without any module, and a module reaches all its parts through the seam. */
+/**
+ * Tests that the core works without any module, and that the module API gives a module everything
+ * it needs.
+ */
 class ModulesTest {
   @TempDir Path directory;
 
@@ -94,7 +97,7 @@ class ModulesTest {
     }
   }
 
-  /** Uses each part of the seam that needs no cluster. */
+  /** A test module that uses every part of the module API that does not need a cluster. */
   private record Probe(List<String> calls) implements ServerModule {
     @Override
     public String name() {

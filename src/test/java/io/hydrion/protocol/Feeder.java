@@ -6,20 +6,21 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * Feeds a decoder as a connection does: what is left of a read comes again, with more behind it.
+ * Feeds a RESP decoder as a connection does: unconsumed bytes are passed again, followed by the new
+ * ones.
  */
 final class Feeder {
   final RespDecoder decoder = new RespDecoder();
   final CommandBatch batch = new CommandBatch();
 
-  /** The commands so far, each as its arguments with one character a byte. */
+  /** The commands decoded so far, each as a list of arguments with one character per byte. */
   final List<List<String>> commands = new ArrayList<>();
 
   private byte[] kept = new byte[64];
   private int from;
   private int to;
 
-  /** Feeds a whole stream at once. */
+  /** Feeds all input to a new decoder at once. */
   static Feeder of(byte[] stream) {
     Feeder feeder = new Feeder();
     feeder.feed(stream, 0, stream.length);
@@ -67,12 +68,15 @@ final class Feeder {
     }
   }
 
-  /** Overwrites bytes of what is kept, given from its start. */
+  /**
+   * Overwrites a range of the unconsumed input with garbage. The offset is relative to the first
+   * unconsumed byte.
+   */
   void poison(int offset, int length) {
     Arrays.fill(kept, from + offset, from + offset + length, (byte) 'x');
   }
 
-  /** How many bytes are kept for the next call. */
+  /** Returns the number of unconsumed bytes kept for the decoder's next call. */
   int kept() {
     return to - from;
   }

@@ -5,7 +5,9 @@ import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.hydrion.util.Bytes;
 import org.junit.jupiter.api.Tag;
 
-/** Whatever bytes come in, in whatever pieces: commands or an error, and nothing else. */
+/**
+ * Fuzzes the RESP decoder. Any input, however it is split, must yield commands or a protocol error.
+ */
 @Tag("fuzz")
 class RespDecoderFuzzTest {
   @FuzzTest
@@ -26,12 +28,15 @@ class RespDecoderFuzzTest {
       return;
     }
     if (bytes.length > 64 * 1024) {
-      return; // a long line is an error as soon as its beginning has come without its end
+      return; // an overlong line fails only if it arrives in pieces
     }
     throw new AssertionError("pieces of " + most + " differ from " + Bytes.string(bytes));
   }
 
-  /** What the decoder takes for a command is the same command when it is written as an array. */
+  /**
+   * Re-encoding a decoded command as a RESP array and decoding it again must yield the same
+   * command.
+   */
   @FuzzTest
   void commands_writtenAgain_areTheSame(byte[] bytes) {
     Feeder first = Feeder.of(bytes);

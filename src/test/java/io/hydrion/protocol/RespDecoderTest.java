@@ -263,7 +263,9 @@ class RespDecoderTest {
     assertThat(feeder.kept()).as(what).isZero();
   }
 
-  /** Splits change nothing about a stream that goes wrong, either: same commands, same error. */
+  /**
+   * Invalid input must yield the same commands and the same error however it is split into reads.
+   */
   @Test
   void hostileStream_neverThrows_andMeansTheSameHoweverItIsSplit() {
     long seed = TestSeed.get();
@@ -298,7 +300,8 @@ class RespDecoderTest {
   }
 
   /**
-   * Arguments that have come are never looked at again: they are overwritten as soon as they came.
+   * Proves that the decoder never rescans complete arguments, by overwriting them as soon as they
+   * have arrived.
    */
   @Test
   void longCommand_inSmallReads_isReadOnce() {

@@ -6,19 +6,20 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 
-/** Random streams of commands. */
+/** Generates random RESP input for decoder tests. */
 final class RespSamples {
   private static final int[] SIZES = {0, 0, 1, 2, 3, 9, 10, 11, 99, 100, 101, 1000};
 
   private RespSamples() {}
 
-  /** A stream, and the commands that are in it. */
+  /** RESP input bytes and the commands that they encode. */
   record Stream(byte[] bytes, List<List<String>> commands) {}
 
   /**
-   * A valid stream: arrays of bulk strings, inline lines, empty arrays and empty lines.
+   * Generates valid RESP input: arrays of bulk strings, inline commands, empty arrays and empty
+   * lines.
    *
-   * @param quoted whether words of inline lines may be quoted
+   * @param quoted whether the arguments of inline commands may be quoted
    */
   static Stream valid(SplittableRandom random, int commands, boolean quoted) {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
@@ -70,7 +71,10 @@ final class RespSamples {
     return words;
   }
 
-  /** Adds bytes that need quoting to the word, and the word in quotes to the line. */
+  /**
+   * Appends bytes that need quoting to an argument, and appends the quoted argument to the inline
+   * command.
+   */
   private static void quote(SplittableRandom random, StringBuilder word, StringBuilder line) {
     line.append('"').append(word);
     for (int n = random.nextInt(4); n > 0; n--) {
@@ -82,7 +86,7 @@ final class RespSamples {
     line.append("\\n\\t '\\\"\\\\\\q\"");
   }
 
-  /** Bytes of which many mean something to the decoder, and which make no valid stream. */
+  /** Generates invalid RESP input in which many bytes are protocol characters. */
   static byte[] hostile(SplittableRandom random, int length) {
     String meaningful = "*$\r\n\r\n\r\n0123456789-+: \"'\\x\0PINGGETSET";
     byte[] bytes = new byte[length];

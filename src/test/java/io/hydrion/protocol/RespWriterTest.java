@@ -172,7 +172,7 @@ class RespWriterTest {
     }
   }
 
-  /** Writes a random reply and returns what is to be read. */
+  /** Writes a random reply and returns the value that parsing it should yield. */
   private static Object write(SplittableRandom random, RespWriter w, int depth) {
     int n = random.nextInt(4);
     String text = "t" + random.nextInt(1000);

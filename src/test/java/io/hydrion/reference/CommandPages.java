@@ -18,12 +18,15 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
-/** The index of commands, and a page for each group. */
+/** Generates the command reference: an index, and a page for each command group. */
 final class CommandPages {
   private static final String SOURCE = "the rows of the commands and examples.txt";
   private static final int WIDTH = 100;
 
-  /** A group that is not listed has its name as its title, and no guide. */
+  /**
+   * The page titles of command groups. An unlisted group uses its name as the title, and links to
+   * no guide.
+   */
   private static final Map<String, String> TITLES =
       Map.ofEntries(
           Map.entry("bloom", "Bloom filter"),
@@ -68,12 +71,12 @@ final class CommandPages {
     }
   }
 
-  /** The commands and subcommands, without containers, by group. */
+  /** Returns the commands and subcommands by group, excluding container commands such as CONFIG. */
   Map<String, List<CommandSpec>> groups() {
     return groups;
   }
 
-  /** Such as CONFIG GET. */
+  /** Returns a command's display name, such as CONFIG GET. */
   static String name(CommandSpec command) {
     return command.fullName().replace('|', ' ').toUpperCase(Locale.ROOT);
   }
@@ -173,7 +176,7 @@ final class CommandPages {
                 + quoted(command.categories().stream().map(each -> "@" + each).toList()));
   }
 
-  /** Breaks long lines before an outermost bracket. */
+  /** Wraps a long command syntax, breaking lines only before top-level brackets. */
   private static String wrapped(String syntax) {
     StringBuilder text = new StringBuilder();
     List<String> parts = new ArrayList<>();

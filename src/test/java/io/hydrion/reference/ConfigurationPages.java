@@ -12,7 +12,7 @@ import java.util.Locale;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** The directives, as a page and as a configuration file. */
+/** Generates the reference page of the directives, and the example configuration file. */
 final class ConfigurationPages {
   private static final int WIDTH = 84;
 

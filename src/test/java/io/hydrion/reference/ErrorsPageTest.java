@@ -16,24 +16,36 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/** The page of errors, which is written by hand, agrees with the texts in the server's code. */
+/**
+ * Tests that the hand-written reference page of errors matches the error messages in the source
+ * code.
+ */
 class ErrorsPageTest {
   private static final Path PAGE = Path.of("docs/reference/errors.md");
 
   private static final String CODE = "\\s*\"-?([A-Z]{3,}) ";
 
-  /** A text that begins with a word in capitals, and is sent as an error. */
+  /**
+   * Matches a string literal that starts with an uppercase error code and is sent directly as an
+   * error.
+   */
   private static final Pattern SENT =
       Pattern.compile("(?:\\.error\\(|CommandError\\(|HttpException\\(\\s*\\d+,)" + CODE);
 
-  /** One that is returned, assigned or chosen, and so may be sent later. */
+  /**
+   * Matches a string literal that starts with an uppercase word and is returned or assigned, so
+   * that it may be sent as an error later.
+   */
   private static final Pattern KEPT = Pattern.compile("(?:Bytes\\.of\\(|return|->|[=?:])" + CODE);
 
-  /** Tools send no replies. Tables have many texts of SQL, and their codes in TableAccess. */
+  /**
+   * Matches the classes whose stored strings are not errors: the tools, which send no replies, and
+   * the table module, which has many SQL strings and keeps its error codes in TableAccess.
+   */
   private static final Pattern KEEPS_NO_ERRORS =
       Pattern.compile("\\.(cli|tool)\\.|\\.table\\.(?!service\\.TableAccess)");
 
-  /** The first words of such texts that are no codes. */
+  /** Uppercase words that start string literals in the source code but are not error codes. */
   private static final Set<String> NO_CODES =
       Set.of(
           "ALL",
@@ -75,7 +87,7 @@ class ErrorsPageTest {
     return pattern.matcher(text).results().map(found -> found.group(1));
   }
 
-  /** The errors in the first column of the tables. */
+  /** Returns the errors listed in the first column of the reference page's tables. */
   private static Stream<String> listed() {
     return matches(Pattern.compile("(?m)^\\| (`.*?) \\|"), page)
         .flatMap(cell -> matches(Pattern.compile("`(.*?)`"), cell));

@@ -26,7 +26,10 @@ import java.util.SplittableRandom;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** Reads and runs the examples of commands. The top of their file explains its form. */
+/**
+ * Reads and runs the examples of the command reference. Their format is explained at the top of
+ * examples.txt.
+ */
 final class Examples {
   static final Path FILE = Path.of("src/test/resources/reference/examples.txt");
 
@@ -34,7 +37,9 @@ final class Examples {
 
   private static final String HOST = "127.0.0.1";
 
-  /** What a command replies, in words, and the lines of its example. */
+  /**
+   * A command's entry in the reference: a description of its reply, and the lines of its example.
+   */
   record Example(String command, String reply, List<String> script) {
     boolean needsCluster() {
       return script.contains("~ new cluster");
@@ -43,7 +48,7 @@ final class Examples {
 
   private Examples() {}
 
-  /** The examples by their commands, in the order of the file. */
+  /** Returns the examples keyed by command name, in file order. */
   static Map<String, Example> read() throws IOException {
     Map<String, Example> examples = new LinkedHashMap<>();
     for (String block : Files.readString(FILE).replace("\r", "").split("\n\n", -1)) {
@@ -57,9 +62,9 @@ final class Examples {
   }
 
   /**
-   * Runs the examples of a group, and returns what each shows.
+   * Runs the examples of a command group and returns the output of each.
    *
-   * @param withClusters false: those that need a cluster show only {@link #ON_CLUSTER}
+   * @param withClusters if false, examples that need a cluster output only {@link #ON_CLUSTER}
    */
   static Map<Example, String> run(List<Example> examples, Path directory, boolean withClusters)
       throws IOException {
@@ -80,7 +85,10 @@ final class Examples {
     return shown;
   }
 
-  /** The server's clock stands still, and its keys are on the heap on any system. */
+  /**
+   * Runs examples on a single server. For reproducible output, its clock is frozen and its keys are
+   * always on the heap.
+   */
   private static Map<Example, String> onServer(List<Example> examples, Path directory)
       throws IOException {
     Config config =
@@ -108,7 +116,7 @@ final class Examples {
     return shown;
   }
 
-  /** Runs on the node with slot 0. */
+  /** Runs an example in a new cluster, on the node that owns slot 0. */
   private static String onCluster(Example example) throws IOException {
     try (LocalDeployment cluster = LocalDeployment.builder().shards(2).start();
         ShellSession session = connect(cluster.servers().getFirst().port())) {

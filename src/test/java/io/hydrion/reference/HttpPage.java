@@ -15,12 +15,12 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** The paths of the HTTP port. */
+/** Generates the reference page of the HTTP API. */
 final class HttpPage {
   private static final Path SOURCE =
       Path.of("src/main/resources/io/hydrion/server/http/routes/openapi.json");
 
-  /** The introduction explains these statuses once. */
+  /** The HTTP statuses that the page's introduction explains once instead of for each path. */
   private static final Set<String> EVERYWHERE = Set.of("401", "429");
 
   private record Operation(String title, JsonNode path, JsonNode node) {}
@@ -111,7 +111,10 @@ final class HttpPage {
     page.paragraph(items.stream().map(item -> "- " + item).collect(Collectors.joining("\n")));
   }
 
-  /** What a body is: its description, and an example or else its fields or media types. */
+  /**
+   * Documents an HTTP body with its description and an example, or else with its fields or media
+   * types.
+   */
   private String content(JsonNode body) {
     List<String> forms = new ArrayList<>();
     for (Map.Entry<String, JsonNode> type : body.path("content").properties()) {

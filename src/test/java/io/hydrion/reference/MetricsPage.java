@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
-/** The metrics for Prometheus. */
+/** Generates the reference page of the Prometheus metrics. */
 final class MetricsPage {
   private MetricsPage() {}
 
@@ -48,7 +48,7 @@ final class MetricsPage {
         .toString();
   }
 
-  /** All constants of the type, in whichever class they stand. */
+  /** Finds the {@code MetricFamily} constants of all classes. */
   private static List<MetricFamily> declared() throws IOException, ReflectiveOperationException {
     List<MetricFamily> metrics = new ArrayList<>();
     for (Map.Entry<String, String> source : Sources.read().entrySet()) {

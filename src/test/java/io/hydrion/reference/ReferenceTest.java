@@ -17,7 +17,10 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The generated pages and {@code conf/hydrion.conf} are up to date. It also writes them. */
+/**
+ * Checks that the generated reference pages and {@code conf/hydrion.conf} are up to date, or
+ * regenerates them on request.
+ */
 class ReferenceTest {
   private static final String REGENERATE =
       "mvn test -Dtest=ReferenceTest -Dhydrion.reference.write";
@@ -26,7 +29,10 @@ class ReferenceTest {
   private static final Path FOLDER = Path.of("docs/reference");
   private static final Path GROUPS = FOLDER.resolve("commands");
 
-  /** Redis has these as modules or in Sentinel, which its list of commands lacks. */
+  /**
+   * The command groups that Redis provides in modules or in Sentinel, and that its command list
+   * therefore omits.
+   */
   private static final Set<String> MODULES =
       Set.of(
           "json",
@@ -96,7 +102,7 @@ class ReferenceTest {
       String page = commands.page(group, directory, false);
       if (!commands.needsCluster(group)) {
         check(file, page);
-      } else if (!WRITES) { // what the examples on a cluster show is left to the next test
+      } else if (!WRITES) { // a separate test checks the output of cluster examples
         compare(file, page, text -> text.replaceAll("(?s)" + Examples.ON_CLUSTER + ".*?```", ""));
       }
     }

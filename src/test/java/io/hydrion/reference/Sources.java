@@ -7,13 +7,13 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 
-/** The source code of the server. */
+/** Reads the server's Java source files. */
 final class Sources {
   private static final Path ROOT = Path.of("src/main/java");
 
   private Sources() {}
 
-  /** The text of each file, by the name of its class. */
+  /** Returns the contents of each source file, keyed by class name. */
   static Map<String, String> read() throws IOException {
     Map<String, String> texts = new TreeMap<>();
     try (Stream<Path> files = Files.walk(ROOT)) {

@@ -7,7 +7,7 @@ import java.util.List;
 import picocli.CommandLine;
 import picocli.CommandLine.Help.Ansi;
 
-/** The help of each tool. */
+/** Generates the reference page with the help text of each command-line tool. */
 final class ToolsPage {
   private static final int WIDTH = 100;
 
@@ -33,7 +33,8 @@ final class ToolsPage {
       page.row(Page.link(title(tool), ""), first.split("(?<=\\.) ", 2)[0].replace("<", "\\<"));
     }
     for (CommandLine tool : tools) {
-      tool.getHelpSectionMap().remove(SECTION_KEY_COMMAND_LIST); // the server's directives
+      // Omits the list of the server's directives.
+      tool.getHelpSectionMap().remove(SECTION_KEY_COMMAND_LIST);
       page.heading(2, title(tool))
           .code("", tool.setUsageHelpWidth(WIDTH).getUsageMessage(Ansi.OFF));
     }

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The latest part of the stream survives a restart as it was, or not at all. */
+/** Tests that the replication backlog either survives a restart unchanged or is discarded. */
 class BacklogFileTest {
   private static final String ID = "0123456789012345678901234567890123456789";
   private static final long BEGIN = Backlog.BLOCK - 5;
@@ -49,7 +49,7 @@ class BacklogFileTest {
   void read_hasWhatPrecedesThePlace() throws IOException {
     int n = LENGTH - 7;
     Backlog read = read(ID, BEGIN + n);
-    read.begin(BEGIN + n); // as the journal does
+    read.begin(BEGIN + n); // in a real server, the journal makes this call
     assertThat(read.first()).isEqualTo(BEGIN);
     assertThat(read.length()).isEqualTo(n);
     Backlog.Position at = read.open(BEGIN);
@@ -91,7 +91,8 @@ class BacklogFileTest {
   }
 
   private void assertRefused() {
-    // A name or an offset that has changed makes it another stream's.
+    // A damaged replication ID or offset makes the file look like another replication stream's, so
+    // it is ignored without an error.
     try {
       assertThat(read(ID, BEGIN + LENGTH)).isNull();
     } catch (IOException e) {

@@ -9,7 +9,10 @@ import java.io.IOException;
 import org.junit.jupiter.api.Test;
 
 class BacklogReaderTest {
-  /** A slot that moves would lose a write whose pipeline has not ended yet. */
+  /**
+   * The reader's lag must include staged records. Otherwise a slot migration would lose a write
+   * whose pipeline has not finished.
+   */
   @Test
   void behind_includesStagedRecords() throws IOException {
     Journal journal = new Journal();

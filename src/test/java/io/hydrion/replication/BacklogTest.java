@@ -19,7 +19,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Replicas that are far behind read the stream from disk, as it was. */
+/** Tests that replicas that lag far behind read an intact replication stream from disk. */
 class BacklogTest {
   private static final Duration PATIENCE = Duration.ofSeconds(30);
   private static final int LENGTH = 4 * Backlog.SPARE;
@@ -42,7 +42,10 @@ class BacklogTest {
     backlog.close();
   }
 
-  /** Writes everything in pieces of any length, not faster than the disk. */
+  /**
+   * Writes the test data to the backlog in chunks of random size, no faster than the disk can take
+   * them.
+   */
   private void write(long seed) {
     SplittableRandom random = new SplittableRandom(seed);
     random.nextBytes(bytes);
@@ -88,11 +91,11 @@ class BacklogTest {
     write(1);
     assertThat(backlog.first()).isZero();
     assertRead(one, 0);
-    backlog.rewind(one, LENGTH / 3); // it has lost its connection
+    backlog.rewind(one, LENGTH / 3); // simulates a replica that reconnects
     assertRead(one, LENGTH / 3);
     assertRead(other, 0);
 
-    // Nothing is left in the directory, and the thread ends.
+    // The backlog must leave no files behind, and its thread must end.
     try (Stream<Path> left = Files.list(directory)) {
       assertThat(left).isEmpty();
     }

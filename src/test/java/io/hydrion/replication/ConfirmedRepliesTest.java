@@ -25,7 +25,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** With min-replicas-sync, a reply to a write means that replicas have it. */
+/**
+ * Tests that with min-replicas-sync, a write is acknowledged only after replicas have received it.
+ */
 class ConfirmedRepliesTest {
   private static final int WAIT_MILLIS = 20_000;
   private static final Duration PATIENCE = Duration.ofMillis(WAIT_MILLIS);
@@ -104,7 +106,10 @@ class ConfirmedRepliesTest {
     }
   }
 
-  /** Far more replies wait than a connection may hold: its commands pause. */
+  /**
+   * Far more replies await the replica than a connection may buffer, so the server pauses that
+   * connection's commands.
+   */
   @Test
   void manyWrites_allGetTheirReply() throws IOException {
     start("min-replicas-sync", "1");
@@ -115,7 +120,7 @@ class ConfirmedRepliesTest {
       CompletableFuture<Void> writing =
           CompletableFuture.runAsync(
               () -> {
-                for (int i = 0; i < count; i++) { // each is a read of its own, or nearly so
+                for (int i = 0; i < count; i++) { // nearly every command arrives in a separate read
                   client.send("INCR", "a");
                 }
               });
@@ -157,7 +162,10 @@ class ConfirmedRepliesTest {
     assertThat(KeptServers.run(server.client(), "SET", "a", "1")).startsWith("-UNCONFIRMED");
   }
 
-  /** Replicas may still confirm something when the threads of other clients have ended. */
+  /**
+   * During shutdown, a replica may acknowledge writes after the waiting clients' threads have
+   * ended.
+   */
   @Test
   void closing_whileClientsWait_isNoFailure() throws Exception {
     try (LogLines log = new LogLines("io.hydrion.execution.CommandExecutor")) {
@@ -189,7 +197,10 @@ class ConfirmedRepliesTest {
     }
   }
 
-  /** Whatever has been acknowledged is in the replica's log, as far as a kill -9 is concerned. */
+  /**
+   * Every acknowledged write must be in the replica's append log, durable enough to survive kill
+   * -9.
+   */
   @ParameterizedTest
   @ValueSource(strings = {"everysec", "always"})
   @Integration

@@ -25,7 +25,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The test is a primary whose writes fail on its replica. The replica's clock stands still. */
+/**
+ * The test acts as a primary that sends writes that fail on its replica. The replica's clock is
+ * frozen.
+ */
 class DivergenceTest extends StoreServers {
   private static final String ID = "0123456789012345678901234567890123456789";
   private static final String EMPTY_COPY =
@@ -53,7 +56,10 @@ class DivergenceTest extends StoreServers {
     fullSync();
   }
 
-  /** Answers the next connection with an empty copy, and returns its PSYNC. */
+  /**
+   * Accepts the replica's next connection, sends it an empty full sync, and returns its PSYNC
+   * command.
+   */
   private String fullSync() throws IOException {
     if (link != null) {
       link.close();
@@ -69,7 +75,9 @@ class DivergenceTest extends StoreServers {
     return request;
   }
 
-  /** The replica's next command; empty when it has closed the connection. */
+  /**
+   * Reads the replica's next command, or returns an empty string if the replica has disconnected.
+   */
   private String receive() throws IOException {
     String count = line();
     StringBuilder words = new StringBuilder();
@@ -88,7 +96,9 @@ class DivergenceTest extends StoreServers {
     return line.toString().strip();
   }
 
-  /** Sends commands, asks for an acknowledgement, and returns that. */
+  /**
+   * Sends commands to the replica, followed by REPLCONF GETACK, and returns its acknowledgement.
+   */
   private String replicate(String commands) throws IOException {
     link.getOutputStream().write(encode(commands + "; REPLCONF GETACK *"));
     return receive();
@@ -102,7 +112,7 @@ class DivergenceTest extends StoreServers {
     return stream.toByteArray();
   }
 
-  /** Waits until the replica pauses, and returns for how long. */
+  /** Waits until the replica backs off before reconnecting, and returns the length of the delay. */
   private long awaitPause(LogLines log, int count) {
     await().until(() -> pauses(log).size() == count);
     await().until(() -> String.valueOf(run(replica, "ROLE")).contains("connect,"));
@@ -179,7 +189,7 @@ class DivergenceTest extends StoreServers {
     assertThat(KeptServers.info(replica, "unexpected_error_replies")).isEqualTo(errors);
   }
 
-  /** Commands in the form in which Redis's modules propagate them. */
+  /** Sends commands in the form in which Redis's modules replicate them. */
   @Test
   void writesOfRedisModules_areAcknowledged_andLoadFromTheLog() throws IOException {
     String commands =

@@ -11,7 +11,10 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
 
-/** A replica that takes a copy of all keys, and then acknowledges only what a test says. */
+/**
+ * A fake replica that receives a full sync, and then acknowledges only the offsets that the test
+ * chooses.
+ */
 public final class FakeReplica implements Closeable {
   private static final int WAIT_MILLIS = 20_000;
 
@@ -25,7 +28,7 @@ public final class FakeReplica implements Closeable {
     in = new DataInputStream(new BufferedInputStream(socket.getInputStream()));
   }
 
-  /** Connects, and reads the copy of all keys. */
+  /** Connects to the primary and reads a full sync. */
   public static FakeReplica connected(int primaryPort) throws IOException {
     FakeReplica replica = new FakeReplica(primaryPort);
     replica.send("PSYNC", "?", "-1");
@@ -38,7 +41,7 @@ public final class FakeReplica implements Closeable {
     socket.getOutputStream().write(RawSocket.encode(words));
   }
 
-  /** The next line that is not empty. */
+  /** Reads the next non-empty line from the primary. */
   public String line() throws IOException {
     StringBuilder line = new StringBuilder();
     while (true) {
@@ -53,19 +56,19 @@ public final class FakeReplica implements Closeable {
     }
   }
 
-  /** The copy of all keys. */
+  /** Reads the RDB payload of a full sync. */
   public String copy() throws IOException {
     return bytes(Integer.parseInt(line().substring(1)));
   }
 
-  /** The next bytes, each as a char of Latin-1. */
+  /** Reads {@code count} bytes as a Latin-1 string. */
   public String bytes(int count) throws IOException {
     byte[] bytes = new byte[count];
     in.readFully(bytes);
     return new String(bytes, ISO_8859_1);
   }
 
-  /** Says that it has so much of the stream. */
+  /** Sends REPLCONF ACK with the given replication offset. */
   public void acknowledge(String offset) throws IOException {
     send("REPLCONF", "ACK", offset);
   }

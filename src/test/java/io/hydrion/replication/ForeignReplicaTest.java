@@ -21,11 +21,17 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Other servers get a format that they can load, or the operator gets a warning. */
+/**
+ * Tests that non-Hydrion replicas get an RDB format that they can load, or else the operator gets a
+ * warning.
+ */
 class ForeignReplicaTest extends StoreServers {
   private static final String EXPIRY = "4000000000000";
 
-  /** With its header, this takes 16,383 bytes in a listpack: the length that may be padded. */
+  /**
+   * A value that takes 16,383 bytes in a listpack, including its header. At this size, the encoded
+   * length may have an extra byte.
+   */
   private static final String BORDERLINE = "v".repeat(16_378);
 
   private static final String WARNING = "replica-sync-failed";

@@ -32,7 +32,10 @@ class HostilePrimaryTest {
   private static final Duration PATIENCE = Duration.ofSeconds(30);
   private static final String ID = "0123456789012345678901234567890123456789";
 
-  /** More of an endless answer than anyone should keep. */
+  /**
+   * How many bytes of a never-ending reply the fake primary sends, which is more than a replica
+   * should buffer.
+   */
   private static final int ENDLESS = 8 * 1024 * 1024;
 
   @TempDir Path directory;
@@ -62,12 +65,12 @@ class HostilePrimaryTest {
         connections.incrementAndGet();
         serve(socket);
       } catch (IOException e) {
-        // The replica has had enough, or the test is over.
+        // The replica has disconnected, or the test has ended.
       }
     }
   }
 
-  /** Answers the handshake properly, and PSYNC as the test says. */
+  /** Answers the replication handshake correctly, and PSYNC with the test's scripted reply. */
   private void serve(Socket socket) throws IOException {
     InputStream in = socket.getInputStream();
     OutputStream out = socket.getOutputStream();

@@ -11,10 +11,10 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** For how long a primary keeps what its replicas may lack. */
+/** Tests how long a primary keeps the backlog for disconnected replicas. */
 class ReplicationHistoryTest {
   private static final String ID = "0123456789012345678901234567890123456789";
-  private static final long TTL_MILLIS = 3_600_000; // repl-backlog-ttl
+  private static final long TTL_MILLIS = 3_600_000; // the default of repl-backlog-ttl
 
   @TempDir Path directory;
 
@@ -53,11 +53,11 @@ class ReplicationHistoryTest {
 
       assertThat(history.openFor(ID, 6)).isNull();
       assertThat(history.knownId(5)).isEqualTo(ID);
-      assertThat(history.openFor(ID, 5)).isNotNull(); // a partial sync
+      assertThat(history.openFor(ID, 5)).isNotNull(); // a replica starts a partial sync
       assertThat(history.knownId(5)).isEqualTo(history.ids().id());
 
       history.lead();
-      assertThat(history.open(true)).isNotNull(); // a full sync
+      assertThat(history.open(true)).isNotNull(); // a replica starts a full sync
       assertThat(history.knownId(5)).isEqualTo(history.ids().id());
     }
   }

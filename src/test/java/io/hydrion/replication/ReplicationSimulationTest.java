@@ -23,16 +23,16 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 /**
- * A primary, its replica, and that one's replica, on a network whose connections break, stall and
- * fall silent at every phase. At any time a replica has what the primary had at some earlier time,
- * and once the network works all have the same keys.
+ * Simulates a replication chain of three servers whose connections break, stall and drop data in
+ * every phase. A replica must always hold some earlier state of the primary, and all servers must
+ * converge once the network recovers.
  */
 @Integration
 class ReplicationSimulationTest {
   private final int seedCount = TestEffort.times(1_000);
   private static final int STEPS = 5;
 
-  /** How many keys tell of the latest changes. */
+  /** The number of keys that record the most recent writes, in round-robin order. */
   private static final int SLOTS = 8;
 
   private static final int PRIMARY = 7001;
@@ -92,7 +92,10 @@ class ReplicationSimulationTest {
       return String.valueOf(client.call("DEBUG", "DIGEST"));
     }
 
-    /** How many changes of the primary are here; fails when there is anything but all of these. */
+    /**
+     * Returns how many of the primary's writes this server has, and asserts that they form a prefix
+     * without gaps.
+     */
     long prefix() {
       List<String> command = new ArrayList<>(List.of("MGET", "changes"));
       for (int i = 0; i < SLOTS; i++) {
@@ -140,7 +143,8 @@ class ReplicationSimulationTest {
         case 2 -> last.replication().replicaOf("middle", MIDDLE);
         case 3 -> {
           middle.replication().lead();
-          middle.client.call("SET", "own", "" + step); // has to go when it follows again
+          // Must vanish when this server becomes a replica again.
+          middle.client.call("SET", "own", "" + step);
         }
         case 4 -> last.replication().lead();
         default -> change();
@@ -168,7 +172,7 @@ class ReplicationSimulationTest {
         new String[] {"EXEC"});
   }
 
-  /** Lets time pass; all servers do what they do every few seconds. */
+  /** Advances the simulated time and runs the servers' periodic replication checks. */
   private void pass(long millis) {
     long before = network.millis();
     network.advanceMillis(millis);
@@ -189,7 +193,7 @@ class ReplicationSimulationTest {
     }
   }
 
-  /** Waits until nothing happens without time. */
+  /** Waits until all servers are idle, so that only advancing the clock can cause more activity. */
   private void settle() {
     int replicas = 0;
     for (Server server : List.of(middle, last)) {

@@ -41,8 +41,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Primaries and replicas of several makes have the same keys after random commands of all types,
- * transactions and scripts, whatever happens to their connections.
+ * Tests that Hydrion, Redis and Valkey primaries and replicas have the same keys after random
+ * commands, transactions and scripts, whatever happens to their connections.
  */
 public class ReplicationTest {
   private final int commandCount = TestEffort.times(200);
@@ -51,12 +51,15 @@ public class ReplicationTest {
   private static final int DATABASES = 16;
 
   /**
-   * Redis creates the key of a BITFIELD that fails, and does not tell its replicas. Valkey reads no
-   * hexadecimal weights.
+   * Arguments that the test avoids because the servers differ. Redis creates the key of a failing
+   * BITFIELD without replicating that, and Valkey rejects hexadecimal weights.
    */
   private static final List<String> NOT_ALIKE = List.of("FAIL", "0x10");
 
-  /** These create consumers. Redis 7.0 cannot load a snapshot that has any (decision 177). */
+  /**
+   * The commands that create stream consumers. Redis 7.0 cannot load our snapshots if they contain
+   * consumers (decision 177).
+   */
   private static final List<String> CONSUMING =
       List.of("XREADGROUP", "CREATECONSUMER", "XCLAIM", "XAUTOCLAIM");
 
@@ -76,7 +79,10 @@ public class ReplicationTest {
     }
   }
 
-  /** Starts a server of a make on a free port, which is returned. */
+  /**
+   * Starts the given kind of server (Hydrion, Redis or Valkey) on a free port, and returns the
+   * port.
+   */
   private int start(String make, String... settings) throws Exception {
     Path own = Files.createDirectories(directory.resolve(make + servers.size()));
     if (make.equals(OWN)) {
@@ -100,7 +106,10 @@ public class ReplicationTest {
     return port;
   }
 
-  /** Random changes, after which each of the servers can still get a full sync. */
+  /**
+   * Runs random commands, avoiding those that would prevent a later full sync to any of the
+   * servers.
+   */
   private void change(RawSocket client, int commands) throws IOException {
     change(client, commands, hasOtherDigests ? CONSUMING : List.of());
   }
@@ -121,7 +130,7 @@ public class ReplicationTest {
     return Arrays.stream(words).anyMatch(word -> wanted.stream().anyMatch(word::equalsIgnoreCase));
   }
 
-  /** A script that changes two keys besides. */
+  /** Wraps a command in a script that also changes two other keys. */
   private static String[] inScript(String[] words) {
     List<String> call = new ArrayList<>();
     call.add("EVAL");
@@ -132,7 +141,7 @@ public class ReplicationTest {
     return call.toArray(String[]::new);
   }
 
-  /** Waits for a condition, and looks often. */
+  /** Returns an Awaitility wait with a short polling interval. */
   public static ConditionFactory soon() {
     return await().atMost(PATIENCE).pollDelay(Duration.ZERO).pollInterval(Duration.ofMillis(10));
   }
@@ -154,7 +163,7 @@ public class ReplicationTest {
     }
   }
 
-  /** The keys that are not the same on both servers. */
+  /** Describes the keys that differ between the two servers. */
   private static String difference(RawSocket one, RawSocket other) throws IOException {
     StringBuilder all = new StringBuilder();
     for (int db = 0; db < DATABASES; db++) {
@@ -178,7 +187,7 @@ public class ReplicationTest {
     String type = server.call("TYPE", key);
     String value =
         type.startsWith("+zset") ? scores(server, key) : server.call("DEBUG", "DIGEST-VALUE", key);
-    // Our latest expiry is one less than Redis's.
+    // Hydrion's maximum expiry time is one millisecond less than Redis's.
     String expiry =
         server.call("PEXPIRETIME", key).replace("" + Long.MAX_VALUE, "" + (Long.MAX_VALUE - 1));
     return value + expiry + type;
@@ -189,7 +198,7 @@ public class ReplicationTest {
         new ArrayList<>(RawReply.elements(server.call("ZRANGE", key, "0", "-1", "WITHSCORES")));
     for (int i = 1; i < all.size(); i += 2) {
       String score = all.get(i).substring(all.get(i).indexOf('\n')).replace("inf", "Infinity");
-      all.set(i, Double.toString(Double.parseDouble(score) + 0.0)); // -0 is 0
+      all.set(i, Double.toString(Double.parseDouble(score) + 0.0)); // adding 0.0 turns -0 into 0
     }
     return all.toString();
   }
@@ -279,7 +288,7 @@ public class ReplicationTest {
       change(primary, commandCount);
       awaitSame(primary, last);
 
-      // The middle takes over: the last server goes on with it, and needs no copy.
+      // Promote the middle server of the chain. Its replica must continue without a full sync.
       long copies = Long.parseLong(info(middle, "stats", "sync_full"));
       assertThat(middle.call("REPLICAOF", "NO", "ONE")).startsWith("+OK");
       change(middle, commandCount);
@@ -288,14 +297,18 @@ public class ReplicationTest {
       assertThat(info(middle, "stats", "sync_full")).isEqualTo(Long.toString(copies));
       assertThat(info(last, "master_replid")).isEqualTo(info(middle, "master_replid"));
 
-      // So does the old primary, unless it has gone on alone.
+      // The old primary can also resume without a full sync, unless its replication stream has
+      // diverged.
       follow(primary, middlePort);
       awaitLink(primary);
       awaitSame(middle, primary);
     }
   }
 
-  /** As milliseconds, these once overflowed to a time in the past. */
+  /**
+   * Regression test: the largest replication timeouts used to overflow when converted to
+   * milliseconds.
+   */
   @Test
   @Integration
   void longestTimeouts_neverEnd() throws Exception {
@@ -308,7 +321,7 @@ public class ReplicationTest {
       replica.call("REPLICAOF", "127.0.0.1", "" + primaryPort);
       await().atMost(PATIENCE).until(() -> replica.call("GET", "a").equals("$1\r\n1\r\n"));
       await()
-          .during(Duration.ofMillis(1500)) // the primary looks at its replicas once a second
+          .during(Duration.ofMillis(1500)) // the primary checks its replicas once per second
           .until(
               () -> primary.call("INFO"),
               info ->
@@ -326,7 +339,7 @@ public class ReplicationTest {
         RawSocket replica = new RawSocket(replicaPort)) {
       follow(replica, primaryPort);
       awaitLink(replica);
-      follow(replica, TestPorts.free()); // where nobody is
+      follow(replica, TestPorts.free()); // nothing listens on this port
       soon().until(() -> info(primary, "connected_slaves").equals("0"));
       for (int i = 0; i < 8; i++) {
         assertThat(primary.call("SET", "" + i, large)).startsWith("+OK");
@@ -387,7 +400,7 @@ public class ReplicationTest {
     }
   }
 
-  /** How a server keeps its keys. */
+  /** Returns the directives for a persistence mode, which is "snapshot" or an append log format. */
   private static String[] kept(String how) throws IOException {
     return how.equals("snapshot")
         ? new String[] {"port", "" + TestPorts.free(), "save", "3600 1"}
@@ -410,7 +423,8 @@ public class ReplicationTest {
         assertThat(primary.call("SET", "before", "1")).startsWith("+OK");
         awaitSame(primary, client);
       }
-      assertThat(primary.call("SET", "after", "1")).startsWith("+OK"); // the stream has selected 5
+      // The replication stream is still in database 5.
+      assertThat(primary.call("SET", "after", "1")).startsWith("+OK");
       change(primary, commandCount);
       String[] asReplica = {"replicaof", "127.0.0.1 " + primaryPort};
       try (Hydrion replica = Hydrion.start(KeptServers.config(own, settings, asReplica));
@@ -435,7 +449,7 @@ public class ReplicationTest {
             RawSocket client = new RawSocket(primary.port())) {
           follow(replica, primary.port());
           awaitLink(replica);
-          client.call("INCR", "brief"); // has expired meanwhile, here and there
+          client.call("INCR", "brief"); // the key has expired on both primary and replica
           change(client, commandCount);
           awaitSame(client, replica);
           assertThat(info(client, "stats", "sync_full")).isEqualTo(round == 0 ? "1" : "0");
@@ -447,7 +461,10 @@ public class ReplicationTest {
     }
   }
 
-  /** This happens in a cluster when all nodes are stopped at once. */
+  /**
+   * A replica may be promoted just before it stops when all nodes of a cluster are shut down at
+   * once.
+   */
   @ParameterizedTest
   @ValueSource(strings = {"snapshot", "aof"})
   void replicaPromotedJustBeforeItsRestart_letsItsFormerPrimaryResume(String how) throws Exception {
@@ -473,7 +490,10 @@ public class ReplicationTest {
     }
   }
 
-  /** A node of a cluster does this when it was promoted just before it stopped. */
+  /**
+   * A cluster node that was promoted just before it stopped first tries to follow its old primary
+   * after the restart, and then becomes a primary.
+   */
   @Test
   void restartedServer_thatFollowsInVainAndThenLeads_copiesNothing() throws Exception {
     Path own = Files.createDirectories(directory.resolve("restarted"));
@@ -485,7 +505,7 @@ public class ReplicationTest {
         awaitLink(replica);
         client.call("SET", "a", "1");
         awaitSame(client, replica);
-        follow(replica, TestPorts.free()); // where nobody is
+        follow(replica, TestPorts.free()); // nothing listens on this port
       }
       try (Hydrion primary = Hydrion.start(KeptServers.config(own, settings));
           RawSocket client = new RawSocket(primary.port())) {
@@ -513,7 +533,7 @@ public class ReplicationTest {
           RawSocket client = new RawSocket(primary.port())) {
         follow(replica, primary.port());
         awaitLink(replica);
-        follow(replica, TestPorts.free()); // where nobody is
+        follow(replica, TestPorts.free()); // nothing listens on this port
         change(client, commandCount);
       }
       try (Hydrion primary = Hydrion.start(KeptServers.config(own, settings, more));
@@ -527,7 +547,10 @@ public class ReplicationTest {
     }
   }
 
-  /** The log is begun anew with each copy, also when the next one follows at once. */
+  /**
+   * A replica restarts its append log with each full sync, even if the next sync follows
+   * immediately.
+   */
   @Test
   void replicaThatLeavesItsPrimary_keepsItsLog() throws Exception {
     int[] primaries = {start(OWN), start(OWN)};
@@ -548,7 +571,7 @@ public class ReplicationTest {
     }
   }
 
-  /** Copies the files of a running server: what is left when it is killed. */
+  /** Copies a running server's files, to capture the state that a kill would leave. */
   private static void copy(Path from, Path to) throws IOException {
     try (Stream<Path> all = Files.walk(from)) {
       for (Path path : all.toList()) {
@@ -567,7 +590,8 @@ public class ReplicationTest {
     String[] settings = kept(how);
     String[] asReplica = {"replicaof", "127.0.0.1 " + primaryPort, "appendfsync", "always"};
     try (RawSocket primary = new RawSocket(primaryPort)) {
-      for (int round = 0; round < 2; round++) { // the second log begins with the place of the first
+      // The second run's log continues at the first one's replication offset.
+      for (int round = 0; round < 2; round++) {
         try (Hydrion replica = Hydrion.start(KeptServers.config(own, settings, asReplica));
             RawSocket client = new RawSocket(replica.port())) {
           awaitLink(client);
@@ -581,7 +605,7 @@ public class ReplicationTest {
           }
         }
       }
-      primary.call("INCR", "once"); // the stream has selected 5
+      primary.call("INCR", "once"); // the replication stream is still in database 5
       try (Hydrion replica = Hydrion.start(KeptServers.config(killed, settings, asReplica));
           RawSocket client = new RawSocket(replica.port())) {
         awaitLink(client);
@@ -626,8 +650,8 @@ public class ReplicationTest {
   }
 
   /**
-   * The steps of docs/guides/migrate.md, while a client counts: it moves on when Redis refuses a
-   * write.
+   * Follows the steps of docs/guides/migrate.md while a client increments a counter. The client
+   * switches to Hydrion when Redis refuses a write.
    */
   @Test
   @Integration
@@ -688,7 +712,7 @@ public class ReplicationTest {
       follow(absent, primaryPort);
       follow(present, primaryPort);
       assertThat(primary.call("WAIT", "2", "0")).isEqualTo(":2\r\n");
-      follow(absent, TestPorts.free()); // where nobody is
+      follow(absent, TestPorts.free()); // nothing listens on this port
       soon().until(() -> info(primary, "connected_slaves").equals("1"));
       primary.call("SET", "a", "x".repeat(100_000));
       assertThat(primary.call("WAIT", "1", "0")).isEqualTo(":1\r\n");
@@ -699,7 +723,7 @@ public class ReplicationTest {
     }
   }
 
-  /** Increments keys in turn, in one pipeline. */
+  /** Increments the keys in round-robin order, in one pipeline. */
   private static void count(RawSocket client, List<String> keys, int rounds) throws IOException {
     ByteArrayOutputStream pipeline = new ByteArrayOutputStream();
     pipeline.write(RawSocket.encode("CLIENT", "REPLY", "OFF"));

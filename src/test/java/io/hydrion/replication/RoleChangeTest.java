@@ -83,7 +83,8 @@ class RoleChangeTest {
   void promotionInATransaction_doesNotWaitForItsOwnLocks() throws IOException {
     replica.call("MULTI");
     replica.call("GET", "a");
-    replica.call("DEBUG", "SLEEP", "0.05"); // meanwhile a change arrives, and waits for the key
+    // A replicated write arrives and waits for the key's lock.
+    replica.call("DEBUG", "SLEEP", "0.05");
     replica.call("REPLICAOF", "NO", "ONE");
     replica.send("EXEC");
     String reply = null;

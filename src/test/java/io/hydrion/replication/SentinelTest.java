@@ -27,8 +27,8 @@ import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.RedisSentinelClient;
 
 /**
- * Redis's Sentinel finds the replicas of a primary, replaces it, and takes it back as a replica.
- * Jedis and Lettuce follow it.
+ * Tests that Redis Sentinel discovers the replicas, fails over, and re-adds the old primary as a
+ * replica, and that Jedis and Lettuce follow the failover.
  */
 @Integration
 class SentinelTest {
@@ -95,7 +95,7 @@ class SentinelTest {
             .until(() -> readFromReplica(lettuce, uri, "a").equals("1"));
         assertThat(call(primary, "INFO", "commandstats")).doesNotContain("cmdstat_get:");
         primary.close();
-        setDownAfter(sentinel, 2000); // more than the second that Sentinel takes to reconnect
+        setDownAfter(sentinel, 2000); // longer than the second that Sentinel needs to reconnect
 
         List<Integer> left = List.of(one.port(), other.port());
         await().atMost(PATIENCE).until(() -> left.contains(master(sentinel)));

@@ -27,28 +27,31 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * A network in memory, and its time, which passes when a test says so. Each connection has a fault
- * after a random number of bytes, until the test lets the network work.
+ * An in-memory network with a clock that the test advances. Each connection suffers a fault after a
+ * random number of bytes, until the test turns faults off.
  */
 final class SimulatedNetwork implements Network, Clock, AutoCloseable {
   private static final long PARK_NANOS = 1_000_000;
   private static final int DELAY_MILLIS_MAX = 3000;
 
-  /** From the first word of a handshake to well behind the copy of all keys. */
+  /**
+   * The base-2 logarithm of the most bytes that pass before a fault. Faults range from the start of
+   * the handshake to well after the full sync.
+   */
   private static final int FAULT_BITS_MAX = 14;
 
-  /** What happens to a connection. */
+  /** The kinds of faults that a simulated connection can suffer. */
   private enum Fault {
     NONE,
-    /** Both sides learn that it has ended. */
+    /** The connection closes, and both sides notice. */
     END,
-    /** The replica gets an error. */
+    /** The connection is reset, so the replica gets an I/O error. */
     RESET,
     /** What the primary sends gets lost, and neither side is told. */
     DEAF,
-    /** What the replica sends gets lost. */
+    /** Data sent by the replica is dropped. */
     MUTE,
-    /** Everything from the primary is late. */
+    /** All data sent by the primary is delayed. */
     SLOW
   }
 
@@ -84,15 +87,15 @@ final class SimulatedNetwork implements Network, Clock, AutoCloseable {
     nodes.put(port, new Node(engine, engine.backend().newWorker(), loop));
   }
 
-  /** New connections get faults again. */
+  /** Turns fault injection back on for new connections. */
   synchronized void disturb(SplittableRandom by) {
     random = by;
     isSound = false;
   }
 
   /**
-   * New connections work, and old ones get no further faults. Servers learn which connections their
-   * clients have given up.
+   * Turns fault injection off for new and existing connections, and tells the servers which
+   * connections their clients have closed.
    */
   void work() {
     List<Wire> old;
@@ -104,7 +107,7 @@ final class SimulatedNetwork implements Network, Clock, AutoCloseable {
     old.forEach(wire -> wire.primary.close());
   }
 
-  // ---- time
+  // ---- simulated time
 
   synchronized void advanceMillis(long millis) {
     nanos += millis * 1_000_000;
@@ -115,13 +118,16 @@ final class SimulatedNetwork implements Network, Clock, AutoCloseable {
     }
   }
 
-  /** Wakes all who read; until they wait again, they count as busy. */
+  /** Wakes all threads that are blocked in a read. They count as busy until they block again. */
   private synchronized void wake() {
     reading = 0;
     notifyAll();
   }
 
-  /** Whether nothing happens until time passes: so many replicas wait, and no server works. */
+  /**
+   * Returns whether the simulation is idle until time advances: the given number of replicas are
+   * waiting, and no server is working.
+   */
   synchronized boolean isIdle(int replicas) {
     if (reading + parked.size() < replicas) {
       return false;
@@ -152,7 +158,7 @@ final class SimulatedNetwork implements Network, Clock, AutoCloseable {
   @Override
   public void park(long unused) {
     parked.add(Thread.currentThread());
-    LockSupport.parkNanos(PARK_NANOS); // the caller looks at the time
+    LockSupport.parkNanos(PARK_NANOS); // may return early, since the caller rechecks the time
     parked.remove(Thread.currentThread());
   }
 
@@ -198,12 +204,14 @@ final class SimulatedNetwork implements Network, Clock, AutoCloseable {
               this);
     }
 
-    /** Whether the fault is there by now; it does not go away. */
+    /** Returns whether this connection has suffered the given fault. Faults are permanent. */
     private boolean has(Fault which) {
       return fault == which && isStruck;
     }
 
-    /** Counts what passes the network, and ends the connection when its time has come. */
+    /**
+     * Counts transferred bytes, and triggers the connection's fault when its byte limit is reached.
+     */
     private void pass(int bytes) {
       bytesLeft -= bytes;
       isStruck |= bytesLeft <= 0 && !isSound;
@@ -239,7 +247,7 @@ final class SimulatedNetwork implements Network, Clock, AutoCloseable {
       }
     }
 
-    /** The primary closes the connection. */
+    /** Called when the primary closes the connection. */
     @Override
     public void closed() {
       synchronized (SimulatedNetwork.this) {

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
 
-/** What is found out of scripts, and that the scripts do so. */
+/** Tests the static analysis of Lua scripts, and that the scripts really behave as it predicts. */
 class ScriptTraitsTest {
   private static final String TOKEN_BUCKET =
       """
@@ -87,7 +87,10 @@ class ScriptTraitsTest {
       return 1
       """;
 
-  /** Scripts of which both is to be found. */
+  /**
+   * Scripts that the analysis must recognize as both bounded in running time and using only their
+   * declared keys.
+   */
   static final List<String> BOTH =
       List.of(
           TOKEN_BUCKET,
@@ -356,7 +359,8 @@ class ScriptTraitsTest {
       try {
         state.run(Chunk.parse(Bytes.of(script), "@user_script").load(state));
       } catch (LuaError e) {
-        // A script may fail, as with a value of another type: what it did before counts.
+        // A script may fail, for example with WRONGTYPE. The keys that it touched before are still
+        // checked.
       }
       assertThat(keys).as(script).containsAll(touched);
     }

@@ -16,13 +16,16 @@ import java.util.Map;
  * every step of a run. The other two hold under the conditions that {@link Routine} sets up.
  */
 final class Guarantees {
-  /** What an asynchronous failover may lose: one second, on the slowest clock. */
+  /**
+   * The window of writes that an asynchronous failover may lose: one second, as measured by the
+   * slowest clock.
+   */
   private static final long LOSS_NANOS_MAX = 1020 * MILLI;
 
   private final SimulatedCluster cluster;
   private final History history;
 
-  /** By slot, the process that has served it last. */
+  /** Maps each slot to the process that last served it. */
   private final Map<Integer, SimulatedProcess> servers = new HashMap<>();
 
   Guarantees(SimulatedCluster cluster) {
@@ -41,7 +44,7 @@ final class Guarantees {
                   })
               .toList();
       require(serving.size() <= 1, () -> serving + " all serve slot " + slot);
-      // Writes can disappear only when another process begins to serve.
+      // Writes can disappear only when a different process starts serving their slot.
       for (SimulatedNode node : serving) {
         BitSet present = servers.get(slot) != node.process() ? node.inMemory() : null;
         if (present != null) {

@@ -13,30 +13,36 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The writes of a run, and what is owed to them. Each sets a key of its own that has its number, so
- * its copies can be found in memory and in files of any format. Sets of writes are sets of numbers.
+ * Records the writes of a simulation run and the durability guaranteed for each. Every write sets a
+ * unique key that contains its number, so its copies can be found in memory and in files of any
+ * format. A set of writes is a bit set of these numbers.
  */
 final class History {
   private static final int TAGS = 8;
   private static final Pattern KEY = Pattern.compile("\\}write(\\d+);");
 
-  /** The slots that get writes. */
+  /** The hash slots to which the simulated clients write. */
   static final List<Integer> SLOTS =
       IntStream.range(0, TAGS)
           .mapToObj(number -> Bytes.of(key(number)))
           .map(key -> Slots.of(key, 0, key.length))
           .toList();
 
-  /** Who has acknowledged a write, and the epoch of its topology when it got it. */
+  /**
+   * The node that acknowledged a write, and that node's topology epoch when it received the write.
+   */
   record Owner(SimulatedNode node, long epoch) {}
 
   /** The acknowledged writes, without those whose last copy a fault has destroyed. */
   final BitSet kept = new BitSet();
 
-  /** Those of them that the cluster must serve. Others may be in a file that was quarantined. */
+  /**
+   * The acknowledged writes that the cluster must still serve. Other surviving writes may be only
+   * in a quarantine file.
+   */
   final BitSet promised = new BitSet();
 
-  /** The acknowledged writes that no owner of their slot has been seen to lack. */
+  /** The acknowledged writes that have never been found missing on the owner of their slot. */
   final BitSet unlost = new BitSet();
 
   /** The acknowledged writes whose loss an operator has accepted. */
@@ -47,7 +53,7 @@ final class History {
   private final Map<Integer, Owner> owners = new HashMap<>();
   private int count;
 
-  /** The number of a new write to a slot. */
+  /** Allocates the number of a new write to the given slot, and records when it was sent. */
   int next(int slot, long nowNanos) {
     int write = TAGS * count++ + SLOTS.indexOf(slot);
     sentNanos.put(write, nowNanos);
@@ -62,7 +68,7 @@ final class History {
     return acknowledgedNanos.get(write);
   }
 
-  /** Records that an operator accepts the loss of the writes that some slots have had so far. */
+  /** Records that an operator accepts losing all writes made so far to the given slots. */
   void giveUp(BitSet slots) {
     givenUp.or(within(unlost, slots::get));
     promised.andNot(givenUp);
@@ -85,14 +91,14 @@ final class History {
     return SLOTS.get(write % TAGS);
   }
 
-  /** Adds the writes whose keys are in a text. */
+  /** Searches a text for the keys of writes, and adds their numbers to {@code found}. */
   static void find(String text, BitSet found) {
     for (Matcher keys = KEY.matcher(text); keys.find(); ) {
       found.set(Integer.parseInt(keys.group(1)));
     }
   }
 
-  /** Those of some writes that are in certain slots. */
+  /** Returns the subset of the writes that belong to the given slots. */
   static BitSet within(BitSet writes, IntPredicate slots) {
     BitSet found = new BitSet();
     List<Integer> wanted = SLOTS.stream().filter(slots::test).toList();

@@ -11,24 +11,29 @@ import java.util.Map;
 import java.util.Random;
 import org.jspecify.annotations.Nullable;
 
-/** A machine: its address, its disk, the speed of its clock, and its ways to the others. */
+/** A simulated machine with its address, disk, clock rate and network links to other hosts. */
 public final class Host {
   private static final long RETRANSMISSION_NANOS = 200 * MILLI;
 
   final String ip;
 
-  /** Two clocks differ by one part in thirty at most. */
+  /**
+   * The relative speed of this host's clock. Any two clocks differ by at most one part in thirty.
+   */
   final double clockRate;
 
-  /** Those that get nothing from this host; once for each cut. */
+  /**
+   * The hosts that this host's messages cannot reach. A host is listed once for each active network
+   * partition.
+   */
   final List<Host> unreachable = new ArrayList<>();
 
-  /** How much longer its messages take, in each direction. */
+  /** The extra network latency of this host, in each direction. */
   long delayNanos;
 
   SimulatedDisk disk;
 
-  /** The latest process of a server. */
+  /** The server process that was most recently started on this host. */
   @Nullable SimulatedProcess process;
 
   private @Nullable SimulatedDisk frozenDisk;
@@ -70,12 +75,15 @@ public final class Host {
     return network.get(otherIp);
   }
 
-  /** Whether messages pass in both directions. */
+  /** Returns whether this host and the other can reach each other in both directions. */
   public boolean reaches(Host other) {
     return !unreachable.contains(other) && !other.unreachable.contains(this);
   }
 
-  /** One direction of a TCP connection: what is sent arrives in order, and waits out a cut. */
+  /**
+   * One direction of a simulated TCP connection. Messages arrive in order, and are held back during
+   * a network partition.
+   */
   public final class Pipe {
     private final Host to;
     private final Deque<Runnable> arrivals = new ArrayDeque<>();
@@ -84,7 +92,7 @@ public final class Host {
       this.to = to;
     }
 
-    /** Sends a message, whose arrival must not block. */
+    /** Sends a message. {@code arrival} runs on delivery and must not block. */
     public void send(Runnable arrival) {
       arrivals.add(arrival);
       Random random = timeline.random;

@@ -8,8 +8,8 @@ import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * Stands in for the monitors of a process. The JVM's own would wake their waiters from a real
- * thread, at a moment that no seed decides.
+ * Replaces the Java object monitors of a simulated process. The JVM's own monitors would wake
+ * waiters from a real thread, which is not deterministic.
  */
 public final class Monitors {
   private static final class Monitor {
@@ -26,7 +26,7 @@ public final class Monitors {
     return requireNonNull(current().monitors.inUse.get(object));
   }
 
-  @SuppressWarnings("LockNotBeforeTry") // exit unlocks it
+  @SuppressWarnings("LockNotBeforeTry") // exit() releases the lock
   public static void enter(Object object) {
     Monitor monitor = current().monitors.inUse.computeIfAbsent(object, any -> new Monitor());
     monitor.entries++;
@@ -48,12 +48,15 @@ public final class Monitors {
   }
 
   @Replaces(Object.class)
-  @SuppressWarnings("WaitNotInLoop") // the caller has the loop
+  @SuppressWarnings("WaitNotInLoop") // the caller waits in a loop
   public static void wait(Object object) throws InterruptedException {
     of(object).notified.await();
   }
 
-  /** Its timeout is a spurious wake-up for other waiters. */
+  /**
+   * Simulates a timed {@code Object.wait}. The timeout wakes all waiters, which is a spurious
+   * wake-up for the others.
+   */
   @Replaces(Object.class)
   public static void wait(Object object, long millis) throws InterruptedException {
     Runnable cancel =

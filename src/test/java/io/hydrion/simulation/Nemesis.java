@@ -65,14 +65,15 @@ final class Nemesis {
     random = operator.random();
   }
 
-  /** Returns when all faults have been healed. */
+  /** Injects the faults, and returns once all of them have been healed. */
   void run() {
     cluster.nodes.forEach(node -> node.setTimeout(shortTimeoutMillis()));
     List<Runnable> order = new ArrayList<>(faults);
     Collections.shuffle(order, random);
     for (Runnable fault : order) {
       sleepUpTo(random.nextBoolean() ? 1000 : 8000);
-      if (!cluster.hasLog) { // or its slots might stay down during all later faults
+      // Accept data loss, or a restarted node's slots could stay down for good.
+      if (!cluster.hasLog) {
         acceptLoss(problem -> problem.contains("It has restarted"));
       }
       active++;
@@ -83,7 +84,8 @@ final class Nemesis {
           });
     }
     require(cluster.await(() -> active == 0, 120_000), () -> "A node does not stop");
-    // An append log has all writes, but its offset may be below that of a replica out of sync.
+    // A node restarted from its append log has all writes, but its offset may be lower than an
+    // out-of-sync replica's.
     Predicate<String> needsOperator =
         problem -> hasWiped || !cluster.hasLog || problem.contains("restarted with less");
     while (!cluster.await(cluster::servesAll, 10_000)
@@ -93,7 +95,10 @@ final class Nemesis {
     LOG.info("All faults have been healed");
   }
 
-  /** The nodes differ in their timeouts, as in a rolling change. Most faults outlast these. */
+  /**
+   * Picks a short node timeout that most faults outlast. It differs between nodes, as during a
+   * rolling configuration change.
+   */
   private long shortTimeoutMillis() {
     return random.nextLong(800, 1300);
   }
@@ -106,20 +111,23 @@ final class Nemesis {
     cluster.sleep(random.nextLong(millis));
   }
 
-  /** Any node, but often the leader. */
+  /** Picks a random node for a fault, with a bias toward the cluster leader. */
   private SimulatedNode victim() {
     SimulatedNode leader = cluster.leader();
     return random.nextInt(3) == 0 && leader != null ? leader : any(cluster.nodes);
   }
 
-  /** Only such a node can outlast its lease. Among overlapping faults, it takes waiting for one. */
+  /**
+   * Picks a healthy primary that a replica can replace, since only such a node could keep serving
+   * beyond its lease. Because faults overlap, this may have to wait for one.
+   */
   private SimulatedNode healthyPrimary() {
     return cluster.await(() -> !cluster.replaceablePrimaries().isEmpty(), 20_000)
         ? any(cluster.replaceablePrimaries())
         : victim();
   }
 
-  /** The nodes of a shard, the primary last. */
+  /** Returns the nodes of a random cluster shard, with the primary last. */
   private List<SimulatedNode> anyShard() {
     return cluster.shard(any(History.SLOTS)).reversed().stream().map(cluster::nodeOf).toList();
   }
@@ -129,7 +137,7 @@ final class Nemesis {
     cluster.await(node.call(command)::isDone, 3000);
   }
 
-  // ---- processes
+  // ---- process faults
 
   private void kill(SimulatedNode node) {
     boolean isPowerCut = random.nextBoolean();
@@ -165,7 +173,9 @@ final class Nemesis {
     (random.nextInt(4) == 0 ? shard.reversed() : shard).forEach(this::startLater);
   }
 
-  /** The replica misses writes, and returns first. */
+  /**
+   * Stops a whole cluster shard so that the replica misses writes, and restarts the replica first.
+   */
   private void stopShard() {
     List<SimulatedNode> shard = anyShard();
     for (SimulatedNode node : shard) {
@@ -188,14 +198,17 @@ final class Nemesis {
     boolean hadWiped = hasWiped;
     node.host.disk.files().forEach(file -> backup.put(file, node.host.disk.bytes(file)));
     sleepUpTo(5000);
-    if (hasWiped == hadWiped) { // or else it might bring an old id back
+    if (hasWiped == hadWiped) { // after a wipe, the stale copy could revive an old node ID
       LOG.info("Fault: {} gets a stale directory", node);
       cluster.restoreStale(node, backup);
       startLater(node);
     }
   }
 
-  /** Not in a cluster that is damaged already, which might then need a recovery. */
+  /**
+   * Erases a node's disk. Skipped if the cluster is already degraded, because it might then need a
+   * manual recovery.
+   */
   private void wipe() {
     List<SimulatedNode> shard = anyShard();
     if (shard.size() > 1 && cluster.isWhole()) {
@@ -207,7 +220,10 @@ final class Nemesis {
     }
   }
 
-  /** Sends the CLUSTER FAILOVER FORCE that the status recommends for one of these problems. */
+  /**
+   * Sends the CLUSTER FAILOVER FORCE that the cluster status recommends for a problem matching the
+   * predicate.
+   */
   private boolean acceptLoss(Predicate<String> problems) {
     Matcher force =
         FORCE.matcher(String.join(" ", cluster.problems().stream().filter(problems).toList()));
@@ -224,7 +240,10 @@ final class Nemesis {
     return ip != null;
   }
 
-  /** Gives up a node that has lost its directory, if the cluster waits for it. */
+  /**
+   * Sends CLUSTER FORGET for a node that has lost its data directory, if the cluster is waiting for
+   * that node.
+   */
   private boolean forgetWipedNode() {
     Matcher forget = FORGET.matcher(String.join(" ", cluster.problems()));
     SimulatedNode leader = cluster.leader();
@@ -246,14 +265,17 @@ final class Nemesis {
     blockLoop(victim(), random.nextInt(2), random.nextLong(6000));
   }
 
-  /** Returns just before the loop goes on. */
+  /** Blocks one of a node's event loops, and returns just before the loop resumes. */
   private void blockLoop(SimulatedNode node, int loop, long millis) {
     LOG.info("Fault: event loop {} of {} is busy for {} ms", loop, node, millis);
     node.process().sockets.blockLoop(loop, (millis + 100) * MILLI);
     cluster.sleep(millis);
   }
 
-  /** Its clients on the other event loop go on writing, while its replicas get nothing. */
+  /**
+   * Stalls a primary's replication while clients on its other event loop keep writing, and then
+   * kills it.
+   */
   private void killLaggingPrimary() {
     SimulatedNode primary = healthyPrimary();
     blockLoop(primary, SimulatedSockets.REPLICAS_LOOP, random.nextLong(1200, 2500));
@@ -262,7 +284,7 @@ final class Nemesis {
     startLater(primary);
   }
 
-  /** It has had the only copy of the latest writes. */
+  /** Kills a primary that has the only copy of the latest writes. */
   private void killLonePrimary() {
     SimulatedNode primary = healthyPrimary();
     blockLoop(primary, SimulatedSockets.REPLICAS_LOOP, random.nextLong(5000, 7000));
@@ -277,7 +299,7 @@ final class Nemesis {
     node.host.thawDisk();
   }
 
-  // ---- the network
+  // ---- network faults
 
   /** Cuts one or two nodes off from all others or from some, in one direction or both. */
   private void partition() {
@@ -291,14 +313,17 @@ final class Nemesis {
     separate(side, rest, random.nextLong(6000));
   }
 
-  /** For so long that its replica takes over. */
+  /** Isolates a primary for long enough that its replica takes over. */
   private void isolatePrimary() {
     SimulatedNode primary = healthyPrimary();
     List<SimulatedNode> rest = cluster.nodes.stream().filter(node -> node != primary).toList();
     separate(List.of(primary), rest, random.nextLong(2000, 5000));
   }
 
-  /** The next leader has a shorter timeout than the leases that this one has granted. */
+  /**
+   * Gives the leader a long timeout and isolates it, so that the leases it has granted outlast the
+   * next leader's timeout.
+   */
   private void isolateLeaderWithLongTimeout() {
     cluster.await(() -> cluster.replaceablePrimaries().contains(cluster.leader()), 10_000);
     SimulatedNode leader = requireNonNullElse(cluster.leader(), victim());
@@ -344,13 +369,16 @@ final class Nemesis {
     }
   }
 
-  // ---- the operator's changes
+  // ---- actions by the operator
 
   private void switchOver() {
     call(anyShard().getFirst(), "CLUSTER", "FAILOVER");
   }
 
-  /** What the old owner has saved, the new one must have saved when it gets the slot. */
+  /**
+   * Migrates a slot. Writes that the old owner had persisted must be persisted by the new owner
+   * when it takes over.
+   */
   private void moveSlot() {
     if (cluster.isGroup) {
       switchOver();
@@ -371,7 +399,7 @@ final class Nemesis {
     BitSet saved = within(source.onDisk(), each -> each == slot);
     saved.and(cluster.history.promised);
     call(source, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "" + slot, "" + slot, "NODE", to.id());
-    if (random.nextInt(3) == 0) { // a move takes milliseconds, so other faults rarely hit one
+    if (random.nextInt(3) == 0) { // restart a node mid-migration, which other faults rarely do
       sleepUpTo(40);
       restart(random.nextBoolean() ? source : target, false);
     } else if (cluster.await(() -> cluster.owner(slot).id().equals(to.id()), 3000)

@@ -11,7 +11,7 @@ import java.util.Random;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
-/** What happens to a healthy cluster in ordinary operation, and must need no operator. */
+/** Simulates the routine events that a healthy cluster must handle without an operator. */
 final class Routine {
   private static final Logger LOG = LogManager.getLogger(Routine.class);
 
@@ -58,10 +58,11 @@ final class Routine {
   }
 
   /**
-   * Destroys each host in turn, as soon as the one that replaces the last says that it is ready.
+   * Replaces all hosts one after another, destroying each as soon as the previous replacement
+   * reports that it is ready.
    */
   void replaceHosts() {
-    cluster.sleep(3000); // a replica that has just been cut off may yet be found out of sync
+    cluster.sleep(3000); // a recently isolated replica may still be marked out of sync
     require(
         cluster.await(() -> cluster.isWhole() && hasEachShardAReplicaInSync(), 15_000),
         () -> "A shard stays without a replica: " + cluster.state());

@@ -31,12 +31,13 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The nodes of a run and their clients. {@link Guarantees} checks each step; this class checks the
- * end of a run:
+ * The nodes and clients of a simulation run. {@link Guarantees} checks each step; this class checks
+ * the end of a run:
  *
  * <ul>
  *   <li>No node has acknowledged a write to a slot after its successor has.
- *   <li>With {@code in-sync}, an acknowledged write is served, unless an operator has given it up.
+ *   <li>With {@code in-sync}, an acknowledged write is served, unless an operator has accepted its
+ *       loss.
  *   <li>So is one that a primary without replicas has acknowledged, unless a fault destroys it.
  *   <li>Any other acknowledged write is served or quarantined, unless a fault destroys its last
  *       copy.
@@ -44,7 +45,7 @@ import org.jspecify.annotations.Nullable;
  * </ul>
  */
 final class SimulatedCluster {
-  /** The number of the store that gets writes. */
+  /** The database number of the named store to which the clients write. */
   static final int STORE = 16;
 
   private static final long WRITE_PERIOD_MILLIS = 20;
@@ -64,7 +65,10 @@ final class SimulatedCluster {
 
   private final Map<String, Host> network = new HashMap<>();
 
-  /** Whether every second write goes to a store, beside one that is not persisted. */
+  /**
+   * Whether every second write goes to a named store. A second, non-persistent store then exists
+   * too.
+   */
   private final boolean hasStores;
 
   /** Whether every third host of a replication group is a witness. */
@@ -72,7 +76,10 @@ final class SimulatedCluster {
 
   private final SimulatedProcess operator;
 
-  /** What nodes with a stale directory have lost. They take their log for complete. */
+  /**
+   * The writes that each node has lost by restarting from a stale directory. Such a node believes
+   * that its append log is complete.
+   */
   private final Map<SimulatedNode, BitSet> missing = new LinkedHashMap<>();
 
   private Topology newest = Topology.EMPTY;
@@ -153,9 +160,9 @@ final class SimulatedCluster {
     }
   }
 
-  // ---- the topology
+  // ---- cluster topology
 
-  /** The newest one that any node has had. */
+  /** Returns the newest cluster topology that any node has seen. */
   Topology topology() {
     for (SimulatedNode node : nodes) {
       Cluster cluster = node.cluster();
@@ -209,7 +216,10 @@ final class SimulatedCluster {
         });
   }
 
-  /** Fresh nodes hear of each other late and one-sidedly, so that several may found a cluster. */
+  /**
+   * Simulates overload while the cluster forms. New nodes discover each other late and in one
+   * direction only, so several may each create a cluster.
+   */
   private void overload() {
     Random random = operator.random();
     Set<String> withSlots = new HashSet<>();
@@ -238,7 +248,7 @@ final class SimulatedCluster {
     return found.size();
   }
 
-  /** Writes to a random slot on each node that takes itself for the owner. */
+  /** Picks a random slot, and writes to it on every node that believes it is the owner. */
   private void writeEverywhere() {
     int slot = History.SLOTS.get(operator.random().nextInt(History.SLOTS.size()));
     for (SimulatedNode node : nodes) {
@@ -286,13 +296,14 @@ final class SimulatedCluster {
                     : !member.isInSync() && !nodeOf(member).isAlive());
   }
 
-  // ---- losing copies
+  // ---- crashes and data loss
 
   /**
-   * Ends a node's process, if it has one, and gives up the claims that this voids.
+   * Kills a node's process, if it is running, and drops the durability guarantees that the crash
+   * voids.
    *
-   * @param damage gives the disk that its next process finds
-   * @return the writes that it has lost
+   * @param damage maps the current disk to the one that the next process will find
+   * @return the writes that the node has lost
    */
   BitSet crash(SimulatedNode node, UnaryOperator<SimulatedDisk> damage) {
     BitSet lost = requireNonNullElse(node.inMemory(), (BitSet) history.kept.clone());
@@ -326,7 +337,7 @@ final class SimulatedCluster {
 
   void restoreStale(SimulatedNode node, SimulatedDisk backup) {
     missing.computeIfAbsent(node, any -> new BitSet()).or(crash(node, disk -> backup));
-    crash(node, disk -> disk); // gives up what it is missing, unless another node has that
+    crash(node, disk -> disk); // writes off the missing writes that no other node has
   }
 
   private boolean mustNotLose(Node member) {
@@ -350,7 +361,7 @@ final class SimulatedCluster {
         .toList();
   }
 
-  // ---- the end
+  // ---- checks at the end of a run
 
   @Nullable SimulatedNode leader() {
     for (SimulatedNode node : nodes) {
@@ -362,7 +373,7 @@ final class SimulatedCluster {
     return null;
   }
 
-  /** What the status tells the operator. */
+  /** Returns the problems that the cluster status reports to the operator. */
   List<String> problems() {
     SimulatedNode leader = leader();
     return leader != null
@@ -381,7 +392,7 @@ final class SimulatedCluster {
         && History.SLOTS.stream().allMatch(this::serves);
   }
 
-  /** Whether it serves, and each node is a primary or in sync. */
+  /** Returns whether all slots are served and every node is a primary or an in-sync replica. */
   boolean isWhole() {
     return servesAll()
         && nodes.stream()
@@ -407,7 +418,7 @@ final class SimulatedCluster {
         await(this::isWhole, RECOVERY_MILLIS_MAX), () -> "Replicas are not in sync: " + state());
   }
 
-  /** Checks what must hold at the end of a run. */
+  /** Checks the invariants that must hold at the end of a simulation run. */
   void verify() {
     awaitRecovery();
     sleep(1000);

@@ -37,7 +37,10 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import reactor.core.publisher.Mono;
 
-/** The JDK's threads, time and randomness, as the current {@link SimulatedProcess} has them. */
+/**
+ * Replaces the JDK's threads, time and randomness with those of the current {@link
+ * SimulatedProcess}.
+ */
 public final class SimulatedJdk {
   private SimulatedJdk() {}
 
@@ -58,13 +61,16 @@ public final class SimulatedJdk {
     return current()::newThread;
   }
 
-  /** Reactor's factories make threads of a class of their own. */
+  /**
+   * Ignores the given thread factory, because Reactor's factories create their own Thread subclass,
+   * which cannot be simulated.
+   */
   @Replaces(Executors.class)
   public static ScheduledExecutorService newScheduledThreadPool(int size, ThreadFactory threads) {
     return new ScheduledThreadPoolExecutor(size, current()::newThread);
   }
 
-  /** Idle threads stay. */
+  /** Does nothing, so idle pool threads never time out in the simulation. */
   @Replaces(ThreadPoolExecutor.class)
   public static void allowCoreThreadTimeOut(ThreadPoolExecutor executor, boolean value) {}
 
@@ -272,7 +278,10 @@ public final class SimulatedJdk {
     Collections.shuffle(list, current().random());
   }
 
-  /** The JDK's immutable sets and maps have another order in each JVM. */
+  /**
+   * Preserves insertion order, because the JDK's immutable sets and maps iterate in a different
+   * order in each JVM.
+   */
   @Replaces(Set.class)
   public static <E> Set<E> copyOf(Collection<E> elements) {
     return Collections.unmodifiableSet(new LinkedHashSet<>(elements));

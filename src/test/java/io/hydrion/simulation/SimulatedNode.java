@@ -27,7 +27,8 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The {@link Server} on one host, through all its restarts, and the writes of which it has copies.
+ * The simulated {@link Server} on one host, across all its restarts. Also reports which writes it
+ * has in memory and on disk.
  */
 final class SimulatedNode {
   private static final Pattern BATCH_MARK =
@@ -72,7 +73,10 @@ final class SimulatedNode {
     }
   }
 
-  /** Does what SIGTERM does, unless it has not started yet. The task must end the process. */
+  /**
+   * Shuts the server down as SIGTERM would, unless it has not started yet. {@code exit} must end
+   * the simulated process.
+   */
   void stop(Runnable exit) {
     Server running = server;
     if (running != null && !isStopping) {
@@ -96,19 +100,20 @@ final class SimulatedNode {
   void kill() {
     Backend backend = process().sockets.backend();
     if (backend != null) {
-      backend.context().budget().close(); // the JVM's list of budgets would keep the server
+      // The global list of budgets would otherwise leak the server.
+      backend.context().budget().close();
     }
     process().kill();
     server = null;
     isStopping = false;
   }
 
-  /** Null until it has started. */
+  /** Returns this node's cluster state, or null if the server has not started. */
   @Nullable Cluster cluster() {
     return server == null ? null : EngineParts.cluster(server.engine());
   }
 
-  /** The cluster that it has saved as its own. */
+  /** Returns the cluster ID that this node has saved on disk. */
   String clusterId() {
     Path file =
         host.disk.files().stream()
@@ -119,7 +124,7 @@ final class SimulatedNode {
         .replaceAll(".*\"cluster\":\"([^\"]*).*", "$1");
   }
 
-  /** Whether it has a lease, and all slots have an owner. */
+  /** Returns whether this node has a lease and all slots have an owner. */
   boolean isUp() {
     Cluster cluster = cluster();
     return cluster != null && cluster.isUp();
@@ -153,7 +158,10 @@ final class SimulatedNode {
     return reply;
   }
 
-  /** The writes in its memory; null if a thread has stopped in the middle of changing them. */
+  /**
+   * Returns the writes in this node's memory, or null if a thread is suspended in the middle of a
+   * change.
+   */
   @Nullable BitSet inMemory() {
     BitSet found = new BitSet();
     for (int i = 0; server != null && i < History.SLOTS.size(); i++) {
@@ -183,7 +191,7 @@ final class SimulatedNode {
     return found;
   }
 
-  /** The writes in the files that it loads at a start. */
+  /** Returns the writes in the files that this node would load at startup. */
   BitSet onDisk() {
     return inFiles(path -> hasLog ? isIn(path, "appendonlydir") : path.endsWith("dump.rdb"));
   }
@@ -206,8 +214,9 @@ final class SimulatedNode {
   }
 
   /**
-   * A file up to the first batch that a power cut has torn: a key in that may be legible, but is no
-   * copy. This does not ask the server's reader, whose mistakes would then go unnoticed.
+   * Returns a file's contents up to the first batch torn by a power cut, since a key in that batch
+   * does not count as persisted even if it is readable. This does not use the server's reader,
+   * whose bugs would then go unnoticed.
    */
   private static String withoutTornTail(byte[] file) {
     String text = new String(file, ISO_8859_1);

@@ -23,7 +23,10 @@ import org.jspecify.annotations.Nullable;
 public final class SimulatedProcess implements Clock {
   private static final long EPOCH_NANOS = 1_700_000_000_000L * MILLI;
 
-  /** How long a thread that can run waits at most. This shuffles the threads. */
+  /**
+   * The maximum random delay before a runnable thread is scheduled. It varies the order of the
+   * threads.
+   */
   private static final long LATENCY_NANOS_MAX = 50_000;
 
   private static @Nullable SimulatedProcess current;
@@ -47,7 +50,10 @@ public final class SimulatedProcess implements Clock {
     threads = threadsOn(task -> at(timeline.random.nextLong(LATENCY_NANOS_MAX), task));
   }
 
-  /** The JDK has no public way to choose the scheduler. Threads pass it on to those they start. */
+  /**
+   * Uses reflection to give virtual threads a custom scheduler, for which the JDK has no public
+   * API. Child threads inherit the scheduler.
+   */
   private static Thread.Builder threadsOn(Executor scheduler) {
     try {
       Constructor<?> constructor =
@@ -59,7 +65,7 @@ public final class SimulatedProcess implements Clock {
     }
   }
 
-  /** The process of the calling thread. */
+  /** Returns the simulated process to which the calling thread belongs. */
   public static SimulatedProcess current() {
     return requireNonNull(current);
   }
@@ -94,13 +100,16 @@ public final class SimulatedProcess implements Clock {
     threads.start(task);
   }
 
-  /** A thread that runs tasks in order. */
+  /** Creates a single-threaded executor in this simulated process. */
   public Executor newLoop() {
     return new ThreadPoolExecutor(
         1, 1, 0, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), this::newThread);
   }
 
-  /** Passes a task to an executor, after so much time on this process's clock. */
+  /**
+   * Submits a task to an executor after a delay on this process's clock. Returns an action that
+   * cancels it.
+   */
   public Runnable schedule(long nanos, Executor executor, Runnable task) {
     return at((long) Math.ceil(nanos / host.clockRate), () -> executor.execute(task))::cancel;
   }
@@ -116,9 +125,9 @@ public final class SimulatedProcess implements Clock {
   }
 
   /**
-   * Waits until a condition holds, which it checks so often; false if it does not in time. Like a
-   * sync on a frozen disk, it ignores interrupts: an interrupted thread would never park, and so
-   * the simulated time would stand still.
+   * Polls a condition at the given period until it holds, and returns false on timeout. Like a sync
+   * on a frozen disk, it ignores interrupts: an interrupted thread would never park, and so the
+   * simulated time would stand still.
    */
   boolean await(BooleanSupplier condition, long periodNanos, long nanosMax) {
     long began = nanos();
@@ -155,7 +164,7 @@ public final class SimulatedProcess implements Clock {
     return micros() / 1000;
   }
 
-  /** Whether it is neither dead nor paused. */
+  /** Returns whether this process is alive and not paused. */
   public boolean isRunning() {
     return isAlive && timeline.nanos() >= resumeNanos;
   }

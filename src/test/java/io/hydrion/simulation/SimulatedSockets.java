@@ -38,11 +38,14 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** The ports and connections of a process: the bus, the RESP port, and links to primaries. */
+/**
+ * The simulated ports and connections of a process: the cluster bus, the RESP port and replication
+ * links.
+ */
 public final class SimulatedSockets {
   static final int PORT = 6379;
 
-  /** The event loop that serves replicas, beside half of the clients. */
+  /** The index of the event loop that serves the replicas and half of the clients. */
   static final int REPLICAS_LOOP = 0;
 
   private final SimulatedProcess process;
@@ -61,14 +64,17 @@ public final class SimulatedSockets {
     ioLoops = List.of(process.newLoop(), process.newLoop());
   }
 
-  /** Event loops without selectors. They get no task, so their threads never start. */
+  /**
+   * Creates placeholder Netty event loops without selectors. They never get a task, so their
+   * threads never start.
+   */
   @Replaces(MultiThreadIoEventLoopGroup.class)
   public static MultiThreadIoEventLoopGroup construct(
       int count, ThreadFactory threads, IoHandlerFactory handlers) {
     return new MultiThreadIoEventLoopGroup(1, threads, LocalIoHandler.newFactory());
   }
 
-  // ---- the bus
+  // ---- the cluster bus
 
   @Replaces(ClusterBus.class)
   public static void listen(ClusterBus bus, List<String> hosts, int port) {
@@ -107,7 +113,7 @@ public final class SimulatedSockets {
     return connections.computeIfAbsent(address, BusConnection::new);
   }
 
-  /** A connection to the process that a host has now. */
+  /** A simulated connection to the process that is currently running on a host. */
   private class Connection {
     final Host host;
     final @Nullable SimulatedProcess server;
@@ -121,7 +127,7 @@ public final class SimulatedSockets {
       in = host.pipeTo(process.host);
     }
 
-    /** Sets what arrives when the server has ended, or has refused the connection. */
+    /** Registers a callback that is delivered when the server exits or refuses the connection. */
     final void onEnd(Runnable arrival) {
       if (server == null) {
         out.send(() -> in.send(arrival));
@@ -181,7 +187,7 @@ public final class SimulatedSockets {
         : service.answer(question);
   }
 
-  // ---- RESP
+  // ---- the RESP port
 
   @Replaces(RespServer.class)
   public static RespServer construct(Backend backend, String threadName, int localThreads) {
@@ -208,9 +214,7 @@ public final class SimulatedSockets {
     ioLoops.get(index).execute(() -> process.await(() -> false, nanos, nanos));
   }
 
-  /**
-   * A new client of the server, on the first or the second event loop; null if the port is closed.
-   */
+  /** Accepts a client connection on the given event loop. Returns null if the port is closed. */
   @Nullable LocalConnection accept(int index, LocalConnection.User user) {
     if (backend == null) {
       return null;
@@ -235,7 +239,10 @@ public final class SimulatedSockets {
     return link;
   }
 
-  /** The thread that has opened it uses the link; the server uses it as the client's output. */
+  /**
+   * A simulated RESP connection. The thread that opened it is the client, and the server writes its
+   * replies to it.
+   */
   private final class Link extends Connection implements Network.Link, LocalConnection.User {
     private final Thread reader = Thread.currentThread();
     private final Deque<ByteBuffer> received = new ArrayDeque<>();

@@ -25,12 +25,12 @@ import org.jspecify.annotations.Nullable;
  * <p>The seed decides the faults, the delays, the clocks, and the order in which threads run. So it
  * repeats a run event by event, with the same build and JDK. But a thread runs until it blocks: the
  * simulation finds no data race, and work takes no time. Ratis and Netty are not part of it. The
- * server's view of the heap is real, and decides nothing at these sizes.
+ * server sees the real heap usage, which has no effect with so little data.
  */
 public final class Simulation extends AbstractAppender {
   private static final long RUN_NANOS_MAX = 600_000 * MILLI;
 
-  /** Lines of the log that show what the runs have covered. */
+  /** Server log messages that show which scenarios the simulation runs have covered. */
   private static final List<String> MILESTONES =
       List.of(
           "leads the cluster",
@@ -53,7 +53,10 @@ public final class Simulation extends AbstractAppender {
     timeline = new Timeline(seed);
   }
 
-  /** Takes the seeds. Prints the log of a run that fails. */
+  /**
+   * Runs one simulation for each seed given as an argument, and prints the server log of any run
+   * that fails.
+   */
   public static void main(String[] seeds) {
     Logger root = (Logger) LogManager.getRootLogger();
     Configurator.setRootLevel(Level.INFO);
@@ -92,8 +95,8 @@ public final class Simulation extends AbstractAppender {
   }
 
   /**
-   * Any four seeds in a row have all four kinds of settings. A negative one has a replication
-   * group.
+   * Runs the scenario that the seed selects. Any four consecutive seeds cover all combinations of
+   * append log and synchronous replication. A negative seed selects a replication group.
    */
   private void operate(SimulatedProcess operator) {
     boolean isGroup = seed < 0;
@@ -125,7 +128,7 @@ public final class Simulation extends AbstractAppender {
     timeline.end(null);
   }
 
-  /** An error of the server with a stack trace ends the run. */
+  /** Records a server log message. An error with a stack trace fails the simulation run. */
   @Override
   public void append(LogEvent event) {
     String text = event.getMessage().getFormattedMessage();

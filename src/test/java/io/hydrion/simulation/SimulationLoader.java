@@ -36,9 +36,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Loads the server and its gossip library with some calls redirected: those that a method marked
- * {@link Replaces} stands in for, and those that enter and leave monitors. So the server needs no
- * seam for each thread and timer. Its {@link #main} runs the {@link Simulation}.
+ * A class loader that rewrites the server and its gossip library, redirecting monitor operations
+ * and all calls for which a {@link Replaces} method exists. The server therefore needs no test
+ * hooks for its threads and timers. {@link #main} runs the {@link Simulation}.
  */
 public final class SimulationLoader extends ClassLoader {
   private static final String OWN = "io.hydrion.simulation.";
@@ -206,7 +206,8 @@ public final class SimulationLoader extends ClassLoader {
   }
 
   /**
-   * Marks the calls to replace, and returns the {@code new} and {@code dup} of those constructors.
+   * Marks the calls to replace, and returns the positions of the {@code new} and {@code dup}
+   * instructions that belong to replaced constructors.
    */
   private BitSet findReplaced(List<CodeElement> elements, BitSet replaced) {
     BitSet dropped = new BitSet();
@@ -216,7 +217,7 @@ public final class SimulationLoader extends ClassLoader {
       if (element instanceof NewObjectInstruction) {
         allocations.push(i);
       } else if (element instanceof InvokeInstruction call && call.name().equalsString(INIT_NAME)) {
-        Integer allocation = allocations.poll(); // none for super(...)
+        Integer allocation = allocations.poll(); // a super(...) call has no matching "new"
         if (allocation != null && standIn(call) != null) {
           dropped.set(allocation, allocation + 2);
           replaced.set(i);

@@ -15,7 +15,7 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs the {@link Simulation}. */
+/** Runs the deterministic cluster {@link Simulation} as a JUnit test. */
 @Integration
 class SimulationTest {
   private final int runCount = TestEffort.times(8);

@@ -6,11 +6,14 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** The time and the randomness of one run. One thread runs all its events, in order. */
+/**
+ * The simulated clock, event queue and random source of one simulation run. A single thread runs
+ * all events in order.
+ */
 final class Timeline {
   static final long MILLI = 1_000_000;
 
-  /** Something that happens at a moment, unless it is cancelled. */
+  /** A cancellable task that is scheduled at a simulated time. */
   static final class Event {
     private final long nanos;
     private final long number;
@@ -38,14 +41,18 @@ final class Timeline {
   private long count;
 
   Timeline(long seed) {
-    random = new Random(seed * 0x9E3779B97F4A7C15L); // close seeds would begin alike
+    // Mix the seed, since nearby seeds would start alike.
+    random = new Random(seed * 0x9E3779B97F4A7C15L);
   }
 
   long nanos() {
     return nanos;
   }
 
-  /** How many events there have been. Two runs that differ in anything hardly agree in this. */
+  /**
+   * Returns the number of events so far. It serves as a fingerprint, since two different runs
+   * rarely have the same count.
+   */
   long count() {
     return count;
   }
@@ -62,12 +69,15 @@ final class Timeline {
     return event;
   }
 
-  /** Ends the run; with null if nothing is wrong. The first call counts. */
+  /**
+   * Ends the simulation run with the given failure, or with null on success. Only the first call
+   * has an effect.
+   */
   void end(@Nullable Throwable failure) {
     outcome.complete(failure);
   }
 
-  /** Runs events until {@link #end}, and returns its argument. */
+  /** Runs events until {@link #end} is called, and returns the failure passed to it, if any. */
   @Nullable Throwable run(long nanosMax) {
     while (!outcome.isDone()) {
       Event next = events.poll();

@@ -17,7 +17,7 @@ import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** Sets and hashes beside plain ones of Java, at random. */
+/** Compares sets and hashes with plain Java collections under random operations. */
 class CollectionModelTest extends ModelTest {
 
   private SetValue set() {
@@ -42,7 +42,7 @@ class CollectionModelTest extends ModelTest {
     assertThat(shard.memory()).isZero();
   }
 
-  /** Phases of growing and shrinking, through all encodings. */
+  /** Grows and shrinks a set in phases, so that it passes through all encodings. */
   @Test
   @Integration
   void set_isLikeOneOfJava() {
@@ -162,7 +162,8 @@ class CollectionModelTest extends ModelTest {
         double d = drawn.getOrDefault("m" + i, 0) - each;
         chi += d * d / each;
       }
-      // Chi-squared has mean n and variance 2 n: six deviations are never reached by chance.
+      // The chi-squared statistic has mean n and variance 2n, so it will not exceed six standard
+      // deviations by chance.
       assertThat(chi).isLessThan(size + 6 * Math.sqrt(2.0 * size) + 20);
       delete();
     }

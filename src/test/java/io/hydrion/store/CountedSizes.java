@@ -6,7 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 public final class CountedSizes {
   private CountedSizes() {}
 
-  /** The locks of all shards that have keys are held. */
+  /**
+   * Checks the value size histogram of each database. The caller must hold the locks of all shards
+   * that have keys.
+   */
   public static void check(Keyspace keyspace) {
     for (int db = 0; db < keyspace.databases(); db++) {
       long[][] expected = new long[ValueType.values().length][SizeHistogram.BINS - 1];

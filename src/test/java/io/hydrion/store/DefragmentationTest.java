@@ -30,11 +30,17 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Data moves between commands and during snapshots, and nobody notices but the allocator. */
+/**
+ * Tests that defragmentation can move data between commands and during snapshots without any
+ * visible effect.
+ */
 class DefragmentationTest {
   private static final int KEYS = 400;
 
-  /** Commands that add and remove the element N with the value V at the key K. */
+  /**
+   * For each data type, command templates that add and remove an element. K is the key, N the
+   * element and V its value.
+   */
   enum Type {
     STRING("SET K:N V EX 100000", "DEL K:N"),
     HASH("HSET K N V; HEXPIRE K 100000 FIELDS 1 N", "HDEL K N"),
@@ -91,7 +97,7 @@ class DefragmentationTest {
     }
   }
 
-  /** Runs commands on both servers. */
+  /** Runs commands on both the defragmented server and the control server. */
   private void run(String commands, String key, int number) {
     String value = number + "v".repeat(number % 7 == 0 ? 1500 : number % 400);
     for (String command : commands.split("; ")) {
@@ -225,7 +231,7 @@ class DefragmentationTest {
     assertThat(new HashSet<>(keys).size()).isEqualTo(keys.size()).isEqualTo(20_000);
   }
 
-  /** Pipelines are prefetched without a lock. */
+  /** The keys of a pipeline are prefetched without a lock, which can race with defragmentation. */
   @Test
   @Integration
   void pipelines_whileAnotherThreadMovesEverything_readWhatWasWritten() {

@@ -17,7 +17,10 @@ import org.jetbrains.lincheck.datastructures.StressOptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Commands on overlapping sets of shards, against an array of numbers. */
+/**
+ * Uses Lincheck to compare commands that lock overlapping sets of shards with a sequential array of
+ * numbers.
+ */
 @Tag("lincheck")
 @Nightly
 @Param(name = "key", gen = IntGen.class, conf = "0:2")
@@ -94,7 +97,10 @@ public class KeyspaceLincheckTest {
     }
   }
 
-  /** Moves one between two keys; the other way round in another thread, their locks would cross. */
+  /**
+   * Transfers one unit between two keys. Concurrent transfers in opposite directions would deadlock
+   * without lock ordering.
+   */
   @Operation
   public void move(int from, int to) {
     long set = shardSet(from, to);
@@ -119,8 +125,8 @@ public class KeyspaceLincheckTest {
   }
 
   /**
-   * Also with scripts that name one key and turn out to need another. Those who are in their way
-   * give way after a time, which never comes in Lincheck's model of interleavings.
+   * Adds scripts that declare one key and then access another. Competing threads release their
+   * locks after a timeout, which never fires under Lincheck's model checking.
    */
   public static class Reaching extends KeyspaceLincheckTest {
     @Operation
@@ -143,7 +149,7 @@ public class KeyspaceLincheckTest {
     }
   }
 
-  /** Also while the locks are replaced. */
+  /** Adds an operation that concurrently changes the number of shard locks. */
   public static class Restriping extends Reaching {
     @Operation
     public void restripe(int key) {
@@ -151,7 +157,7 @@ public class KeyspaceLincheckTest {
     }
   }
 
-  /** The same without any thought of threads. */
+  /** The sequential specification: a plain array of numbers. */
   public static class Numbers {
     private final long[] values = new long[KEYS];
 
@@ -188,7 +194,8 @@ public class KeyspaceLincheckTest {
 
   @Test
   void overlappingLocks_inAnyInterleaving() {
-    // Lincheck 3.7 fails on the byte-array views behind these; no thread shares what they read.
+    // Ignore the methods of Bytes, because Lincheck 3.7 fails on their byte array views. They read
+    // no shared data.
     ManagedStrategyGuarantee bytes =
         ManagedStrategyGuaranteeKt.forClasses(Bytes.class.getName()).allMethods().ignore();
     sized(new ModelCheckingOptions().addGuarantee(bytes), 5, 50).check(KeyspaceLincheckTest.class);

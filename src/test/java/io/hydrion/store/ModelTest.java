@@ -11,7 +11,10 @@ import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 
-/** What random tests of values stand on: a partition, whose lock is held, a key, and a seed. */
+/**
+ * The base class for randomized tests of value types. It provides a locked partition, a key and a
+ * seeded random source.
+ */
 public abstract class ModelTest implements AggregateValue.Owner {
   public final Keyspace keyspace = new Keyspace(1, 2, 42, ValueTypes.BUILT_IN);
   public final Shard shard = keyspace.shard(0);
@@ -21,7 +24,10 @@ public abstract class ModelTest implements AggregateValue.Owner {
   public Settings limits = new Settings(Config.defaults());
   public Random random = new Random(TestSeed.get());
 
-  /** One look-up in so many follows a step of defragmentation, which costs as much as fifty. */
+  /**
+   * The average number of lookups per defragmentation step. One step costs as much as fifty
+   * lookups.
+   */
   public int lookUpsPerStep = 8;
 
   @BeforeEach
@@ -50,7 +56,10 @@ public abstract class ModelTest implements AggregateValue.Owner {
     return limits;
   }
 
-  /** Looks up a key; often some of the data moves first, as it may whenever the lock is free. */
+  /**
+   * Looks up a key, often after a defragmentation step, since data may move whenever the shard lock
+   * is free.
+   */
   public void findAfterDefragmenting(Entry entry, ByteBuffer name) {
     if (random.nextInt(lookUpsPerStep) == 0) {
       keyspace.defragmenter().request(Fragmentation.Effort.EVERYTHING);

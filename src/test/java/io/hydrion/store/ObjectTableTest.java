@@ -11,7 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** The life of a mutable object in a partition. */
+/** Tests the lifecycle of values that a partition stores as mutable Java objects. */
 class ObjectTableTest extends ModelTest {
   private static final ObjectType TYPE =
       new ObjectType(

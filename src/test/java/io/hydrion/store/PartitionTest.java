@@ -21,10 +21,10 @@ import org.junit.jupiter.api.Test;
 class PartitionTest {
   private static final int SHARDS = 16;
 
-  /** What a key should hold. */
+  /** The expected value and expiry time of a key. */
   private record Value(byte[] bytes, long expireAt) {}
 
-  /** A hash tag of a slot in the shard. */
+  /** A hash tag whose slot belongs to the shard under test. */
   private static final String TAG = "{key:60}";
 
   private final Keyspace keyspace = new Keyspace(SHARDS, 2, 42, ValueTypes.BUILT_IN);
@@ -50,7 +50,7 @@ class PartitionTest {
     return shard.partitionForWrite(0);
   }
 
-  /** A key of the shard; long and short ones, and some that share a slot. */
+  /** Returns a random key of the shard under test. Keys vary in length, and some share a slot. */
   private String randomKey() {
     while (true) {
       String key = "key:" + random.nextInt(16_000);
@@ -166,7 +166,7 @@ class PartitionTest {
     assertThat(shard.memory()).isZero();
   }
 
-  /** A value of the same length stays where it is. */
+  /** Overwrites a key with a value of the same length, which must stay at the same address. */
   private void overwriteAlike(String key) {
     Value old = model.get(key);
     if (old != null) {
@@ -190,7 +190,8 @@ class PartitionTest {
     now += random.nextInt(100);
     int most = 1 + random.nextInt(64);
     if (expire(most) < most) {
-      // The slot in which the last call stopped may hold keys that were not due then.
+      // Expire once more, because the slot where the previous call stopped may hold keys that were
+      // not yet due then.
       assertThat(expire(1 << 20)).isLessThan(1 << 20);
       assertThat(model.values()).allMatch(value -> value.expireAt > now);
     }

@@ -10,7 +10,7 @@ import org.jetbrains.lincheck.datastructures.StressOptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Optimistic readers of two numbers, which writers change together under the lock. */
+/** Tests optimistic reads of two numbers that writers change together under the shard lock. */
 @Tag("lincheck")
 @Nightly
 public class ShardLockLincheckTest {
@@ -42,7 +42,10 @@ public class ShardLockLincheckTest {
     return sum;
   }
 
-  /** Writes back what it has read, as a reader does with the rest of a record's header. */
+  /**
+   * Writes back a value that was read optimistically, as a reader does with the unchanged bits of a
+   * record's header.
+   */
   @Operation
   public void touch() {
     long stamp = shard.beginOptimisticRead();
@@ -55,7 +58,8 @@ public class ShardLockLincheckTest {
   }
 
   /**
-   * Also while the locks are replaced, which waits for a time that never comes in Lincheck's model.
+   * Adds an operation that replaces the shard locks. It relies on a timeout, which never fires
+   * under Lincheck's model checking.
    */
   public static class Restriping extends ShardLockLincheckTest {
     @Operation

@@ -31,7 +31,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** With secure-delete, the slabs have the data that commands can read, and no other. */
+/**
+ * Tests that with secure-delete, the store's memory contains only data that commands can still
+ * read.
+ */
 class ZeroingTest {
   private static final Pattern MARKER = Pattern.compile("<#[0-9]+>");
 
@@ -52,7 +55,9 @@ class ZeroingTest {
               return only;
             }
 
-            /** The system need not clear what it gets back. */
+            /**
+             * Does nothing, because the operating system is not required to clear discarded pages.
+             */
             @Override
             public void discard(ByteBuffer reserved, int offset, int length) {}
           });
@@ -84,7 +89,8 @@ class ZeroingTest {
   private Set<String> inMemory() {
     Keyspace keyspace = engine.context().keyspace();
     Set<String> found = new HashSet<>();
-    keyspace.locks().lock(keyspace.allShards()); // or defragmentation moves what is searched
+    // Keeps defragmentation from moving data during the search.
+    keyspace.locks().lock(keyspace.allShards());
     try {
       byte[] all = slab.array();
       for (int at = 0; (at = Bytes.indexOf(all, at, all.length - MARKER_MAX, '<')) >= 0; at++) {
@@ -103,7 +109,10 @@ class ZeroingTest {
     assertThat(live.stream().filter(marker -> !found.contains(marker))).as("missed").isEmpty();
   }
 
-  /** Replaces NEW by a new marker, OLD by an earlier one, and NUM and FEW by numbers. */
+  /**
+   * Fills in a command template, replacing NEW with a new marker string, OLD with an earlier one,
+   * and NUM and FEW with numbers.
+   */
   private String fill(String template, int padding) {
     List<String> words = new ArrayList<>();
     for (String word : template.split(" ")) {
@@ -139,7 +148,8 @@ class ZeroingTest {
   @Integration
   void slabs_haveOnlyWhatCanBeRead(String add, String changes, String read) throws Exception {
     String[] templates = changes.split("\\|");
-    // Packed, in blocks, with far elements, and in an arena of the value's own.
+    // The sizes cover all storage layouts: packed, in blocks, with separately stored elements, and
+    // in a dedicated arena.
     for (int[] shape : new int[][] {{12, 4}, {600, 30}, {600, 3000}}) {
       made.clear();
       for (int round = 0; round < 4; round++) {

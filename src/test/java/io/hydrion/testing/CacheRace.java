@@ -15,14 +15,19 @@ import java.util.concurrent.Future;
 import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 
-/** Clients fill their caches while others write. After each round, no cache may stay stale. */
+/**
+ * A race between clients that fill their client-side caches and clients that write. After each
+ * round, no cache may remain stale.
+ */
 public final class CacheRace {
   public static final List<String> KEYS = IntStream.range(0, 12).mapToObj(i -> "k" + i).toList();
 
   private CacheRace() {}
 
   /**
-   * @param disturbance runs beside each round, and gets its number
+   * Runs the race between caching clients and writers.
+   *
+   * @param disturbance runs concurrently with each round, and receives the round's number
    */
   public static void run(int readPort, int writePort, int rounds, IntConsumer disturbance)
       throws Exception {

@@ -13,10 +13,10 @@ import org.jspecify.annotations.Nullable;
 
 /** A client with a cache that trusts the order of replies and invalidations on its connection. */
 public final class CachingClient implements Closeable {
-  /** Stands for an invalidation of all keys. */
+  /** A marker that represents the invalidation of all keys. */
   public static final String ALL = "*";
 
-  /** Reads a key on another thread than the connection's, because of its loop. */
+  /** A script that reads a key. Its loop makes the server run it off the connection's thread. */
   private static final String LONG_SCRIPT = "while true do return redis.call('get', KEYS[1]) end";
 
   public final TestSocket socket;
@@ -60,13 +60,19 @@ public final class CachingClient implements Closeable {
     return true;
   }
 
-  /** The keys that have been invalidated since the last call, up to the reply to a PING. */
+  /**
+   * Returns the keys invalidated since the last call. Sends a PING first, to receive all pending
+   * invalidations.
+   */
   public List<Object> takeInvalidated() throws IOException {
     assertThat(call("PING")).isEqualTo("PONG");
     return take();
   }
 
-  /** As above, but sends nothing, and waits for a key. */
+  /**
+   * Waits, without sending a command, until the given key is invalidated. Returns all keys
+   * invalidated since the last call.
+   */
   public List<Object> awaitInvalidation(String key) throws IOException {
     while (!invalidated.contains(key)) {
       Object next = socket.read();
@@ -81,11 +87,12 @@ public final class CachingClient implements Closeable {
     return taken;
   }
 
-  /** Reads the keys that are not cached, in one pipeline and in different ways. */
+  /** Reads all uncached keys in one pipeline, using randomly chosen read commands. */
   public void fill(List<String> keys, Random random) throws IOException {
     List<String> missing = keys.stream().filter(key -> !cache.containsKey(key)).toList();
     List<String[]> commands = new ArrayList<>();
-    commands.add(new String[] {"INCR", "held"}); // so that the replies wait for the log
+    // A write makes the later replies wait for the append log.
+    commands.add(new String[] {"INCR", "held"});
     for (String key : missing) {
       commands.add(
           switch (random.nextInt(4)) {

@@ -26,14 +26,15 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Calls of every command in the table, and keys for them to work on. The calls are generated from
- * each row's syntax, so a new command is covered by itself. {@code limits/calls.txt} has more.
+ * Provides sample calls of every command, and keys for them to work on. The calls are generated
+ * from each command's syntax, so new commands are covered automatically. {@code limits/calls.txt}
+ * adds hand-written calls.
  */
 public final class CommandSamples {
   /**
-   * One call.
+   * A sample call of a command.
    *
-   * @param counts the positions of the numbers that say how many arguments follow
+   * @param counts the positions of the arguments that specify how many arguments follow
    */
   public record Call(List<String> words, Set<Integer> counts) {
     @Override
@@ -42,7 +43,7 @@ public final class CommandSamples {
     }
   }
 
-  /** The key that the commands of a group work on. */
+  /** Maps each command group to the key that its sample calls use. */
   private static final Map<String, String> KEYS =
       pairs(
           "string string, bitmap string, hyperloglog hll, hash hash, list list, set set,"
@@ -52,7 +53,10 @@ public final class CommandSamples {
 
   private static final Set<String> COUNTS = Set.of("numkeys", "numfields", "numids");
 
-  /** They end the connection's other work, reach other servers, or wait for replicas. */
+  /**
+   * The commands that are not sampled, because they hold up the connection, contact other servers
+   * or wait for replicas.
+   */
   private static final Set<String> LEFT_OUT = Set.of("migrate", "wait", "waitaof");
 
   private static final List<String> FILLERS = List.of("a", "1", "0");
@@ -73,14 +77,14 @@ public final class CommandSamples {
         .toList();
   }
 
-  // ---- keys
+  // ---- sample keys
 
   /**
-   * The commands that create a key of each type, by its group.
+   * Returns, for each command group, the commands that create a sample key.
    *
-   * @param prefix begins the name of each key
-   * @param value is in each key that can hold a text, and in the others as far as it is a number
-   * @param size about how many elements each key has
+   * @param prefix the prefix of every key name
+   * @param value stored in every key that can hold text, and in the other keys if it is numeric
+   * @param size the approximate number of elements per key
    */
   public static Map<String, List<List<String>>> setup(String prefix, String value, int size) {
     IntFunction<String> member = i -> i == 0 ? "a" : i == 1 ? value : "m" + i;
@@ -128,7 +132,10 @@ public final class CommandSamples {
     return byGroup;
   }
 
-  /** The commands that define a function, and so many indexes besides "all" and "index". */
+  /**
+   * Returns commands that define a function, the search indexes "all" and "index", and the given
+   * number of further indexes.
+   */
   public static List<List<String>> definitions(int moreIndexes) {
     String schema =
         " SCHEMA t TEXT g TAG SORTABLE n NUMERIC SORTABLE"
@@ -162,13 +169,13 @@ public final class CommandSamples {
         .toList();
   }
 
-  // ---- calls
+  // ---- sample calls
 
   /**
-   * The calls of a command: those that are written down, then its shortest form, and one for each
-   * optional argument and each alternative.
+   * Returns the sample calls of a command: the hand-written ones, its shortest form, and one for
+   * each optional argument and alternative.
    *
-   * @param succeeds tries a generated call; one that fails is kept only if the command has no other
+   * @param succeeds tries a generated call; a failing call is kept only if the command has no other
    */
   public static List<Call> calls(CommandSpec command, Predicate<Call> succeeds) {
     List<String> name = List.of(Bytes.upper(command.fullName()).split("\\|"));

@@ -22,9 +22,9 @@ import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * What tests of commands stand on: a server of their own for each test, in process, with a clock
- * that only they move. {@code run("GET", "k")} gives the reply with all strings as texts, a byte a
- * char. Each class runs in process and over sockets.
+ * The base class for command tests. Each test gets its own in-process server with a manual clock.
+ * {@code run("GET", "k")} returns the reply with byte strings decoded as Latin-1. Each test class
+ * runs both in-process and over sockets.
  */
 @ParameterizedClass
 @EnumSource(TestTopology.class)
@@ -64,7 +64,9 @@ public abstract class CommandTest {
     server.close();
   }
 
-  /** The reply to a command; an error comes as a text that begins with a minus. */
+  /**
+   * Runs a command and returns its reply. An error is returned as a string that starts with "-".
+   */
   protected @Nullable Object run(String... arguments) {
     return socket == null ? run(client, arguments) : run(socket, arguments);
   }
@@ -86,12 +88,12 @@ public abstract class CommandTest {
     }
   }
 
-  /** An array reply, which may have nulls for elements. */
+  /** Builds an expected array reply, which may contain nulls. */
   protected static List<@Nullable Object> list(@Nullable Object... elements) {
     return Arrays.asList(elements);
   }
 
-  /** A reply with its byte strings as texts. */
+  /** Converts all byte arrays in a reply to strings. */
   public static @Nullable Object plain(@Nullable Object reply) {
     if (reply instanceof byte[] bytes) {
       return Bytes.string(bytes);

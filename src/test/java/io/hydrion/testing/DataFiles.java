@@ -10,7 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Searches all files of a server. Its snapshots must not be compressed. */
+/** Searches all files of a server for a text. RDB compression must be off. */
 public final class DataFiles {
   private DataFiles() {}
 
@@ -19,11 +19,14 @@ public final class DataFiles {
     return with(new FileDisk(), directory, text);
   }
 
-  /** As above, through a disk that may decrypt them. */
+  /**
+   * Returns the relative paths of the files that contain a text, reading them through a disk that
+   * may decrypt them.
+   */
   public static List<String> with(Disk disk, Path directory, String text) throws IOException {
     List<String> found = new ArrayList<>();
     try (Stream<Path> files = Files.walk(directory)) {
-      // Lock files are empty; closing one would release its lock.
+      // Skip empty files, because opening and closing a lock file would release its lock.
       for (Path file : files.filter(Files::isRegularFile).sorted().toList()) {
         if (file.toFile().length() > 0 && read(disk, file).contains(text)) {
           found.add(directory.relativize(file).toString());

@@ -7,19 +7,20 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The sockets, polls, events and timers that this process has open. */
+/** Lists the socket, epoll, eventfd and timer descriptors that this process has open. */
 public final class Descriptors {
   private static final Path DIRECTORY = Path.of("/proc/self/fd");
 
   private Descriptors() {}
 
-  /** Whether this machine tells. */
+  /** Returns whether this system lists open file descriptors in /proc. */
   public static boolean areKnown() {
     return Files.isDirectory(DIRECTORY);
   }
 
   /**
-   * One text for each; class files and the like, which the JVM opens as it pleases, are left out.
+   * Returns a description of each open descriptor, except for files such as class files, which the
+   * JVM opens unpredictably.
    */
   public static List<String> open() throws IOException {
     List<String> open = new ArrayList<>();
@@ -31,7 +32,7 @@ public final class Descriptors {
             open.add(target);
           }
         } catch (NoSuchFileException e) {
-          // closed meanwhile
+          // The descriptor was closed while the list was being read.
         }
       }
     }

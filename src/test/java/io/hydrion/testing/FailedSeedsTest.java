@@ -42,7 +42,7 @@ class FailedSeedsTest {
     }
   }
 
-  /** A class, or its method of a name, whatever parameters that has. */
+  /** Selects a test class, or one of its methods by name regardless of the parameters. */
   private static DiscoverySelector select(String... names) throws ClassNotFoundException {
     Class<?> type = Class.forName(names[0]);
     return names.length == 1

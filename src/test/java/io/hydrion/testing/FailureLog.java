@@ -18,14 +18,18 @@ import org.junit.platform.launcher.TestPlan;
 public final class FailureLog implements TestExecutionListener {
   private static final int KEPT_BYTES = 256 << 10;
 
-  // There is one of each, because loggers keep the stream that they find first.
+  // The capture buffer and stream are static, because loggers keep using the first output stream
+  // that they see.
   private static final Tail HELD = new Tail();
   private static final PrintStream CAPTURE = new PrintStream(HELD, false, UTF_8);
   private static PrintStream console = System.out;
 
   private TestPlan plan;
 
-  /** Forgets all but the last {@link #KEPT_BYTES} when it has twice as many. */
+  /**
+   * An output buffer that keeps only the last {@link #KEPT_BYTES} bytes whenever it grows to twice
+   * that size.
+   */
   private static final class Tail extends ByteArrayOutputStream {
     @Override
     public void write(int b) {
@@ -45,7 +49,8 @@ public final class FailureLog implements TestExecutionListener {
   @Override
   public void testPlanExecutionStarted(TestPlan plan) {
     this.plan = plan;
-    // The progress of a fuzzer is worth seeing, and its findings end the JVM.
+    // Do not capture output while fuzzing, because the progress is worth seeing and a finding ends
+    // the JVM.
     if (System.out != CAPTURE && System.getenv("JAZZER_FUZZ") == null) {
       console = System.out;
       System.setOut(CAPTURE);
@@ -57,7 +62,7 @@ public final class FailureLog implements TestExecutionListener {
   public void executionFinished(TestIdentifier test, TestExecutionResult result) {
     if (result.getStatus() == TestExecutionResult.Status.FAILED) {
       result.getThrowable().ifPresent(failure -> failure.printStackTrace(CAPTURE));
-      // In one piece, or the other JVM's report might come in between.
+      // Print the report in one call, so that it cannot interleave with another test JVM's output.
       console.print(
           "%nFAILED: mvn test -Dtest='%s' -D%s=%d -D%s=%d%n%s"
               .formatted(
@@ -71,7 +76,9 @@ public final class FailureLog implements TestExecutionListener {
     HELD.reset();
   }
 
-  /** The class, and the method if the failure was in one. */
+  /**
+   * Returns the name of the failed test's class, plus the method if the failure occurred in one.
+   */
   private String name(TestIdentifier test) {
     return switch (test.getSource().orElse(null)) {
       case MethodSource method -> method.getClassName() + "#" + method.getMethodName();

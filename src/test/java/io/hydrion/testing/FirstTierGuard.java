@@ -13,14 +13,14 @@ import org.junit.jupiter.api.extension.BeforeEachCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
 /**
- * Fails a test of the first tier, one without a tag, that starts a program from outside the JDK. It
- * applies to all tests, and relies on a JVM running one at a time.
+ * Fails any untagged (first-tier) test that starts a program from outside the JDK. This extension
+ * applies to all tests, and assumes that each JVM runs one test at a time.
  */
 public final class FirstTierGuard
     implements BeforeAllCallback, BeforeEachCallback, AfterEachCallback, AfterAllCallback {
   private static final String JDK = System.getProperty("java.home") + File.separator;
 
-  /** The JDK reports each new process here, on the thread that has started it. */
+  /** The logger to which the JDK reports each new process, on the thread that started it. */
   private static final Logger PROCESSES = Logger.getLogger(ProcessBuilder.class.getName());
 
   private static final AtomicReference<AssertionError> VIOLATION = new AtomicReference<>();
@@ -42,7 +42,10 @@ public final class FirstTierGuard
         "A test of the first tier needs " + program + ": mark it @Integration, and use Program");
   }
 
-  /** Libraries may start what they like: some ask the system which native code they need. */
+  /**
+   * Checks a process start. Processes started by libraries are allowed, since some run a program to
+   * choose their native code.
+   */
   private static boolean inspect(LogRecord start) {
     String program = start.getMessage().replaceFirst("(?s).*cmd: \"(.*)\"", "$1");
     boolean isOurs =

@@ -11,7 +11,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 @Integration
 class FirstTierGuardTest {
-  /** Only the tests below run these. */
+  /** Sample tests that are run only from within the enclosing test class. */
   static class Samples {
     @Test
     void asksForAProgram() {

@@ -5,13 +5,13 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** The real file system, until a test says how much room is left. */
+/** Uses the real file system, but lets a test limit the remaining disk space. */
 public final class FullDisk extends FileDisk {
   private static final String ERROR = "No space left on device";
 
   private final AtomicLong room = new AtomicLong(Long.MAX_VALUE);
 
-  /** Sets how many more bytes can be written; negative: not even a file can be created. */
+  /** Sets how many more bytes can be written. With a negative value, even creating a file fails. */
   public void setRoom(long bytes) {
     room.set(bytes);
   }

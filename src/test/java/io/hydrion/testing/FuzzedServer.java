@@ -17,11 +17,12 @@ import java.nio.file.Path;
 import java.util.Random;
 
 /**
- * A server for the inputs of a fuzzer. An input fails when the server logs a fault, allocates far
- * more than it has got, or does not answer. The server is replaced after that, and now and then.
+ * A server for fuzz tests. An input fails if the server logs an internal error, allocates far more
+ * than the input's size, or does not respond. The server is replaced after a failure, and also
+ * periodically.
  */
 public final class FuzzedServer implements AutoCloseable {
-  /** Sends an input, and checks the answer. */
+  /** Sends one fuzz input to the server and checks the response. */
   public interface Peer {
     void send(Hydrion server) throws IOException;
   }
@@ -43,7 +44,10 @@ public final class FuzzedServer implements AutoCloseable {
     this.config = config.port(0).bind("127.0.0.1").set("io-threads", "1").set("save", "");
   }
 
-  /** The current server. Each has the same ids. */
+  /**
+   * Returns the current server, starting one if needed. A fixed seed gives every server the same
+   * random IDs.
+   */
   public Hydrion server() throws IOException {
     if (server == null) {
       config.set("dir", Files.createTempDirectory(directory, "server").toString());
@@ -61,7 +65,8 @@ public final class FuzzedServer implements AutoCloseable {
       long before = THREADS.getTotalThreadAllocatedBytes();
       peer.send(current);
       faults.requireNone();
-      if (CLASSES.getTotalLoadedClassCount() == classes) { // instrumenting one allocates much
+      // Instrumenting a newly loaded class allocates a lot.
+      if (CLASSES.getTotalLoadedClassCount() == classes) {
         assertThat(THREADS.getTotalThreadAllocatedBytes() - before).isLessThan(ALLOCATED_MAX);
       }
       isKept = ++inputs % INPUTS_MAX != 0;
@@ -73,7 +78,7 @@ public final class FuzzedServer implements AutoCloseable {
     }
   }
 
-  /** A connection that leaves no port occupied when it is closed. */
+  /** Opens a connection that does not leave its port in TIME_WAIT when it is closed. */
   public static Socket connect(int port) throws IOException {
     Socket socket = new Socket(InetAddress.getLoopbackAddress(), port);
     socket.setTcpNoDelay(true);

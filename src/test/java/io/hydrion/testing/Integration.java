@@ -8,8 +8,8 @@ import java.lang.annotation.Target;
 import org.junit.jupiter.api.Tag;
 
 /**
- * A test of the second tier, which {@code .ci/run} runs and {@code mvn verify} does not. It needs a
- * {@link Program}, or waits for real processes and timers.
+ * Marks an integration (second-tier) test, which {@code .ci/run} runs but {@code mvn verify} does
+ * not. Such a test needs an external {@link Program}, or waits for real processes and timers.
  */
 @Target({ElementType.TYPE, ElementType.METHOD})
 @Retention(RetentionPolicy.RUNTIME)

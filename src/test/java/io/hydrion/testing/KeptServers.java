@@ -4,14 +4,14 @@ import io.hydrion.HydrionClient;
 import io.hydrion.config.Config;
 import java.nio.file.Path;
 
-/** What tests share of servers that keep their keys in a directory. */
+/** Helpers for tests of servers that persist their keys in a directory. */
 public final class KeptServers {
   private KeptServers() {}
 
   /**
-   * A server on a free port of the loopback interface, with DEBUG and without save points.
+   * Configures a server on a free loopback port, with DEBUG enabled and no save points.
    *
-   * @param settings names and values by turns
+   * @param settings further directives, as alternating names and values
    */
   public static Config config(Path directory, String... settings) {
     Config.Builder config = Config.builder().port(0).bind("127.0.0.1").dir(directory);
@@ -22,7 +22,10 @@ public final class KeptServers {
     return config.build();
   }
 
-  /** The same with settings that go before others. */
+  /**
+   * Configures a test server with two lists of directives, applying {@code settings} before {@code
+   * more}.
+   */
   public static Config config(Path directory, String[] settings, String... more) {
     String[] all = new String[settings.length + more.length];
     System.arraycopy(settings, 0, all, 0, settings.length);
@@ -30,12 +33,12 @@ public final class KeptServers {
     return config(directory, all);
   }
 
-  /** The reply to a command as a text. */
+  /** Runs a command and returns its reply as a string. */
   public static String run(HydrionClient client, String... words) {
     return String.valueOf(CommandTest.run(client, words));
   }
 
-  /** A field of INFO. */
+  /** Returns a field of the INFO reply. */
   public static String info(HydrionClient client, String field) {
     String all = run(client, "INFO");
     int at = all.indexOf("\r\n" + field + ":") + field.length() + 3;

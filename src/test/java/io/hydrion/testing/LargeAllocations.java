@@ -15,13 +15,16 @@ import jdk.jfr.consumer.RecordedEvent;
 import jdk.jfr.consumer.RecordingFile;
 
 /**
- * A large allocation that does not ask the heap ends a full server only now and then, so the flight
- * recorder looks for such allocations instead.
+ * Uses Java Flight Recorder to find large allocations that are made without first checking for free
+ * heap. Such an allocation crashes a full server too rarely for ordinary tests to catch.
  */
 public final class LargeAllocations {
   public static final String LARGE = "a".repeat(3 << 20);
 
-  /** Classes and methods that reserve before, or copy a key, whose length is bounded. */
+  /**
+   * Matches the classes and methods that need no heap check, because they reserve memory in advance
+   * or copy only a key, whose length is bounded.
+   */
   private static final Pattern ASKED_BEFORE =
       Pattern.compile(
           "\\.(RequestArguments\\.utf8|Expressions\\.literal|KeyspaceNotifier\\.join|CommandCaller\\.reserve|GeoHits\\.growMembers|ScoredList\\.grow\\w*|Entry\\.(keyBytes|copyKey))"
@@ -31,7 +34,10 @@ public final class LargeAllocations {
 
   private LargeAllocations() {}
 
-  /** Splits a text at semicolons and lines; an {@code @} stands for {@link #LARGE}. */
+  /**
+   * Splits text into commands at semicolons and newlines, replacing each {@code @} with the large
+   * value {@link #LARGE}.
+   */
   public static List<String[]> commands(String text) {
     return Stream.of(text.split("; |\n", 0))
         .map(
@@ -42,7 +48,10 @@ public final class LargeAllocations {
         .toList();
   }
 
-  /** Returns the methods that have asked the heap, of which there must be some. */
+  /**
+   * Asserts that every large allocation in a task checks for free heap. Returns the methods that
+   * made such a check, of which there must be at least one.
+   */
   public static Set<String> assertThatAllAsk(Path directory, Runnable use) throws IOException {
     Path file = directory.resolve("allocations.jfr");
     try (Recording recording = new Recording()) {
@@ -71,7 +80,7 @@ public final class LargeAllocations {
     return checked;
   }
 
-  /** The project's own methods, from the innermost one. */
+  /** Returns Hydrion's own methods in an event's stack trace, innermost first. */
   private static List<String> stack(RecordedEvent event) {
     return event.getStackTrace().getFrames().stream()
         .map(frame -> frame.getMethod().getType().getName() + "." + frame.getMethod().getName())

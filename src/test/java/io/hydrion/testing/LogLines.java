@@ -10,7 +10,7 @@ import org.apache.logging.log4j.core.appender.AbstractAppender;
 import org.apache.logging.log4j.core.config.Configurator;
 import org.apache.logging.log4j.core.config.Property;
 
-/** What one class writes to the server's log, from the beginning until the closing. */
+/** Captures the lines that one class writes to the server log, until this appender is closed. */
 public final class LogLines extends AbstractAppender implements AutoCloseable {
   private final List<String> lines = new CopyOnWriteArrayList<>();
   private final Logger logger;
@@ -20,7 +20,8 @@ public final class LogLines extends AbstractAppender implements AutoCloseable {
     logger = (Logger) LogManager.getLogger(className);
     start();
     logger.addAppender(this);
-    Configurator.setLevel(className, Level.INFO); // after what gives it a configuration of its own
+    // Must follow addAppender, which creates the logger's config.
+    Configurator.setLevel(className, Level.INFO);
   }
 
   public List<String> lines() {

@@ -10,11 +10,11 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** The commands in the newest increment of an append log in Redis's format, without checksums. */
+/** Reads the commands in the newest incremental AOF file, which must have no checksums. */
 public final class LoggedCommands {
   private LoggedCommands() {}
 
-  /** The commands, a char for each byte, of the log in a server's directory. */
+  /** Returns the commands in the AOF of a server's directory, decoded as Latin-1. */
   public static List<List<String>> in(Path directory) throws IOException {
     try (Stream<Path> files = Files.list(directory.resolve("appendonlydir"))) {
       Path newest =

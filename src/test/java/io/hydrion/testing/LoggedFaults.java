@@ -10,7 +10,9 @@ import org.apache.logging.log4j.core.appender.AbstractAppender;
 import org.apache.logging.log4j.core.config.Configurator;
 import org.apache.logging.log4j.core.config.Property;
 
-/** Logged stack traces, errors of libraries, and exceptions that end a thread. */
+/**
+ * Collects signs of bugs: logged stack traces, errors logged by libraries, and uncaught exceptions.
+ */
 public final class LoggedFaults extends AbstractAppender implements AutoCloseable {
   private final Queue<AssertionError> faults = new ConcurrentLinkedQueue<>();
   private final Logger root = (Logger) LogManager.getRootLogger();

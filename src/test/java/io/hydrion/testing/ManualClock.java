@@ -29,7 +29,7 @@ public final class ManualClock implements Clock {
     return micros.get() * 1000;
   }
 
-  /** Returns early, since the clock may be moved meanwhile. */
+  /** Parks only for a short time, because the test may advance the clock meanwhile. */
   @Override
   public void park(long nanos) {
     LockSupport.parkNanos(Math.min(nanos, PARK_NANOS_MAX));

@@ -8,8 +8,8 @@ import java.lang.annotation.Target;
 import org.junit.jupiter.api.Tag;
 
 /**
- * A test of the third tier, which only {@code .ci/nightly} runs. It takes long, or asserts a time,
- * a rate or a share of memory under load. This tag wins over all others.
+ * Marks a nightly (third-tier) test, which only {@code .ci/nightly} runs. Such a test is slow, or
+ * asserts timing, throughput or memory usage under load. This tag overrides all others.
  */
 @Target({ElementType.TYPE, ElementType.METHOD})
 @Retention(RetentionPolicy.RUNTIME)

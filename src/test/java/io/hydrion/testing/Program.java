@@ -11,15 +11,18 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The programs other than Java that tests start. A test that asks for one fails if the program is
- * missing, and also if the test is in the first tier, which must run on any machine.
+ * The external programs that tests may start. A test that requests one fails if the program is
+ * missing, or if the test is untagged, since untagged tests must run on any machine.
  */
 public enum Program {
   REDIS_SERVER("redis-server", null),
   REDIS_CLI("redis-cli", null),
   REDIS_CHECK_AOF("redis-check-aof", null),
   VALKEY_SERVER("valkey-server", null),
-  /** The system's Redis instead of the reference: 7.0.15 on Debian 12. */
+  /**
+   * The system's redis-server rather than the downloaded reference version. On Debian 12, this is
+   * 7.0.15.
+   */
   SYSTEM_REDIS("redis-server", "redis-server"),
   CHROMIUM("chromium", "chromium"),
   CHROMEDRIVER("chromedriver", "chromium-driver"),
@@ -31,7 +34,10 @@ public enum Program {
 
   private final String file;
 
-  /** Of a program on the PATH; null for one that {@code src/test/compat/reference} fetches. */
+  /**
+   * The Debian package that provides the program on the PATH, or null if {@code
+   * src/test/compat/reference} downloads it.
+   */
   private final @Nullable String debianPackage;
 
   Program(String file, @Nullable String debianPackage) {
@@ -39,7 +45,10 @@ public enum Program {
     this.debianPackage = debianPackage;
   }
 
-  /** The folder of {@code src/test/compat/reference}, whether or not it is there. */
+  /**
+   * Returns the folder into which {@code src/test/compat/reference} downloads the reference
+   * servers. It may not exist.
+   */
   public static Path referenceFolder() {
     Map<String, String> environment = System.getenv();
     String folder = environment.get("HYDRION_REFERENCE");
@@ -51,7 +60,10 @@ public enum Program {
     return root.resolve("hydrion").resolve("reference");
   }
 
-  /** A shell that runs a script with the programs that it names, such as an example in the docs. */
+  /**
+   * Prepares a shell that runs a script, such as a documentation example, with the given programs
+   * on its PATH.
+   */
   public static ProcessBuilder shell(String script, Program... used) {
     ProcessBuilder shell = SH.command("-c", script);
     for (Program program : used) {

@@ -6,8 +6,9 @@ import org.junit.jupiter.api.extension.BeforeEachCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
 /**
- * Makes {@code await()} look at once and often in the first tier. The other tiers wait for seconds
- * anyway, and keep Awaitility's 100 ms, which take less of the cores that their servers need.
+ * Makes {@code await()} poll immediately and often in untagged tests. Integration and nightly tests
+ * wait for seconds anyway, so they keep Awaitility's 100 ms interval, which leaves more CPU for
+ * their servers.
  */
 public final class PromptPolling implements BeforeEachCallback {
   @Override

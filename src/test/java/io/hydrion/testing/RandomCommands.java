@@ -5,10 +5,10 @@ import java.util.List;
 import java.util.SplittableRandom;
 
 /**
- * Draws commands out of forms such as {@code SET <k> <v> [NX|XX] [GET]}: brackets hold what may be
- * left out, bars part what to choose from, a plus repeats a word, names in angle brackets stand for
- * drawn words. Some commands are spoilt: a word is lost, doubled, or replaced by one that does not
- * belong.
+ * Generates random commands from templates such as {@code SET <k> <v> [NX|XX] [GET]}. Brackets mark
+ * optional parts, bars separate alternatives, a plus repeats an argument, and names in angle
+ * brackets stand for random arguments. Some commands are corrupted on purpose by dropping,
+ * duplicating or replacing an argument.
  */
 public final class RandomCommands {
   private static final int SPOILT_IN_100 = 6;
@@ -105,7 +105,8 @@ public final class RandomCommands {
   };
 
   /**
-   * Forms on collections. Their keys are mostly of one type each; what is unordered is compared so.
+   * Templates of commands on collections. Each key mostly holds one type, and unordered replies are
+   * compared regardless of order.
    */
   private static final String[] COLLECTION_FORMS = {
     "LPUSH|RPUSH|LPUSHX|RPUSHX <l> <m>+",
@@ -232,7 +233,7 @@ public final class RandomCommands {
     "OBJECT ENCODING <any>",
   };
 
-  /** Forms on arrays, which Redis has since 8.8. */
+  /** Templates of commands on arrays, which Redis added in 8.8. */
   public static final String[] ARRAY_FORMS = {
     "ARSET <r> <index> <m>+",
     "ARSET <r> <index> <m>+",
@@ -246,7 +247,10 @@ public final class RandomCommands {
     "RENAME <r> <r>",
   };
 
-  /** Drawn this many times less often than others: they leave too little to look at. */
+  /**
+   * Destructive commands are generated this many times less often than others, because they leave
+   * too little data to test.
+   */
   private static final int RARE = 30;
 
   private static final String[] KEYS = {
@@ -468,7 +472,7 @@ public final class RandomCommands {
     return words.toArray(String[]::new);
   }
 
-  /** A command of one of these forms, as it is. */
+  /** Generates a command from one of the given templates, without corrupting it. */
   public String[] of(String[] forms) {
     List<String> words = new ArrayList<>();
     expand(any(forms), words);
@@ -476,8 +480,9 @@ public final class RandomCommands {
   }
 
   /**
-   * Whether a word more or less means something in a newer server, or draws what is random, another
-   * score leaves ranges by name undefined, or another cursor meets what the hashes say.
+   * Returns whether a command must not be corrupted, because its reply could then legitimately
+   * differ between servers: it might use newer syntax, become random, make lexicographic ranges
+   * undefined, or depend on hash order.
    */
   private static boolean isToldExactly(String form) {
     return form.startsWith("COMMAND")
@@ -501,7 +506,10 @@ public final class RandomCommands {
     return of[random.nextInt(of.length)];
   }
 
-  /** Adds the words of a form; choices stand within brackets or are one word. */
+  /**
+   * Expands a command template into arguments. Alternatives must be inside brackets or within a
+   * single word.
+   */
   private void expand(String form, List<String> words) {
     int i = 0;
     while (i < form.length()) {
@@ -531,7 +539,7 @@ public final class RandomCommands {
     }
   }
 
-  /** Parts at the bars, where there are no inner brackets. */
+  /** Splits a template into its alternatives at each "|", unless it contains nested brackets. */
   private static String[] alternatives(String form) {
     return form.indexOf('[') >= 0 ? new String[] {form} : form.split("\\|");
   }
@@ -614,9 +622,9 @@ public final class RandomCommands {
   }
 
   /**
-   * Mostly a key that holds values of a type; there are more of them than one. Those of type y are
-   * sorted sets of one score only: else ranges by name mean nothing. Those of type o are lists
-   * only: sets have no order before they are sorted.
+   * Picks one of several keys, which usually holds the given type. Type y always means a sorted set
+   * with equal scores, as lexicographic ranges require. Type o always means a list, since an
+   * unsorted set has no defined order.
    */
   private String keyOf(char type) {
     return type != 'y' && type != 'o' && random.nextInt(40) == 0
@@ -635,14 +643,17 @@ public final class RandomCommands {
 
   private String id() {
     return switch (random.nextInt(10)) {
-      case 0 -> any(STRANGE).replace('*', '-'); // the clocks of two servers differ
+      // No automatic stream IDs, since the servers' clocks differ.
+      case 0 -> any(STRANGE).replace('*', '-');
       case 1 -> Integer.toString(random.nextInt(50));
       case 2 -> random.nextInt(50) + "-*";
       default -> random.nextInt(200) + "-" + random.nextInt(3);
     };
   }
 
-  /** A time that neither passes during the test nor is as long as any other. */
+  /**
+   * Returns a random TTL that does not expire during the test and is unlikely to equal any other.
+   */
   private String span(int least) {
     return Integer.toString(least + random.nextInt(1_000_000_000));
   }

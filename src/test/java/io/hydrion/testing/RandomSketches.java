@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 public final class RandomSketches {
   public static final List<String> KEYS = List.of("{a}bf", "{a}cf", "{a}cms", "{a}topk", "{a}td");
 
-  /** A {@code #} stands for a number. */
+  /** Templates of sketch commands, in which {@code #} stands for a random number. */
   private static final List<String> COMMANDS =
       List.of(
           """
@@ -55,6 +55,7 @@ public final class RandomSketches {
             .map(word -> word.replace("#", "" + random.nextInt(300)))
             .toArray(String[]::new);
     Object reply = CommandTest.run(client, words);
-    return command.startsWith("DUMP") ? "" : String.valueOf(reply); // it counts the sorts
+    // DUMP varies, as it includes the t-digest's sort count.
+    return command.startsWith("DUMP") ? "" : String.valueOf(reply);
   }
 }

@@ -18,7 +18,7 @@ public final class RandomVectorSets {
     random = new Random(seed);
   }
 
-  /** {@code VALUES} and the rest of a vector. */
+  /** Returns a random vector in the {@code VALUES} syntax of VADD. */
   public String vector() {
     return random
         .ints(DIMENSIONS, -999, 1000)
@@ -26,7 +26,7 @@ public final class RandomVectorSets {
         .collect(Collectors.joining(" ", "VALUES " + DIMENSIONS + " ", ""));
   }
 
-  /** A command whose arguments have no spaces. */
+  /** Returns a random vector set command as a space-separated string. */
   public String next() {
     int kind = random.nextInt(KEYS.size());
     String key = KEYS.get(kind);

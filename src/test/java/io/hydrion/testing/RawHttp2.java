@@ -35,7 +35,10 @@ public final class RawHttp2 {
   private final ByteArrayOutputStream unsent = new ByteArrayOutputStream();
   private int nextStream = 1;
 
-  /** What the server has granted less what has been sent, by stream; 0 is the connection. */
+  /**
+   * The flow control credit granted by the server minus the bytes sent, per HTTP/2 stream. Stream 0
+   * is the connection.
+   */
   private final Map<Integer, Integer> credits = new HashMap<>();
 
   /**
@@ -48,7 +51,10 @@ public final class RawHttp2 {
     frame(SETTINGS, 0, 0, ByteBuffer.allocate(6).putShort((short) 4).putInt(ownWindow).array());
   }
 
-  /** Begins a request, and returns its stream. The headers are names and values in turn. */
+  /**
+   * Starts a request and returns its HTTP/2 stream ID. The headers are alternating names and
+   * values.
+   */
   public int request(String method, String path, boolean hasBody, String... headers) {
     ByteArrayOutputStream block = new ByteArrayOutputStream();
     literals(block, ":method", method, ":scheme", "http", ":authority", "localhost", ":path", path);
@@ -64,12 +70,15 @@ public final class RawHttp2 {
       if (i % 2 == 0) {
         block.write(0);
       }
-      block.write(texts[i].length()); // below 127
+      block.write(texts[i].length()); // the length must be below 127 to fit in one byte
       block.writeBytes(Bytes.of(texts[i]));
     }
   }
 
-  /** Sends a part of a body as the server's window allows, in frames of up to this size. */
+  /**
+   * Sends part of a request body in frames of at most {@code frameBytes}, respecting the server's
+   * flow control window.
+   */
   public void data(int stream, byte[] bytes, int frameBytes) throws IOException {
     int size = Math.min(frameBytes, FRAME_MAX);
     for (int at = 0; at < bytes.length; at += size) {
@@ -88,16 +97,17 @@ public final class RawHttp2 {
     return 65_535 + credits.getOrDefault(stream, 0);
   }
 
-  /** Ends a request, and sends all that is unsent. */
+  /** Ends a request and flushes all buffered frames. */
   public void end(int stream) throws IOException {
     frame(DATA, END_STREAM, stream, Bytes.EMPTY);
     flush();
   }
 
   /**
-   * The headers and trailers of the connection's first response; fewer if it is reset.
+   * Returns the headers and trailers of the connection's first response, or those received before
+   * the HTTP/2 stream was reset.
    *
-   * @param isEndless whether to wait for the headers only
+   * @param isEndless whether to wait only for the headers
    */
   public Map<String, String> response(int stream, boolean isEndless) throws IOException {
     frame(WINDOW_UPDATE, 0, 0, ByteBuffer.allocate(4).putInt(1 << 30).array());
@@ -150,7 +160,7 @@ public final class RawHttp2 {
     if (type == WINDOW_UPDATE) {
       credits.merge(stream, ByteBuffer.wrap(payload).getInt(), Integer::sum);
     } else if (type == RST_STREAM) {
-      credits.put(stream, 1 << 30); // the server drops the rest
+      credits.put(stream, 1 << 30); // the server discards further data on a reset HTTP/2 stream
     } else if (type == SETTINGS && flags != ACK) {
       frame(SETTINGS, ACK, 0, Bytes.EMPTY);
     }

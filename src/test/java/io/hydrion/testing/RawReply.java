@@ -6,7 +6,10 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 
-/** Replies as raw bytes: where they end, their elements, and how a reader is shown them. */
+/**
+ * Utilities for raw RESP replies: finding their end, splitting them into elements, and printing
+ * them.
+ */
 public final class RawReply {
   private static final int INCOMPLETE = -1;
   private static final int SHOWN_MAX = 400;
@@ -14,7 +17,7 @@ public final class RawReply {
 
   private RawReply() {}
 
-  /** How many bytes the reply has that begins at an offset; -1 when it has not come whole. */
+  /** Returns the length of the reply that starts at the given offset, or -1 if it is incomplete. */
   static int length(byte[] bytes, int at, int end) {
     int next = end(bytes, at, end);
     return next < 0 ? INCOMPLETE : next - at;
@@ -61,7 +64,7 @@ public final class RawReply {
     return !reply.isEmpty() && "*~>%".indexOf(reply.charAt(0)) >= 0;
   }
 
-  /** The same reply with the elements of all arrays in an order of their own. */
+  /** Returns the reply with the elements of all its arrays sorted. */
   public static String sorted(String reply) {
     if (!isAggregate(reply)) {
       return reply;
@@ -76,7 +79,10 @@ public final class RawReply {
     return reply.substring(0, reply.indexOf('\n') + 1) + String.join("", all);
   }
 
-  /** What can be said of a reply that varies: its type, whether it is null, an error's code. */
+  /**
+   * Reduces a nondeterministic reply to what can be compared: its type, whether it is null, and its
+   * error code.
+   */
   public static String kind(String reply) {
     if (reply.startsWith("-") || reply.startsWith("(")) {
       return reply.split("[ \r]")[0];
@@ -86,7 +92,7 @@ public final class RawReply {
         : reply.substring(0, Math.min(1, reply.length()));
   }
 
-  /** Two replies under each other, from shortly before their first difference on. */
+  /** Formats two replies on separate lines, starting shortly before their first difference. */
   public static String contrast(String theirs, String ours) {
     int from = Math.max(0, mismatch(theirs, ours) - SHOWN_BEFORE);
     return "\n  Redis:   " + shown(theirs, from) + "\n  Hydrion: " + shown(ours, from);
@@ -100,7 +106,7 @@ public final class RawReply {
     return i;
   }
 
-  /** Bytes as a reader can see them. */
+  /** Formats raw bytes for display, escaping unprintable ones. */
   public static String shown(String reply, int from) {
     StringBuilder text = new StringBuilder(from == 0 ? "" : "… ");
     int to = Math.min(reply.length(), from + SHOWN_MAX);

@@ -13,9 +13,9 @@ import java.net.SocketTimeoutException;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
-/** A client that hands out replies as the bytes that came, each byte a char of Latin-1. */
+/** A client that returns raw RESP replies as Latin-1 strings. */
 public final class RawSocket implements Closeable {
-  /** Stands for a reply where the server has closed the connection. */
+  /** The placeholder returned instead of a reply when the server has closed the connection. */
   public static final String CLOSED = "(closed)";
 
   private static final int REPLY_REST_MILLIS_MAX = 20_000;
@@ -35,7 +35,7 @@ public final class RawSocket implements Closeable {
     out = socket.getOutputStream();
   }
 
-  /** A command as it goes over the wire. */
+  /** Encodes a command in RESP. */
   public static byte[] encode(String... words) {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     bytes.writeBytes(("*" + words.length + "\r\n").getBytes(ISO_8859_1));
@@ -61,7 +61,7 @@ public final class RawSocket implements Closeable {
     send(encode(words));
   }
 
-  /** A command and its reply. */
+  /** Sends a command and returns its raw reply. */
   public String call(String... words) throws IOException {
     send(words);
     String reply = reply(REPLY_REST_MILLIS_MAX);
@@ -71,7 +71,9 @@ public final class RawSocket implements Closeable {
     return reply;
   }
 
-  /** The next reply or message; null when none has begun in time. */
+  /**
+   * Returns the next reply or pushed message, or null if none starts to arrive within the timeout.
+   */
   public @Nullable String reply(int waitMillis) throws IOException {
     if (start == end && !fill(waitMillis)) {
       return closed ? CLOSED : null;
@@ -88,10 +90,10 @@ public final class RawSocket implements Closeable {
     return reply;
   }
 
-  /** All that comes until the server closes the connection. */
+  /** Reads everything until the server closes the connection. */
   public String rest() throws IOException {
     while (fill(REPLY_REST_MILLIS_MAX)) {
-      // There may be more.
+      // Keep reading until the connection closes or times out.
     }
     if (!closed) {
       throw new IOException("the connection is not closed");

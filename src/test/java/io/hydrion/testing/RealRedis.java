@@ -21,7 +21,10 @@ import java.util.stream.Collectors;
 
 /** A redis-server or valkey-server process of the test's own, with one connection to it. */
 public final class RealRedis implements AutoCloseable {
-  /** What Hydrion answers as; other versions are no measure of single replies. */
+  /**
+   * The Redis version that Hydrion's replies match. Other versions are not suitable for exact
+   * comparisons.
+   */
   private static final String REFERENCE_VERSION = "8.0.";
 
   private final Process process;
@@ -36,7 +39,7 @@ public final class RealRedis implements AutoCloseable {
     out = socket.getOutputStream();
   }
 
-  /** Whether this server has the version that Hydrion answers as. */
+  /** Returns whether this server has the Redis version that Hydrion's replies match. */
   public boolean isReference() throws IOException {
     return String.join("", call("INFO", "server")).contains("redis_version:" + REFERENCE_VERSION);
   }
@@ -48,7 +51,9 @@ public final class RealRedis implements AutoCloseable {
     return startProgram(Program.REDIS_SERVER, directory, port, args);
   }
 
-  /** The same with another program, such as valkey-server. */
+  /**
+   * Starts the given server program, such as valkey-server, and waits until it has loaded its data.
+   */
   public static RealRedis startProgram(Program program, Path directory, int port, String... args)
       throws Exception {
     Process process = launch(program, directory, args);
@@ -85,7 +90,7 @@ public final class RealRedis implements AutoCloseable {
         .start();
   }
 
-  /** What a server prints that is to fail at its start. */
+  /** Starts a redis-server that is expected to fail at startup, and returns its output. */
   public static String failure(Path directory, String... args) throws Exception {
     Process process = launch(Program.REDIS_SERVER, directory, args);
     if (!process.waitFor(5, TimeUnit.SECONDS)) {
@@ -95,7 +100,10 @@ public final class RealRedis implements AutoCloseable {
     return Files.readString(directory.resolve("redis.out"), StandardCharsets.ISO_8859_1);
   }
 
-  /** The reply, an error with its dash, a list as its elements. */
+  /**
+   * Runs a command and returns its reply as a list of strings, one per array element. An error
+   * keeps its leading "-".
+   */
   public List<String> call(String... words) throws IOException {
     ByteArrayOutputStream request = new ByteArrayOutputStream();
     request.writeBytes(("*" + words.length + "\r\n").getBytes(StandardCharsets.US_ASCII));
@@ -147,7 +155,10 @@ public final class RealRedis implements AutoCloseable {
     return ConfigText.decode(line.toByteArray());
   }
 
-  /** The error text of Redis, or null: what {@link Settings#set} returns. */
+  /**
+   * Runs CONFIG SET and returns Redis's error message, or null on success, like {@link
+   * Settings#set}.
+   */
   @org.jspecify.annotations.Nullable
   public String set(String... pairs) throws IOException {
     List<String> words = new ArrayList<>(List.of("CONFIG", "SET"));

@@ -13,8 +13,8 @@ import java.util.List;
 import java.util.zip.CRC32C;
 
 /**
- * A {@link Transcript} with what a server has answered, for servers that are not there when tests
- * run: below each command stands {@code #= } and the reply.
+ * A {@link Transcript} with the recorded replies of a server that is not available when the tests
+ * run. Each command is followed by a line with {@code #= } and the reply.
  */
 public final class RecordedReplies {
   private static final String MARK = "#= ";
@@ -24,9 +24,9 @@ public final class RecordedReplies {
   private RecordedReplies() {}
 
   /**
-   * Writes the replies of a server into transcripts, in place of those that they have.
+   * Records a running server's replies into transcript files, replacing the previous ones.
    *
-   * @param args the port of the server, then the files
+   * @param args the server's port, followed by the files
    */
   public static void main(String... args) throws Exception {
     for (int i = 1; i < args.length; i++) {
@@ -52,7 +52,7 @@ public final class RecordedReplies {
     Files.write(file, lines, UTF_8);
   }
 
-  /** The lines of a section that are answered otherwise than the file says. */
+  /** Runs a transcript section and describes each reply that differs from the recorded one. */
   public static List<String> differences(int port, List<String> file, Section section)
       throws Exception {
     List<String> replies =
@@ -95,14 +95,14 @@ public final class RecordedReplies {
         : "(%d characters, CRC-32C %08x)".formatted(reply.length(), sum.getValue());
   }
 
-  /** All that came in answer to a line, as far as it matters. */
+  /** Converts all replies to a transcript line into the text that its comparison mode checks. */
   private static String text(Line line, String replies) {
     byte[] bytes = replies.getBytes(ISO_8859_1);
     List<String> texts = new ArrayList<>();
     for (int at = 0; at < bytes.length; ) {
       int length = RawReply.length(bytes, at, bytes.length);
       if (length < 0) {
-        return escaped(replies); // it ends with a remark, such as that the connection is closed
+        return escaped(replies); // the replies end with a marker such as "(closed)"
       }
       String reply = replies.substring(at, at + length);
       texts.add(

@@ -31,10 +31,13 @@ public final class RecordedSession {
   private static final Pattern NUMBER =
       Pattern.compile("[-+]?(\\d+\\.?\\d*|\\.\\d+)([eE][-+]?\\d+)?");
 
-  /** A line of the file, counted from 1; the reply is as {@link CommandTest#plain} gives it. */
+  /**
+   * A recorded command and its reply. Line numbers start at 1, and the reply has the form that
+   * {@link CommandTest#plain} returns.
+   */
   public record Exchange(
       int line, String comparison, List<String> command, @Nullable Object reply) {
-    /** Whether another reply is as good as the recorded one. */
+    /** Returns whether a reply matches the recorded one under this line's comparison mode. */
     public boolean accepts(@Nullable Object other) {
       return switch (comparison) {
         case "exact" -> reply == null ? other == null : reply.equals(other);

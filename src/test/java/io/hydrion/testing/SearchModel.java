@@ -27,7 +27,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Random writes to the documents of an index, random queries, and their answers by a naive scan.
+ * Runs random writes and queries on a search index, and checks the results against a naive scan.
  * The documents are read back from the server, so they may also expire or be evicted there.
  */
 public final class SearchModel {
@@ -47,9 +47,9 @@ public final class SearchModel {
   private record Expected(String text, Predicate<Map<String, String>> matches) {}
 
   /**
-   * A model of the index {@code idx}.
+   * Creates a model of the search index {@code idx}.
    *
-   * @param server gives replies as {@link CommandTest#run} does
+   * @param server runs a command and returns its reply as {@link CommandTest#run} does
    */
   public SearchModel(
       long seed, boolean isJson, int keys, Function<String[], @Nullable Object> server) {
@@ -87,7 +87,9 @@ public final class SearchModel {
         .collect(Collectors.joining(separator));
   }
 
-  /** Keys that differ by a multiple of 16 share a slot. */
+  /**
+   * Returns the key of a document. Documents whose numbers differ by a multiple of 16 share a slot.
+   */
   private static String key(int number) {
     return "d:{" + (char) ('a' + number % 16) + "}" + number;
   }
@@ -116,7 +118,9 @@ public final class SearchModel {
     return isJson && !"nv".contains(field) ? '"' + plain + '"' : plain;
   }
 
-  /** Runs so many writes of all kinds. Some make keys or fields expire within 100 ms. */
+  /**
+   * Runs {@code count} random writes of all kinds. Some make keys or fields expire within 100 ms.
+   */
   public void write(int count) {
     for (int i = 0; i < count; i++) {
       int number = random.nextInt(keys);
@@ -343,7 +347,10 @@ public final class SearchModel {
     return (List<?>) requireNonNull(reply);
   }
 
-  /** Compares so many queries with a scan. Nothing may change or expire meanwhile. */
+  /**
+   * Compares the results of {@code count} random queries with a naive scan. No key may change or
+   * expire meanwhile.
+   */
   public void check(int count) {
     Map<String, Map<String, String>> documents = documents();
     assertThat(call("FT.TAGVALS", "idx", "g"))

@@ -24,12 +24,12 @@ public final class SideBySide implements AutoCloseable {
     return hydrion.port();
   }
 
-  /** Starts both. */
+  /** Starts a Hydrion server and a real Redis. */
   public static SideBySide start(Path directory) throws Exception {
     return start(directory, Config.builder(), List.of());
   }
 
-  /** Starts both with append logs, each in a directory of its name. */
+  /** Starts Hydrion and a real Redis with the AOF enabled, each in its own subdirectory. */
   public static SideBySide startLogging(Path directory) throws Exception {
     Path own = Files.createDirectories(directory.resolve("hydrion"));
     Config.Builder config = Config.builder().dir(own);

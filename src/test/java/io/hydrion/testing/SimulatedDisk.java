@@ -15,18 +15,17 @@ import java.util.Random;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A disk in memory that knows what would survive a power cut, and fails when told to. Deterministic
- * by its seed.
+ * An in-memory disk that simulates power cuts and injected failures. It is deterministic for a
+ * given seed.
  *
- * <p>What was written and not synced may survive a cut in part: nothing of it, the front of it, or
- * any sectors of 512 bytes of it, with what was there before in between, or zeros. Of changes to
- * directories that were not synced some first ones survive. What a failed sync was to save is lost
- * at a cut even when a later sync of the file succeeds.
+ * <p>After a power cut, unsynced data may survive not at all, as a prefix, or as arbitrary 512-byte
+ * sectors with old data or zeros in between. A prefix of the unsynced directory changes survives.
+ * Data covered by a failed sync is lost in a power cut, even if a later sync of the file succeeds.
  */
 public final class SimulatedDisk implements Disk {
   private static final int SECTOR = 512;
 
-  /** The kinds of calls. */
+  /** The kinds of disk operations. */
   public enum Call {
     OPEN,
     READ,
@@ -41,22 +40,22 @@ public final class SimulatedDisk implements Disk {
     SYNC
   }
 
-  /** The power is gone: nothing can be called any more. */
+  /** Thrown by every disk operation after a simulated power cut. */
   public static final class PowerCut extends RuntimeException {
     private static final long serialVersionUID = 1;
   }
 
-  /** Bytes that were overwritten, at their place in the file. */
+  /** The previous contents of an overwritten range, and its file offset. */
   private record Overwritten(int at, byte[] bytes) {}
 
   private static final class Inode {
     byte[] data = new byte[64];
     int size;
 
-    /** What the size was when it was synced. */
+    /** The file's size at the last sync. */
     int syncedSize;
 
-    /** What was there before, since the last sync; the newest last. */
+    /** The previous contents of all ranges overwritten since the last sync, oldest first. */
     final List<Overwritten> overwritten = new ArrayList<>();
 
     final List<int[]> poisoned = new ArrayList<>();
@@ -84,14 +83,17 @@ public final class SimulatedDisk implements Disk {
       overwritten.clear();
     }
 
-    /** Where changes begin that were not synced, and where they end; empty without any. */
+    /**
+     * Returns the start and end offsets of the unsynced changes. The range is empty if there are
+     * none.
+     */
     int[] unsynced() {
       int from = overwritten.stream().mapToInt(old -> old.at).min().orElse(size);
       int to = overwritten.stream().mapToInt(old -> old.at + old.bytes.length).max().orElse(size);
       return new int[] {from, Math.max(from, to)};
     }
 
-    /** The bytes as they were synced last, and zeros. */
+    /** Returns the file's contents as of the last sync, padded with zeros. */
     byte[] before() {
       byte[] before = data.clone();
       for (Overwritten old : overwritten.reversed()) {
@@ -101,7 +103,7 @@ public final class SimulatedDisk implements Disk {
     }
   }
 
-  /** A change of a directory that is not synced yet; to null: deleted. */
+  /** An unsynced directory change. A null {@code to} means that the file was deleted. */
   private record Change(Path from, Path to, Inode inode) {
     boolean isIn(Path directory) {
       return (from != null && from.getParent().equals(directory))
@@ -138,26 +140,31 @@ public final class SimulatedDisk implements Disk {
     this.random = random;
   }
 
-  // ---- faults
+  // ---- fault injection
 
-  /** How many calls there were. */
+  /** Returns the number of disk operations so far. */
   public synchronized long calls() {
     return calls;
   }
 
-  /** Lets the n-th call from now fail, with such a text as the system's. */
+  /** Makes the nth disk operation from now fail with the given system error message. */
   public synchronized void failAfter(long n, String text) {
     failAfter(null, n, text);
   }
 
-  /** Lets the n-th call of a kind from now fail, or of any kind. */
+  /**
+   * Makes the nth disk operation of the given kind from now fail. A null kind matches all
+   * operations.
+   */
   public synchronized void failAfter(@Nullable Call kind, long n, String text) {
     failing = kind;
     failIn = n;
     failure = text;
   }
 
-  /** From now on all calls fail, until {@code null} is set. */
+  /**
+   * Makes all disk operations fail with the given message, until this is called with {@code null}.
+   */
   public synchronized void failAll(String text) {
     fails = text != null;
     failure = text == null ? "" : text;
@@ -173,27 +180,27 @@ public final class SimulatedDisk implements Disk {
     return names.values().stream().mapToLong(inode -> inode.size).sum();
   }
 
-  /** Is run by whoever syncs a file, before it is synced. */
+  /** Sets a hook that runs on the syncing thread before each file sync. */
   public void beforeSync(Runnable task) {
     beforeSync = task;
   }
 
-  /** What failed last. */
+  /** Describes the disk operation that failed most recently. */
   public synchronized String lastFailed() {
     return lastFailed;
   }
 
-  /** Cuts the power at the n-th call from now. */
+  /** Simulates a power cut at the nth disk operation from now. */
   public synchronized void cutAfter(long n) {
     cutAt = calls + n;
   }
 
-  /** Whether a cut may leave later sectors and lose earlier ones. */
+  /** Sets whether a power cut may keep later sectors while losing earlier ones. */
   public synchronized void tearsSectors(boolean does) {
     tearsSectors = does;
   }
 
-  /** The disk after the power came back. */
+  /** Returns the disk as it would be found after a power cut. */
   public synchronized SimulatedDisk afterPowerCut() {
     SimulatedDisk next = new SimulatedDisk(random);
     next.tearsSectors = tearsSectors;
@@ -207,8 +214,8 @@ public final class SimulatedDisk implements Disk {
   }
 
   /**
-   * The disk as it is for the next process, after this one was killed. What failed syncs were to
-   * save is taken to be written by now: a new process could not know otherwise.
+   * Returns the disk as the next process would find it after a kill. Data from failed syncs counts
+   * as written, since a new process cannot know about the failure.
    */
   public synchronized SimulatedDisk afterKill() {
     SimulatedDisk next = new SimulatedDisk(random);
@@ -252,7 +259,7 @@ public final class SimulatedDisk implements Disk {
     return after;
   }
 
-  /** Counts a call; returns whether it is to fail. */
+  /** Counts a disk operation and returns whether it should fail. */
   private boolean step(Call kind, Object file) {
     if (isCut) {
       throw new PowerCut();
@@ -273,7 +280,10 @@ public final class SimulatedDisk implements Disk {
     end(step(kind, file));
   }
 
-  /** Lets a call that has done what it does before it fails come to its end. */
+  /**
+   * Finishes a disk operation that has taken partial or full effect, throwing if a power cut or
+   * failure is due.
+   */
   private void end(boolean isFailing) throws IOException {
     if (isCut) {
       throw new PowerCut();
@@ -283,7 +293,7 @@ public final class SimulatedDisk implements Disk {
     }
   }
 
-  // ---- the disk
+  // ---- the Disk interface
 
   @Override
   public synchronized Output create(Path file) throws IOException {
@@ -337,13 +347,13 @@ public final class SimulatedDisk implements Disk {
     return List.copyOf(names.keySet());
   }
 
-  /** A file's bytes. */
+  /** Returns the current contents of a file. */
   public synchronized byte[] bytes(Path file) {
     Inode inode = names.get(file);
     return Arrays.copyOf(inode.data, inode.size);
   }
 
-  /** Replaces a file's bytes, as synced ones. */
+  /** Replaces a file's contents and marks them as synced. */
   public synchronized void put(Path file, byte[] bytes) {
     Inode inode = new Inode();
     inode.write(0, bytes, 0, bytes.length);
@@ -364,7 +374,10 @@ public final class SimulatedDisk implements Disk {
         .toList();
   }
 
-  /** Directories are there as soon as a file is in them. */
+  /**
+   * Only checks for injected faults, because a simulated directory exists as soon as it contains a
+   * file.
+   */
   @Override
   public synchronized void createDirectory(Path directory) throws IOException {
     check(Call.CREATE_DIRECTORY, directory);

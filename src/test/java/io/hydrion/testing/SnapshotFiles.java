@@ -16,7 +16,9 @@ import java.util.Objects;
 
 /** Writes snapshots of a server into folders of a directory, and loads them again. */
 public record SnapshotFiles(Engine engine, Path directory) {
-  /** Nobody asks how keys have been used. */
+  /**
+   * Key usage data that reports no idle times or access frequencies, which these tests do not need.
+   */
   public static final Snapshot.Usage USAGE =
       new Snapshot.Usage() {
         @Override

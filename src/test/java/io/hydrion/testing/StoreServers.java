@@ -20,7 +20,10 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What tests of named stores stand on: embedded servers with directories, and one clock. */
+/**
+ * The base class for tests of named stores. It starts embedded servers that have separate
+ * directories and share a manual clock.
+ */
 public abstract class StoreServers {
   protected static final String OOM = "-OOM command not allowed when used memory > 'maxmemory'.";
 
@@ -50,7 +53,7 @@ public abstract class StoreServers {
     servers.forEach(Hydrion::close);
   }
 
-  /** The reply to a command whose arguments have no spaces. */
+  /** Runs a command given as a space-separated string, and returns its reply. */
   protected static @Nullable Object run(HydrionClient client, String command) {
     return CommandTest.run(client, command.split(" "));
   }
@@ -66,7 +69,7 @@ public abstract class StoreServers {
     return client;
   }
 
-  /** A field of STORE.INFO. */
+  /** Returns a field of the STORE.INFO reply. */
   protected static Object info(Hydrion server, String store, String field) {
     Object reply = run(server.client(), "STORE.INFO " + store);
     return requireNonNull(

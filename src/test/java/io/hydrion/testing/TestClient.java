@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A client without a socket, whose commands run on the thread that calls it. */
 public final class TestClient implements ClientOutput {
-  /** What {@link #call} gives when the client has been made to wait. */
+  /** The value that {@link #call} returns when the command has blocked the client. */
   public static final String BLOCKED = "(blocked)";
 
   private static final byte[] RESUME = {};
@@ -46,12 +46,15 @@ public final class TestClient implements ClientOutput {
   public final Session session;
   private byte[] rest = {};
 
-  /** A server with default settings for such clients. */
+  /** Creates an engine with default settings for socketless test clients. */
   public static Engine newEngine(Clock clock) {
     return newEngine(clock, NativeMemory.open());
   }
 
-  /** As above; without {@code memory}, the keys are on the heap. */
+  /**
+   * Creates an engine with default settings. If {@code memory} is null, the keys are stored on the
+   * heap.
+   */
   public static Engine newEngine(Clock clock, @Nullable VirtualMemory memory) {
     return new Engine(
         new Settings(Config.defaults()),
@@ -81,13 +84,16 @@ public final class TestClient implements ClientOutput {
     return Long.toString(session.id());
   }
 
-  /** The reply to a command: {@link #BLOCKED} when there is none yet. */
+  /** Runs a command and returns its reply, or {@link #BLOCKED} if there is none yet. */
   public @Nullable Object call(String... command) {
     List<@Nullable Object> replies = pipeline(command);
     return replies.isEmpty() ? BLOCKED : replies.getLast();
   }
 
-  /** As {@link #call}, with each argument in a span of its own, as if all of them were large. */
+  /**
+   * Runs a command like {@link #call}, but puts each argument in a separate buffer, as if all of
+   * them were large.
+   */
   public @Nullable Object callDetached(String... command) {
     String stream = "*" + command.length + "\r\n" + head(command[0]) + command[0] + "\r\n";
     for (int i = 1; i < command.length; i++) {
@@ -109,7 +115,7 @@ public final class TestClient implements ClientOutput {
     return "$" + word.length() + "\r\n";
   }
 
-  /** The replies to commands that are sent at once, as far as they have run. */
+  /** Sends commands as one pipeline, and returns the replies of those that have completed. */
   public List<@Nullable Object> pipeline(String[]... commands) {
     RespWriter bytes = new RespWriter();
     for (String[] command : commands) {
@@ -119,7 +125,7 @@ public final class TestClient implements ClientOutput {
     return run(bytes.toBytes());
   }
 
-  /** The replies to inline commands, one a line. */
+  /** Runs inline commands, one per line, and returns their replies. */
   public List<@Nullable Object> inline(String lines) {
     return run(Bytes.of(lines));
   }
@@ -158,7 +164,8 @@ public final class TestClient implements ClientOutput {
   }
 
   /**
-   * Waits until the client's wait has ended, runs what it sent meanwhile, and gives all replies.
+   * Waits until the client is unblocked, runs the commands that it sent meanwhile, and returns all
+   * replies.
    */
   public List<@Nullable Object> awaitReplies() {
     List<@Nullable Object> replies = new ArrayList<>();
@@ -193,8 +200,8 @@ public final class TestClient implements ClientOutput {
   }
 
   /**
-   * Ends the connection, and gives what was sent to the client and it never took: also what it is
-   * being sent right now, when its wait has just ended.
+   * Disconnects the client and returns its unread replies, including one that is in flight because
+   * it has just been unblocked.
    */
   public List<@Nullable Object> disconnect() {
     boolean servedMeanwhile =

@@ -67,7 +67,7 @@ public final class TestDns implements AutoCloseable {
     closed.complete(null);
   }
 
-  /** Leaves all names outside the zones to the JDK's own resolver. */
+  /** Resolves the names of the test DNS zones, and delegates all others to the JDK's resolver. */
   public static final class Provider extends InetAddressResolverProvider {
     @Override
     public String name() {
@@ -76,7 +76,8 @@ public final class TestDns implements AutoCloseable {
 
     @Override
     public InetAddressResolver get(Configuration configuration) {
-      // The JDK reads this after its first lookup. Its cache would hide an outage for 30 seconds.
+      // Disable the JDK's DNS cache, which would hide an outage for 30 seconds. The JDK reads the
+      // property after its first lookup.
       Security.setProperty("networkaddress.cache.ttl", "0");
       InetAddressResolver builtIn = configuration.builtinResolver();
       return new InetAddressResolver() {

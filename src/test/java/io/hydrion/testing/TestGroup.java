@@ -24,7 +24,7 @@ public final class TestGroup implements AutoCloseable {
   public final int proxyPort = TestPorts.free();
   public final int sentinelPort = TestPorts.free();
 
-  /** The primary, until a failover. */
+  /** The node that is the primary until a failover. */
   public final Hydrion first;
 
   public final Hydrion second;

@@ -14,7 +14,7 @@ public final class TestKeys {
 
   private TestKeys() {}
 
-  /** The keys with these numbers. */
+  /** Returns test encryption keys derived from the given numbers. */
   public static EncryptionKeys of(int... numbers) {
     try {
       Path file = Files.createTempFile("hydrion", ".key");
@@ -28,7 +28,7 @@ public final class TestKeys {
     }
   }
 
-  /** Writes a file of the keys with these numbers. */
+  /** Writes a key file with test encryption keys derived from the given numbers. */
   public static Path write(Path file, int... numbers) throws IOException {
     StringBuilder text = new StringBuilder();
     for (int number : numbers) {

@@ -12,11 +12,10 @@ import java.net.ServerSocket;
  */
 public final class TestPorts implements AutoCloseable {
   /*
-   * A JVM claims a range by listening on its first port. That also separates two builds on one
-   * machine, which the numbers of Surefire's forks would not, and the claim ends with the process.
-   *
-   * A cluster's bus listens 10,000 above its client port. All ranges and their bus ports lie below
-   * 32,768, where the ports begin that the kernel gives to outgoing connections.
+   * A JVM claims a port range by listening on its first port. Unlike Surefire's fork numbers, this
+   * also separates two builds on one machine, and the claim ends with the process. The cluster bus
+   * listens 10,000 above the client port. All ranges and their bus ports are below 32,768, where
+   * the kernel's ephemeral ports begin.
    */
   private static final int FIRST_PORT = 12_000;
   private static final int RANGES = 20;
@@ -60,7 +59,7 @@ public final class TestPorts implements AutoCloseable {
     throw new IllegalStateException("all ports after " + claim.getLocalPort() + " are in use");
   }
 
-  /** Returns null if the port is in use. */
+  /** Listens on a port, or returns null if it is in use. */
   private static ServerSocket tryListen(int port) {
     try {
       return new ServerSocket(port, 1, InetAddress.getLoopbackAddress());

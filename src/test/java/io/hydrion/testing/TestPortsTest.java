@@ -10,7 +10,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class TestPortsTest {
-  /** Returns more ports than a range has, so that each of them is among those. */
+  /** Requests more ports than a range contains, so that the result includes every one of them. */
   private static List<Integer> all(TestPorts ports) {
     return Stream.generate(ports::next).limit(TestPorts.RANGE_SIZE).toList();
   }

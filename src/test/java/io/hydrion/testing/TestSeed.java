@@ -10,7 +10,9 @@ public final class TestSeed {
   private TestSeed() {}
 
   /**
-   * @throws NumberFormatException if the property is not a number
+   * Returns the seed for randomized tests.
+   *
+   * @throws NumberFormatException if {@code hydrion.test.seed} is not a number
    */
   public static long get() {
     return Long.parseLong(System.getProperty(PROPERTY, "1"));

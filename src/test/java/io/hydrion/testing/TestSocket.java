@@ -13,7 +13,7 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** A client that talks RESP over a real socket, for tests in which threads meet. */
+/** A RESP client on a real socket, for tests that involve several threads. */
 public final class TestSocket implements Closeable {
   private static final int TIMEOUT_MILLIS = 20_000;
 
@@ -44,7 +44,7 @@ public final class TestSocket implements Closeable {
     return read();
   }
 
-  /** The next reply or message; strings as texts. */
+  /** Reads the next reply or pushed message, with byte arrays converted to strings. */
   public @Nullable Object read() throws IOException {
     while (true) {
       int end = length == 0 ? 0 : Replies.end(buffer, 0, length);
@@ -65,12 +65,12 @@ public final class TestSocket implements Closeable {
     }
   }
 
-  /** Whether anything has arrived that has not been read. */
+  /** Returns whether the socket has unread input. */
   public boolean hasInput() throws IOException {
     return length > 0 || in.available() > 0;
   }
 
-  /** The next so many replies. */
+  /** Reads the next {@code count} replies. */
   public List<@Nullable Object> read(int count) throws IOException {
     List<@Nullable Object> replies = new ArrayList<>();
     for (int i = 0; i < count; i++) {

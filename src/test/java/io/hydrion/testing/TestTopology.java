@@ -1,6 +1,9 @@
 package io.hydrion.testing;
 
-/** How a test's commands reach the server, and into how many shards its keys are cut. */
+/**
+ * A test setup: whether commands run in-process or over a socket, and how many shards the server
+ * has.
+ */
 public enum TestTopology {
   IN_PROCESS(4, false),
   WIRE_1_SHARD(1, true),

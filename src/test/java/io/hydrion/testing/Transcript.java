@@ -17,18 +17,18 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Commands in a file, a line each, for servers to be compared by. Of a line:
+ * A file of commands, one per line, that is used to compare servers. The kinds of lines are:
  *
  * <ul>
  *   <li>{@code ## title} starts a section: fresh connections, an empty server; {@code needs list}
  *       after the title leaves it out until there are lists
  *   <li>{@code SET k "a\x00b"} is a command, quoted as in redis-cli
  *   <li>{@code ~ TIME} has a reply that varies: only its kind is compared
- *   <li>{@code % KEYS *} has a reply whose order is open
+ *   <li>{@code % KEYS *} has a reply whose order is unspecified
  *   <li>{@code [2] GET k} is sent by connection 2, {@code [2] <} reads its next message, {@code [2]
  *       close} closes it
- *   <li>{@code [2] > BLPOP k 0} is sent, and a while is waited, but for no reply
- *   <li>{@code ! sleep 50} waits so many milliseconds
+ *   <li>{@code [2] > BLPOP k 0} is sent and followed by a short pause, without reading a reply
+ *   <li>{@code ! sleep 50} waits for 50 milliseconds
  *   <li>{@code # differs: why} says that the line below is answered differently on purpose
  *   <li>{@code # …} is a comment
  * </ul>
@@ -47,10 +47,10 @@ public final class Transcript {
   }
 
   /**
-   * A line that something is done for.
+   * An executable line of a transcript.
    *
-   * @param text what the connection does: words of a command, {@code <}, {@code close}, or a sleep
-   * @param reason why the replies differ, null when they must not
+   * @param text the action: a command, {@code <}, {@code close}, or a sleep
+   * @param reason why the servers' replies differ, or null if they must match
    */
   public record Line(int number, Mode mode, int connection, String text, @Nullable String reason) {
     public boolean isSleep() {
@@ -66,12 +66,12 @@ public final class Transcript {
     }
   }
 
-  /** Lines that stand on their own. */
+  /** A group of transcript lines that runs independently of the others. */
   public record Section(String title, List<Line> lines) {}
 
   private Transcript() {}
 
-  /** The sections of a file that can be run. */
+  /** Parses a transcript file and returns its runnable sections. */
   public static List<Section> read(Path file) {
     List<Section> sections = new ArrayList<>();
     List<String> lines;
@@ -114,7 +114,10 @@ public final class Transcript {
         : new Line(number, mode, 0, rest, reason);
   }
 
-  /** Splits as redis-cli does; a word's chars are bytes. */
+  /**
+   * Splits a line into arguments as redis-cli does. Each character of an argument represents one
+   * byte.
+   */
   public static String[] words(String line) {
     List<String> words = new ArrayList<>();
     int i = 0;

@@ -11,7 +11,7 @@ import java.net.Socket;
 import java.net.SocketException;
 import java.net.SocketTimeoutException;
 
-/** A client that sends what it is told and shows what comes back, byte by byte. */
+/** A client that sends and receives raw bytes without parsing them. */
 public final class WireClient implements AutoCloseable {
   private static final int WAIT_MILLIS_MAX = 20_000;
 
@@ -37,7 +37,7 @@ public final class WireClient implements AutoCloseable {
     return this;
   }
 
-  /** The next line, without its end. */
+  /** Reads the next line, without its CRLF. */
   public String line() throws IOException {
     StringBuilder line = new StringBuilder();
     for (int b = in.read(); b != '\r'; b = in.read()) {
@@ -55,12 +55,12 @@ public final class WireClient implements AutoCloseable {
     return send(command + "\r\n").line();
   }
 
-  /** So many of the next bytes. */
+  /** Reads the next {@code count} bytes as a string. */
   public String bytes(int count) throws IOException {
     return Bytes.string(in.readNBytes(count));
   }
 
-  /** What came until the connection ended, or nothing more came for a while. */
+  /** The bytes received until the connection closed or went quiet, and whether it closed. */
   public record Ending(String bytes, boolean closed) {}
 
   public Ending ending(int quietMillis) throws IOException {
@@ -75,14 +75,14 @@ public final class WireClient implements AutoCloseable {
     } catch (SocketTimeoutException e) {
       closed = false;
     } catch (SocketException e) {
-      // The peer closed with bytes of ours unread: as good as an end.
+      // The peer reset the connection because it had unread input. Treat that as a normal close.
     } finally {
       socket.setSoTimeout(WAIT_MILLIS_MAX);
     }
     return new Ending(Bytes.string(got.toByteArray()), closed);
   }
 
-  /** Whether the other side ends the connection, whatever it sends before. */
+  /** Discards all input, and returns whether the server closes the connection. */
   public boolean isClosed() throws IOException {
     return ending(WAIT_MILLIS_MAX).closed;
   }

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Everything gives the same result for a buffer as for an array. */
+/** Tests that each ByteBuffer helper returns the same result as its byte array counterpart. */
 class BuffersTest {
   private static ByteBuffer direct(byte[] a) {
     return ByteBuffer.allocateDirect(a.length).put(0, a);

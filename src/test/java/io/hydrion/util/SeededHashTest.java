@@ -43,7 +43,7 @@ class SeededHashTest {
     }
   }
 
-  /** Every window of ten bits fills its buckets as chance would, for keys as people choose them. */
+  /** For typical key names, any ten consecutive hash bits must be uniformly distributed. */
   @Test
   void of_commonKeys_spreadEvenly() {
     List<IntFunction<String>> shapes =
@@ -74,7 +74,8 @@ class SeededHashTest {
         for (int count : counts) {
           chiSquare += (count - expected) * (count - expected) / expected;
         }
-        // 1023 degrees of freedom: mean 1023, standard deviation 45; eight of them leave no doubt.
+        // With 1023 degrees of freedom, chi-squared has mean 1023 and standard deviation 45. Allow
+        // eight standard deviations.
         assertThat(chiSquare).as("%s >> %d", shape.apply(1), shift).isBetween(660.0, 1386.0);
       }
     }

@@ -172,7 +172,9 @@ final class CommandRouter implements Closeable {
       }
       for (IOException refusal : refusals) {
         if (refusal instanceof TransferException) {
-          throw refusal; // thrown after all replies are read, so no command outlives the tool
+          // Fail only after all replies have been read, so that no command is still running on a
+          // server when the tool exits.
+          throw refusal;
         }
       }
       if (!refusals.isEmpty()) {

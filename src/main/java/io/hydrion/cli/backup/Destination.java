@@ -89,7 +89,8 @@ final class Destination {
         deployment,
         map,
         client -> {
-          // If REPLCONF restoring is rejected, the normal limits apply.
+          // Ask the target for the higher memory and request size limits of a restore. If it
+          // refuses, its normal limits apply.
           client.attempt("REPLCONF", "restoring", 1);
           onConnect.accept(client);
         });
@@ -200,7 +201,9 @@ final class Destination {
    */
   void define(CommandRouter router, CatalogEntry entry) throws IOException {
     if (definitions.add(entry.id())) {
-      NodeClient client = router.primaries().getFirst(); // one primary propagates the entry to all
+      // Sending the definition to one primary is enough, because a cluster shares it with all
+      // nodes.
+      NodeClient client = router.primaries().getFirst();
       client.select(entry.database());
       for (List<String> words : entry.commands()) {
         client.call(words.stream().map(Bytes::of).toArray());

@@ -174,7 +174,9 @@ public final class Reimport {
       router.attempt(0, stream, "DUPLICATEID ", reply -> events += count, appending.toArray());
       appending.clear();
       appendingCount = 0;
-      router.flush(); // keeps appends in order even if this one must be retried
+      // Wait for this EVENT.APPEND to complete, so that later events cannot overtake it if it must
+      // be retried.
+      router.flush();
     }
   }
 }

@@ -106,7 +106,8 @@ public final class Restore {
 
   private void countChecked(long more) {
     checkedBytes += more;
-    long percent = Math.min(100, 50 * checkedBytes / Math.max(1, bytes)); // files are read twice
+    // Validation reads each file twice, so each pass accounts for 50 % of the progress.
+    long percent = Math.min(100, 50 * checkedBytes / Math.max(1, bytes));
     progress.update(() -> "Checked " + percent + " % of " + Progress.megabytes(bytes));
   }
 
@@ -228,7 +229,9 @@ public final class Restore {
     }
 
     @Override
-    public void function(byte[] code) {} // validation has already collected the libraries
+    // Function libraries are ignored here, because they were collected while the backup was
+    // validated.
+    public void function(byte[] code) {}
 
     @Override
     public void auxField(String name, RdbString value) throws IOException {

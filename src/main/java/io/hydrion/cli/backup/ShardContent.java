@@ -72,7 +72,9 @@ final class ShardContent extends IgnoredKeys {
       throws IOException {
     ShardContent content = new ShardContent(slots, onRead);
     content.read(disk, file);
-    if (!content.resets.isEmpty()) { // recount, skipping events that precede a stream's reset
+    // Read the file again, so that the count excludes events that precede their event stream's last
+    // reset.
+    if (!content.resets.isEmpty()) {
       content.keys = 0;
       content.events = 0;
       content.functions.clear();

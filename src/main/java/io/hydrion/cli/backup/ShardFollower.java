@@ -333,7 +333,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
             changeIndexes(words);
         // spell-check dictionaries are not imported.
         case "ft.dictadd", "ft.dictdel", "_ft.dictadd", "_ft.dictdel" -> {}
-        // A duplicate of another source primary's index.
+        // Skip FT._RESTOREIFNX, which only copies an index that another source primary already has.
         case "ft._restoreifnx", "_ft._restoreifnx" -> {}
         case "ts.madd" -> {
           for (int i = 1; i + 2 < words.length; i += 3) {
@@ -356,7 +356,9 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     if (!isDropped(database)) {
       router.flush();
       router.requireDatabase(database);
-      NodeClient client = router.primaries().getFirst(); // one primary propagates the change to all
+      // Sending the index change to one primary is enough, because a cluster shares it with all
+      // nodes.
+      NodeClient client = router.primaries().getFirst();
       client.select(database);
       words[0] = Bytes.of(requireNonNull(IndexCommands.idempotentName(lowerCase(words, 0))));
       client.call((Object[]) words);

@@ -64,7 +64,7 @@ public final class Prompt {
             .history(new PasswordFilteringHistory())
             .variable(LineReader.HISTORY_SIZE, HISTORY_LINES)
             .variable(LineReader.HISTORY_FILE_SIZE, HISTORY_LINES)
-            // Or JLine strips ! and backslashes.
+            // Disable history expansion, which makes JLine strip ! and backslashes from the input.
             .option(LineReader.Option.DISABLE_EVENT_EXPANSION, true)
             .option(LineReader.Option.HISTORY_REDUCE_BLANKS, false)
             .option(LineReader.Option.CASE_INSENSITIVE, true)

@@ -527,7 +527,9 @@ public final class ClusterAgent implements AutoCloseable {
 
   private byte[] answerReport(byte[] question) throws IOException {
     if (stalls.isStalled()) {
-      throw new IOException("this node is stalled"); // it may not know of a new leader
+      // A stalled node must not answer heartbeats, because it may have missed the election of a new
+      // leader.
+      throw new IOException("this node is stalled");
     }
     return heartbeats.answer(question);
   }

@@ -148,8 +148,9 @@ final class HeartbeatSender {
     }
     String leader = heartbeats.lastAnswered();
     contact.answered(leader != null ? state.topology().node(leader) : null, verdict.health());
-    // A restarted node waits only for a spare voter rather than for full redundancy. It cannot skip
-    // the wait, because it may be a newly added node that has restarted.
+    // Before it reports ready, a new node waits until the cluster can survive any node failure. A
+    // restarted node waits only until one voter may fail; it cannot skip the wait, because it may
+    // have been added just before its restart.
     if (self != null
         && !self.hasFailed()
         && (local.isNew()

@@ -34,7 +34,10 @@ final class LocalNode {
   private final boolean hasAnyPort;
   private volatile NodeInfo info;
 
-  /** The bus must already be listening, so that its port is known. */
+  /**
+   * Creates this node's description. The cluster bus must already be listening, so that its port is
+   * known.
+   */
   LocalNode(
       Settings settings,
       ClusterBus bus,

@@ -133,7 +133,8 @@ final class MembershipChanges {
       heartbeats.forgetLeader();
       state.lease().end();
       state.feed().hold();
-      // The node may switch clusters twice in a row.
+      // If this node switches clusters twice in a row, keep the slots from its first cluster that
+      // it has yet to claim.
       broughtSlots = broughtSlots == null ? slots : broughtSlots;
       state.forgetTopology();
     } catch (IOException e) {

@@ -78,7 +78,8 @@ final class BusHandshake extends ByteToMessageDecoder {
                 },
                 TIMEOUT_SECONDS,
                 TimeUnit.SECONDS);
-    // The timer would retain the channel.
+    // Cancel the handshake timeout on close, or the scheduled task would keep the channel in
+    // memory.
     channel.closeFuture().addListener(closed -> deadline.cancel(false));
     SslHandler tls = channel.pipeline().get(SslHandler.class);
     if (accepts && tls != null) {
@@ -187,7 +188,7 @@ final class BusHandshake extends ByteToMessageDecoder {
   }
 
   static byte[] proof(String secret, String role, byte[] accepting, byte[] connecting) {
-    // The prefix avoids an empty HMAC key.
+    // Prefix the secret, so that the HMAC key is not empty even if the secret is.
     Mac mac = Hmac.sha256(("hydrion cluster " + secret).getBytes(UTF_8));
     mac.update(role.getBytes(UTF_8));
     mac.update(accepting);

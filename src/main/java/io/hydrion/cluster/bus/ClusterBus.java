@@ -584,7 +584,7 @@ public final class ClusterBus implements AutoCloseable {
       asked.put(number, answer);
       send(kind, number, body);
       if (connections.get(key) != this) {
-        // It may have closed before this request was registered.
+        // Fail the request if the connection closed before the request was registered.
         end(new IOException("lost the connection to " + address));
       }
       return answer

@@ -273,8 +273,8 @@ public final class Controller {
       return STOP;
     }
     if (!heartbeat.hasLease() && (seen.isRevoked || seen.isRestarted)) {
-      // The node has given up its lease. Only the previous leader could still renew it, and only
-      // until inheritedEndNanos.
+      // The node has given up its lease. Treat the lease as expired once any renewal by the
+      // previous leader would have expired too.
       seen.leaseEndNanos = Math.max(nowNanos, inheritedEndNanos);
     }
     Node node = topology.node(heartbeat.id());
@@ -284,7 +284,9 @@ public final class Controller {
     seen.hasMoved |=
         node != null && !node.info().busAddress().equals(heartbeat.info().busAddress());
     if (seen.hasMoved && !heartbeat.hasLease() && nowNanos - inheritedEndNanos <= 0) {
-      return 0; // this may be a clone of a node that still holds a lease from the previous leader
+      // Grant no lease yet to a node with a new address: it may be a clone of a node that still
+      // holds a lease from the previous leader.
+      return 0;
     }
     if (seen.isRevoked || (node != null && hasLostWrites(node, topology, nowNanos))) {
       return STOP;
@@ -444,7 +446,9 @@ public final class Controller {
   public boolean mayPromote(String replica, boolean insists, Topology topology, long nowNanos) {
     Node node = topology.node(replica);
     if (node == null || node.primary() == null) {
-      return true; // not a replica, so the promotion is rejected when it is applied
+      // The node is not a replica. Proposing its promotion is harmless, because the change is
+      // rejected when it is applied.
+      return true;
     }
     NodeState old = seen(node.primary());
     boolean hasEnded = old.leaseEndNanos - nowNanos <= 0;
@@ -854,7 +858,8 @@ public final class Controller {
       form(topology, alive, nowNanos, changes);
       return;
     } else if (alive.stream().anyMatch(node -> seen(node.id()).heardNanos - joinedNanos <= 0)) {
-      // Wait for all heartbeats: the new node may replace one whose failure is still undetected.
+      // Assign no roles until every node has sent a heartbeat since the last join, because the new
+      // node may replace one whose failure is still undetected.
       return;
     }
     List<Node> primaries = new ArrayList<>();
@@ -888,7 +893,8 @@ public final class Controller {
       return; // assign one replica at a time, because each choice affects the next
     }
     if (rules.rebalances) {
-      // With cluster-replicas 0, only an operator can have added a replica.
+      // With cluster-replicas 0, never turn a surplus replica into a new primary, because an
+      // operator must have added it on purpose.
       rebalanceReplicas(topology, primaries, rules.replicas > 0 && missing > 0, changes);
     }
   }
@@ -1025,8 +1031,8 @@ public final class Controller {
                         ? !isOverdue(node.id(), nowNanos, VOTER_LEASES)
                         : !node.hasFailed() && answers(node.id(), nowNanos))
             .toList();
-    // Dead nodes do not raise the voter count, but three voters stay three while one of them is
-    // down.
+    // Size the voter set by the number of live nodes, but do not shrink it below three just because
+    // a node is down.
     int count =
         Placement.voterCount(
             Math.max(able.size(), Math.min(topology.nodes().size(), VOTERS_FOR_A_FAILURE)));

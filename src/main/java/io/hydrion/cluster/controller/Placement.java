@@ -64,7 +64,9 @@ public final class Placement {
     String[] ring = ring(primaries);
     keep(topology, open, placed, quota, ring, true);
     keep(topology, open, placed, quota, ring, false);
-    int at = 0; // the ring position; nodes before it have no quota left
+    // The search position on the hash ring. It only advances, because the nodes skipped so far
+    // already have their share of slots.
+    int at = 0;
     for (int slot = open.nextSetBit(0); slot >= 0; slot = open.nextSetBit(slot + 1)) {
       at = Math.max(at, slot);
       while (quota.getOrDefault(ring[at % Slots.COUNT], 0) == 0) {
@@ -337,7 +339,8 @@ public final class Placement {
               .min(
                   Comparator.<Node, Boolean>comparing(node -> !node.id().equals(leader))
                       .thenComparing(node -> perZone.getOrDefault(node.info().failureDomain(), 0))
-                      // A node with weight 0 may be leaving.
+                      // Avoid nodes with weight 0 as voters, because they may be leaving the
+                      // cluster.
                       .thenComparing(node -> node.info().weight() == 0)
                       .thenComparing(node -> !current.contains(node.id()))
                       .thenComparing(Node::id))

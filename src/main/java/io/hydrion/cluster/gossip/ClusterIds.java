@@ -34,7 +34,7 @@ public final class ClusterIds {
     return one != null
         && two != null
         && one.getMostSignificantBits() == two.getMostSignificantBits()
-        // Safe against overflow.
+        // Compare the IDs by subtraction, which stays correct if the value wraps around.
         && one.getLeastSignificantBits() - two.getLeastSignificantBits() > 0;
   }
 

@@ -87,7 +87,9 @@ public final class ClusterMerger {
     if (isAsking
         || (primary != null && stays(primary, own))
         || (self == null
-            && (isVoter || (isThere(own) && !isStranded)))) { // wait for this cluster's topology
+            // Postpone the merge decision, for example until this node has received its own
+            // cluster's topology.
+            && (isVoter || (isThere(own) && !isStranded)))) {
       return;
     }
     List<MemberMetadata> strangers =
@@ -130,7 +132,9 @@ public final class ClusterMerger {
     } else if (size != ownSize) {
       return size > ownSize;
     } else if (size == 1 && theirs.isDetached != ours.isDetached) {
-      return !theirs.isDetached; // of two lone nodes, the previously removed one joins the other
+      // When two single-node clusters meet, the node that was once removed from a cluster joins the
+      // other.
+      return !theirs.isDetached;
     }
     return own.compareTo(theirs.cluster) > 0;
   }

@@ -189,7 +189,9 @@ public final class Discovery {
       Topology there = ClusterJson.read(json, Topology.class);
       String theirs = there.file();
       if (theirs == null && there.nodes().stream().noneMatch(node -> there.hasSlots(node.id()))) {
-        return; // retry later: a brand-new cluster may still get a cluster file
+        // Do not join yet: the other cluster is still forming and may get a shared configuration
+        // file, which must be compared with ours.
+        return;
       }
       List<String> differences =
           theirs == null ? List.of() : own.differences(ClusterFile.parse(theirs.getBytes(UTF_8)));

@@ -263,7 +263,7 @@ public final class Gossip implements AutoCloseable {
         firstList.tryEmitValue(message);
         return;
       } else if (GREETING.equals(message.qualifier())) {
-        // Being greeted makes this node a seed, so stop waiting for a member list.
+        // Another node is using this node as its seed, so stop waiting for an initial member list.
         firstList.tryEmitEmpty();
       }
       String number = message.correlationId();
@@ -296,7 +296,8 @@ public final class Gossip implements AutoCloseable {
             try {
               if (GREETING.equals(message.qualifier())) {
                 Map<String, String> headers = new HashMap<>(message.headers());
-                // No caller waits for the reply to a greeting.
+                // Remove the correlation ID from the gossip sync request, because no caller waits
+                // for its reply.
                 headers.remove(Message.HEADER_CORRELATION_ID);
                 greeting = write(Message.withHeaders(headers).data(message.data()).build());
               }
@@ -335,7 +336,8 @@ public final class Gossip implements AutoCloseable {
   /** Tells the other nodes that this one is leaving. */
   @Override
   public void close() {
-    transport.firstList.tryEmitEmpty(); // on a lone node, gossip is still waiting for a member list
+    // End the gossip library's wait for an initial member list, which a lone node never receives.
+    transport.firstList.tryEmitEmpty();
     members.shutdown();
     try {
       members.onShutdown().block(Duration.ofSeconds(1));

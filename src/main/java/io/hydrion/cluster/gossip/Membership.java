@@ -105,7 +105,9 @@ public final class Membership {
   public synchronized void runsAt(String address) {
     try {
       save(new NodeIdentity(id, saved.cluster(), saved.returns(), saved.former(), address));
-    } catch (IOException e) { // not fatal: the leader also rejects duplicates of a node
+    } catch (IOException e) {
+      // Failing to save the address is not fatal, because the leader also rejects a second node
+      // with the same ID.
       LOG.warn("Cannot save where this node runs: {}", e.toString());
     }
   }

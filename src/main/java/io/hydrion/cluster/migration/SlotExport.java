@@ -130,7 +130,9 @@ public final class SlotExport {
    * @throws IOException if the migration fails and the slots stay here
    */
   void run(boolean isFirst) throws IOException {
-    if (!server.cluster().hasMajority()) { // this node may have lost some of the keys in a restart
+    // Do not migrate slots without a lease, because this node may have lost some of their keys in a
+    // restart.
+    if (!server.cluster().hasMajority()) {
       throw new IOException("this node has no lease");
     }
     boolean worked = false;
@@ -143,7 +145,9 @@ public final class SlotExport {
       copy();
       worked = true;
     } catch (CancellationException e) {
-      worked = true; // the outcome is unknown; the target will learn it from the topology
+      // Do not tell the target to abort: the slot handover may have been committed, and the target
+      // will learn the outcome from the topology.
+      worked = true;
       throw new IOException(e.getMessage(), e);
     } finally {
       BacklogReader opened = tail;

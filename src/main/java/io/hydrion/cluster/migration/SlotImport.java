@@ -139,7 +139,8 @@ final class SlotImport {
       }
       case TAKE -> {
         end(true);
-        // A voter may have the new topology already.
+        // Fetch the new topology from the migration source, unless this node already has it, as a
+        // Raft voter may.
         if (!server.cluster().owns(server.cluster().id(), slots)) {
           server.cluster().learn(from).join();
         }

@@ -228,13 +228,15 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     if (topology.copies(primary).stale().stream().anyMatch(this::hasKeys)) {
       throw new IOException("the keys of moved slots are still being removed; try again");
     }
-    if (export != null) { // a running migration still needs the replication backlog
+    // Refuse to purge during an outgoing slot migration, which still needs the replication backlog.
+    if (export != null) {
       throw new IOException("slots are leaving; try again");
     }
     BitSet slots = new BitSet();
     for (int slot : server.streams().slots().stream().toArray()) {
       slots.set(slot, isElsewhere(topology, primary, slot));
-      // These event streams may be the only copy.
+      // Refuse to drop the event streams of a slot without an owner, because this node may have the
+      // only copy.
       if (!slots.get(slot) && topology.owner(slot) == null) {
         throw new IOException("slot " + slot + " has event streams here, and no owner");
       }
@@ -894,11 +896,13 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       error = cluster.change(new TopologyChange.Forget(cluster.id()));
     }
     if (error == null) {
-      // Restore the weight in case the node rejoins.
+      // Restore cluster-weight, which was set to 0 to give the slots away, in case this node
+      // rejoins.
       settings.update(CLUSTER_WEIGHT, Integer.toString(weight));
       return cluster.awaitRelease();
     } else if (weight > 0) {
-      cluster.setWeight(weight); // leaving has failed, so restore the weight
+      // This node failed to leave the cluster, so restore its weight to let it own slots again.
+      cluster.setWeight(weight);
     }
     return error;
   }

@@ -44,7 +44,8 @@ public final class SlotRemoval {
         long cursor = 0;
         while (keyspace.slotSize(database, slot) > 0 && isUnwanted.test(slot)) {
           cursor = removeSome(database, slot, cursor);
-          // On a single core, clients would otherwise wait for the end of a time slice.
+          // Yield between deletion batches, so that clients on a single-core machine do not wait
+          // for a whole OS time slice.
           Thread.yield();
         }
       }

@@ -347,7 +347,9 @@ public final class Forwarder implements ClusterState.Forwarding {
     long order;
     synchronized (this) {
       order = ++sent;
-      if (isRetrying) { // a retry round started after the caller checked the ordering
+      // Earlier commands are now being retried, so queue these behind them to preserve the client's
+      // command order.
+      if (isRetrying) {
         parts.forEach(call -> retries.add(new Pending(order, call, asks)));
         return;
       }
@@ -579,7 +581,8 @@ public final class Forwarder implements ClusterState.Forwarding {
     Watch before = watch;
     if (before != null && before.link != next.link) {
       unwatch();
-      // Changes to keys watched on the old connection may have been missed.
+      // Make EXEC abort, because changes to the keys watched on the previous connection may have
+      // been missed.
       session.watched().setDirty(true);
     }
     watch = next;

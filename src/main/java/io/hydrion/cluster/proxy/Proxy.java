@@ -221,7 +221,8 @@ public final class Proxy {
    * retried.
    */
   private boolean lacksOnlyAssignments() {
-    // Read the lease first, since it is granted after the slot map.
+    // Read the lease before the topology. A lease is granted after its topology arrives, so this
+    // order never pairs a new lease with an old slot map.
     boolean hasLease = hasMajority.getAsBoolean();
     Topology topology = currentView.get().topology();
     List<Node> owners = topology.slotOwners();
@@ -266,7 +267,9 @@ public final class Proxy {
       execWatched(request, forwarder);
     } else if (request.isWrite()
         && (isCutOff() || ScatterGather.needsFailedNode(currentView.get().topology(), request))) {
-      if (!hold(request)) { // sending the write now would apply it on only some nodes
+      // Hold or reject a multi-node write during an outage, because it would be applied on only
+      // some nodes.
+      if (!hold(request)) {
         delivery(request, true).accept(OwnedBytes.wrap(DOWN));
       }
     } else {
@@ -426,7 +429,8 @@ public final class Proxy {
               selected[0] = named;
             } else if (selected[0] == DatabaseArguments.UNKNOWN
                 && !request.keyspace().stores().isSingle()) {
-              // The remote node may know a store that we do not.
+              // Still treat the transaction as containing a SELECT: the node that runs it may know
+              // a store that this node does not know yet.
               selected[0] = request.session().database();
             }
           }
@@ -537,7 +541,9 @@ public final class Proxy {
     AtomicInteger pending = new AtomicInteger(1);
     Consumer<@Nullable OwnedBytes> then =
         reply -> {
-          if (reply != null) { // after a failure, the link may still be reading the buffer
+          // Release the message buffer only after a reply, because a failed connection may still be
+          // reading from it.
+          if (reply != null) {
             bytes.release();
           }
           if (pending.decrementAndGet() == 0) {

@@ -144,7 +144,8 @@ public final class ScatterGather {
       for (int i = 0; i < nodes.size(); i++) {
         Consumer<OwnedBytes> part = gathering.part(i);
         Node node = nodes.get(i);
-        // No retry on failover: a new primary does not track this client's writes.
+        // A command that waits for the client's earlier writes is not retried after a failover,
+        // because the new primary has not tracked those writes.
         if (target == Target.PRIMARIES_AFTER_WRITES) {
           forwarder.ask(caller, node, true, command, reply -> part.accept(OwnedBytes.wrap(reply)));
         } else {
@@ -221,7 +222,8 @@ public final class ScatterGather {
     long bytes =
         parts.stream().mapToLong(part -> part.bytes).sum()
             + (PART_BYTES + commonBytes) * parts.size();
-    // Check the total, as small allocations are unchecked.
+    // Check that all parts of the split command fit in the heap together, because small allocations
+    // are not checked individually.
     if (bytes > Heap.UNCHECKED_MAX && !Heap.fits(bytes)) {
       throw NoMemoryException.forWork(bytes);
     }
@@ -296,7 +298,8 @@ public final class ScatterGather {
           if (reply.array()[0] == '-') {
             then.accept(reply);
           } else if (forwarder.newest().epoch() != topology.epoch()) {
-            // The node's slots may have changed, so repeat this page.
+            // The topology changed during the SCAN, so keys may have been missed. Return an empty
+            // page whose cursor makes the client scan this range again.
             then.accept(page(cursor == 0 ? 1L << CURSOR_BITS : cursor, 0, List.of()));
           } else {
             then.accept(continued(reply, mark, end));

@@ -104,8 +104,8 @@ public final class Heartbeats {
   private @Nullable String lastAnswered;
 
   /**
-   * The node that the local Raft voter considers the leader, if that node does not answer as the
-   * leader.
+   * The ID of a node that the local Raft voter believes to be the leader, but that did not answer
+   * heartbeats as the leader; otherwise null.
    */
   private @Nullable String refuted;
 
@@ -274,7 +274,8 @@ public final class Heartbeats {
 
   private Verdict judge(Leader leading, Request question) {
     if (!topology.get().admits(question.report.info().versions())) {
-      // A node with an incompatible version counts as silent.
+      // Do not record the heartbeat of a node with an incompatible version, so that the leader
+      // treats it as unreachable.
       return new Verdict(topology.get(), 0, false, null, null, false);
     }
     leading.onProblems(

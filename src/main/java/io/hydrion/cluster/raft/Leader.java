@@ -359,7 +359,9 @@ public final class Leader {
     withoutLogNanos.keySet().retainAll(voters);
     for (Map.Entry<String, Long> since : withoutLogNanos.entrySet()) {
       if (now - since.getValue()
-          > controller.leaseNanos()) { // a single heartbeat may predate the voter's start
+          // Remove a voter only after it has reported a missing Raft log for a whole lease period,
+          // because a single heartbeat may predate the voter's start.
+          > controller.leaseNanos()) {
         Set<String> rest = new HashSet<>(voters);
         rest.remove(since.getKey());
         return rest;

@@ -192,16 +192,19 @@ public final class Voter implements AutoCloseable {
     RaftServerConfigKeys.Snapshot.setAutoTriggerEnabled(properties, true);
     RaftServerConfigKeys.Snapshot.setAutoTriggerThreshold(properties, CHANGES_MAX);
     RaftServerConfigKeys.Snapshot.setRetentionFileNum(properties, 2);
-    RaftServerConfigKeys.LeaderElection.setMemberMajorityAdd(
-        properties, true); // Ratis counts going from one voter to two as adding a majority
+    // Allow adding a majority of voters at once, which is how Ratis regards growing from one
+    // voter to two.
+    RaftServerConfigKeys.LeaderElection.setMemberMajorityAdd(properties, true);
     RaftServerConfigKeys.Rpc.setTimeoutMin(properties, millis(timeoutMillis));
     RaftServerConfigKeys.Rpc.setTimeoutMax(properties, millis(2 * timeoutMillis));
     RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, millis(timeoutMillis / 4));
     RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(properties, millis(timeoutMillis));
-    // By default, a voter that has lost its majority does not stand for election for ten seconds.
+    // Override Ratis's default, under which a leader that has lost its majority does not stand for
+    // election for ten seconds.
     RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(
         properties, millis(timeoutMillis));
-    // By default, a voter shuts down permanently when its process has been paused for a minute.
+    // Override Ratis's default, under which a voter shuts down permanently when its process has
+    // been paused for a minute.
     RaftServerConfigKeys.setCloseThreshold(properties, TimeDuration.valueOf(365, TimeUnit.DAYS));
     return properties;
   }

@@ -120,7 +120,10 @@ public final class Voters {
     mayLead = value;
   }
 
-  /** The number of the oldest uncommitted proposal, if another voter could lead; otherwise 0. */
+  /**
+   * The call ID of the oldest uncommitted Raft proposal. Returns 0 if there is none, or if no other
+   * voter could take over as leader.
+   */
   public long oldestProposal() {
     Voter current = voter();
     long oldest = current == null ? 0 : current.oldestProposal();

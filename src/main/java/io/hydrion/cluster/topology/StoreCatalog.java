@@ -88,7 +88,10 @@ public final class StoreCatalog {
     return named == null ? at(store.number()) != null : named.number() != store.number();
   }
 
-  /** Whether {@link #drop} would forget the oldest of the dropped stores. */
+  /**
+   * Whether the list of dropped stores' tombstones is full, so that the next {@link #drop} would
+   * discard the oldest.
+   */
   public boolean isFullOfTombstones() {
     return tombstones.size() >= TOMBSTONES_MAX;
   }

@@ -202,8 +202,8 @@ public final class ArrayCommands {
   }
 
   /**
-   * Records the change for the elements set so far. They are kept and propagated even if memory
-   * runs out before the rest are set.
+   * Signals a key change for the array elements that a command has set so far. They are kept and
+   * propagated even if memory runs out before the rest are set.
    */
   static void signalSet(Request request, Entry entry, ArrayValue array, String event, int done) {
     if (done > 0) {

@@ -157,7 +157,8 @@ public final class ArrayInsertion {
     }
     ring.setNextIndex(kept);
     db.storeDraft(entry, draft, entry.expireAt());
-    db.values().array(entry); // repoints the array view at the new record
+    // Reopen the reusable ArrayValue, so that it refers to the newly stored array.
+    db.values().array(entry);
     return true;
   }
 

@@ -788,7 +788,8 @@ public final class ClusterCommands {
   }
 
   private SlotMigrations moves() {
-    return requireNonNull(migrations.get()); // never null on a cluster node
+    // The slot migration manager always exists on a cluster node.
+    return requireNonNull(migrations.get());
   }
 
   private void reset(Cluster cluster, Request request, RespWriter out) {
@@ -938,7 +939,8 @@ public final class ClusterCommands {
         && !to.equals(owner)
         && !cluster.view().isSelf(owner)
         && !cluster.view().isSelf(to)) {
-      // The old owner may still have keys.
+      // A node that is neither source nor target only verifies the slot's new owner. It must not
+      // reassign the slot, because the old owner may still have keys in it.
       Offload.replyOk(request, out, () -> cluster.confirmOwner(slot, to.id()));
     } else {
       TopologyChange assign = new TopologyChange.Assign(only(slot), to.id(), true);

@@ -169,7 +169,7 @@ public final class PubSubCommands {
   }
 
   private void publish(Request request, PubSub.Kind kind, RespWriter out) {
-    // For the message encoded in both RESP2 and RESP3.
+    // Reserve memory for two copies of the message, one encoded in RESP2 and one in RESP3.
     request.budget().reserve(2L * request.byteCount());
     byte[] channel = request.copy(1);
     ByteBuffer message = request.message(2);

@@ -198,8 +198,8 @@ final class TrackingCommands {
    * starts with the other; or null.
    */
   private static byte @Nullable [] overlap(NavigableSet<byte[]> all, byte[] prefix) {
-    // Within the set, only the empty prefix can overlap with others, so it is enough to check it
-    // and the two neighbors.
+    // The existing prefixes do not overlap each other, except for the empty one. So check only the
+    // empty prefix and the new prefix's two neighbors in sort order.
     for (byte[] other :
         Arrays.asList(all.floor(Bytes.EMPTY), all.floor(prefix), all.ceiling(prefix))) {
       if (other != null

@@ -344,7 +344,9 @@ public final class HashExpiryCommands {
         boolean isThere = hash.find(request.buffer(i), request.offset(i), request.length(i));
         bytes += RespWriter.bulkBytes(isThere ? hash.valueLength() : 0);
       }
-      out.expect(bytes); // may overestimate if a field is repeated, but only this client is charged
+      // Reserve memory for the reply. A repeated field may make the estimate too high, which
+      // affects only this client.
+      out.expect(bytes);
       return hash;
     }
     for (int i = first; i < request.argc(); i++) {

@@ -747,7 +747,8 @@ public final class InfoSections {
     long samples = 0;
     for (int i = 0; i < keyspace.shardCount(); i++) {
       Shard shard = keyspace.shard(i);
-      // Does not wait for a lock, since INFO may hold others (in EXEC).
+      // Skip locked shards. Waiting could deadlock, because INFO inside EXEC may already hold other
+      // shard locks.
       if (!shard.tryLock()) {
         continue;
       }

@@ -67,7 +67,8 @@ public final class MemoryReport {
       out.bulk("db." + db);
       out.map(2);
       number(out, "overhead.hashtable.main", keyspace.indexBytes(db));
-      number(out, "overhead.hashtable.expires", 0); // included in overhead.hashtable.main
+      // The memory for expiry times is included in overhead.hashtable.main.
+      number(out, "overhead.hashtable.expires", 0);
     }
     number(out, "overhead.db.hashtable.lut", keyspace.indexBytes());
     // Our hash tables grow page by page, without a second table.

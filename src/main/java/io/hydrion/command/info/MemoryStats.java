@@ -41,7 +41,8 @@ record MemoryStats(
     budget.refresh();
     long used = budget.used();
     long others = Math.max(0, used - budget.bytes(Part.KEYS));
-    // Indexes are already counted in "others".
+    // Subtract index memory, which is already part of the non-key memory, so that it is not counted
+    // twice.
     long objects = keyspace.slabs().objectBytes() - budget.bytes(Part.INDEXES);
     return new MemoryStats(
         used,

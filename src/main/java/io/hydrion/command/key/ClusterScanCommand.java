@@ -127,7 +127,8 @@ public final class ClusterScanCommand {
     if (filter.isFull()) {
       throw new CommandError(NoMemoryException.WORK_ERROR);
     } else if (end == slot || endOfLocalSlots(cluster.view(), keyspace, slot, end) != end) {
-      // Keys may have migrated away before the scan reached them.
+      // Fail if a scanned slot is no longer entirely on this node, because keys may have migrated
+      // away before the scan reached them.
       throw new CommandError(KeyWalk.MOVING);
     }
     return next == 0

@@ -50,7 +50,8 @@ public final class DumpCommands {
               .summary("Creates a key from a value serialized by DUMP.")
               .run(DumpCommands::restore),
           restores("RESTORE-ASKING", "server", "3.0.0", WRITE | DENYOOM | ASKING)
-              // Never forwarded, or the key would return to MIGRATE's source.
+              // RESTORE-ASKING is never forwarded to the slot's owner, because that would send the
+              // key back to MIGRATE's source.
               .trait(CommandTrait.BINDS_CONNECTION)
               .summary("Works like RESTORE while a cluster moves keys.")
               .syscmd()

@@ -148,7 +148,8 @@ public final class GenericCommands {
     boolean isFree = !db.write(copy) || replace;
     if (isFree) {
       if (from == to) {
-        // Looking up the destination may have expired a key and moved the source.
+        // Look up the source key again: the destination's lookup may have deleted an expired key,
+        // which can move other keys in memory.
         reread(db, source);
       }
       ValueType old = Database.typeOf(copy);
@@ -352,7 +353,9 @@ public final class GenericCommands {
     Map<ByteKey, ObjectValue> partners = Map.of();
     if (value != null && !value.links().isEmpty()) {
       partners = partners(request, value);
-      db.write(renamed); // looking up the linked keys may have moved both records
+      // Look up the source and destination again, because the lookups of the linked keys may have
+      // moved both in memory.
+      db.write(renamed);
       reread(db, source);
     }
     ValueType old = Database.typeOf(renamed);

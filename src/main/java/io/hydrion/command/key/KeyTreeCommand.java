@@ -30,7 +30,10 @@ public final class KeyTreeCommand {
   private static final int COUNT_MAX = 1_000_000;
   private static final int DELIMITER_MAX = 16;
 
-  /** The units of scan work per key: one for the key, and about one for its bucket. */
+  /**
+   * The cost of one key against a scan's work limit: one unit for the key, and about one for its
+   * hash bucket.
+   */
   private static final int WORK_PER_KEY = 2;
 
   private final Supplier<@Nullable Cluster> currentCluster;

@@ -21,7 +21,10 @@ public final class ObjectCommands {
   /** The maximum length of strings that Redis reports as "embstr". */
   private static final int EMBEDDED_MAX = 44;
 
-  /** Redis shares the objects of numbers with up to this many digits. */
+  /**
+   * Redis uses shared objects for integers with up to this many digits, which shows in OBJECT
+   * REFCOUNT.
+   */
   private static final int SHARED_DIGITS = 4;
 
   private static final String LFU_SELECTED =

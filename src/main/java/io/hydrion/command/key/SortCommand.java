@@ -209,7 +209,8 @@ public final class SortCommand {
     }
     if (request.is(i, "get") && rest >= 1) {
       if (wanted.isEmpty()) {
-        request.budget().reserve(2L * request.byteCount()); // covers the copies of all GET patterns
+        // At the first GET option, reserve enough memory to copy all GET patterns.
+        request.budget().reserve(2L * request.byteCount());
       }
       Pattern pattern = Pattern.of(request.copy(i + 1));
       if (!pattern.isElement() && isElsewhere(pattern)) {

@@ -38,14 +38,15 @@ final class StringList {
     used += len;
   }
 
-  /** Adds an entry without a string. */
+  /** Appends a placeholder for a missing (nil) string. */
   void addNone() {
     put(0, NONE);
   }
 
   private void put(int offset, int length) {
     if (size == offsets.length) {
-      request.budget().reserve(size * 16L); // includes the memory needed to sort the strings
+      // Reserve memory for the larger arrays, and for sorting the strings later.
+      request.budget().reserve(size * 16L);
       offsets = Arrays.copyOf(offsets, size * 2);
       lengths = Arrays.copyOf(lengths, size * 2);
     }

@@ -231,7 +231,8 @@ public final class ListQueues {
     Entry target = request.otherKey(2);
     db.write(target);
     ListValue to = db.values().otherList(target);
-    // Looking up the destination may have expired a key and moved the source.
+    // Look up the source list again: the destination's lookup may have deleted an expired key,
+    // which can move other keys in memory.
     from = again(db, source);
     from.end(fromFront);
     out.expect(from.length());

@@ -297,7 +297,9 @@ public final class ReplicationCommands {
       session.cluster().setAcks(ClusterState.Acks.valueOf(request.text(4)));
     } catch (RuleException | IllegalArgumentException e) {
       out.error(Errors.SYNTAX);
-      session.closeAfterReply(); // avoids using the previous user's permissions
+      // Close the connection, so that the following forwarded commands do not run with the previous
+      // user's ACL permissions.
+      session.closeAfterReply();
       return;
     }
     if (session.cluster().acks() == ClusterState.Acks.IN_SYNC) {

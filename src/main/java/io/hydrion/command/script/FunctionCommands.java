@@ -122,7 +122,8 @@ public final class FunctionCommands {
       CommandDefinition command, String name, int arity, int flags, String syntax) {
     return command
         .sub(name, arity, "7.0.0", CHANGES_LIBRARIES | flags, syntax)
-        // A function runs with its caller's permissions in any database.
+        // Changing a library requires access to all databases, because its functions can run in any
+        // of them with their caller's permissions.
         .databases(new DatabaseSpec.All())
         .audit(AuditPolicy.COMMAND)
         .tips("request_policy:all_shards", "response_policy:all_succeeded")
@@ -155,7 +156,8 @@ public final class FunctionCommands {
     } else if (request.argc() == 3 && !request.is(2, "sync") && !request.is(2, "async")) {
       out.error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
     } else {
-      ScriptCommands.countFreed(request, functions().count() + 1); // plus one for the Lua state
+      // Count one freed object per function, plus one for the Lua state.
+      ScriptCommands.countFreed(request, functions().count() + 1);
       excludeSnapshots(request);
       functions().flush();
       request.countChanges(1);

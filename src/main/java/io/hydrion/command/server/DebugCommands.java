@@ -238,7 +238,8 @@ public final class DebugCommands {
     request.beginStep(shard.index());
     try {
       Partition partition = shard.partition(request.db().index());
-      boolean found = partition != null && partition.find(entry); // also finds expired keys
+      // Unlike a normal lookup, this also finds keys that have expired but are not yet deleted.
+      boolean found = partition != null && partition.find(entry);
       if (found) {
         ColdKeys cold = entry.isCold() && partition != null ? partition.cold() : null;
         if (cold != null) {
@@ -422,7 +423,8 @@ public final class DebugCommands {
         if (!request.db().peek(entry)) {
           request.db().resizeQuietly(entry, value.length, Encoding.RAW);
           Buffers.copy(value, 0, entry.bytes(), entry.valueOffset(), value.length);
-          request.db().signalChange(entry, 0, ""); // WATCH is invalidated, but no change is counted
+          // Invalidate any WATCH on the key, without incrementing the dirty counter.
+          request.db().signalChange(entry, 0, "");
         }
       } finally {
         request.endStep(shard.index());

@@ -119,7 +119,8 @@ public final class DiskPurge implements AutoCloseable {
   private void purge() throws IOException {
     do {
       dataset.checkAborted();
-    } while (!expiry.get().join()); // or expired keys would end up in the new snapshot
+      // Delete all expired keys first, so that they do not end up in the new snapshot.
+    } while (!expiry.get().join());
     SlotMigrations mover = migrations.get();
     IOException left = null;
     try {

@@ -95,8 +95,8 @@ public final class Shutdown {
    */
   public boolean prepare(Set<ShutdownOption> options) {
     if (needsSnapshot(options)) {
-      // Wait for running scripts before taking the lock. The snapshot would wait for them anyway,
-      // but would then block a SHUTDOWN NOSAVE.
+      // Wait for running scripts before taking the shutdown lock. Otherwise the final snapshot
+      // would wait for them while holding that lock, and block a SHUTDOWN NOSAVE.
       scripts.awaitRunning();
     }
     long abortsBefore = aborts;

@@ -180,7 +180,9 @@ public final class SetCommands {
     Entry to = request.otherKey(2);
     db.write(from);
     db.write(to);
-    if (!db.peek(from)) { // look up the source again: expiring the destination may have moved it
+    // Look up the source set again, because deleting an expired destination key may have moved the
+    // source in memory.
+    if (!db.peek(from)) {
       out.integer(0);
       return;
     }
@@ -266,7 +268,8 @@ public final class SetCommands {
     boolean isNamed = count < size && request.isLogged();
     if (count > 1
         && size > 1
-        // Estimate from the average, since the members are not chosen yet.
+        // Estimate the popped members' size from the set's average, because they have not been
+        // chosen yet.
         && (out.collects() || isNamed)) {
       long each = request.db().partition(entry).bytesOf(entry) / size;
       if (out.collects()) {
@@ -328,7 +331,9 @@ public final class SetCommands {
         });
     if (request.keyspace().slabs().isFull()) {
       throw NoMemoryException.forData(0);
-    } // memory is checked first, because recorded removals get propagated
+      // Record the removals only after the memory check, because once recorded they are propagated
+      // even if SPOP fails.
+    }
     out.set(count);
     long[] taken = {0};
     RandomSelection taking = new RandomSelection(count, size, new SplittableRandom(seed));

@@ -114,8 +114,9 @@ public final class StreamCommands {
     byte[] mark =
         options.producer == 0 ? Bytes.EMPTY : StreamIdempotencyCommands.of(request, options, first);
     if (mark.length > 0 && StreamIdempotencyCommands.isKnown(request, out, stream, options, mark)) {
-      // On replay, a duplicate is recognized by its old entry ID. Propagate it only if the ID is
-      // still old, since XSETID can lower the last ID.
+      // On replay, an XADD is recognized as a duplicate because its entry ID does not exceed the
+      // stream's last ID. Propagate the duplicate only if that still holds, since XSETID can lower
+      // the last ID.
       if (stream.compareLast(id.ms, id.seq) >= 0) {
         stream.producers().countDuplicate();
         if (request.isLogged()) {
@@ -147,7 +148,8 @@ public final class StreamCommands {
       Effects effect = request.effect(3 + words).name(request).argument(request, 1);
       effect.id(id.ms, id.seq).arguments(request, first, request.argc());
       StreamEffects.firstIdempotentId(request, idempotentId, id);
-      // Propagate the trim last: Redis records no idempotent ID for a deleted entry.
+      // Propagate the trim after the idempotent ID: trimming may delete the new entry, and Redis
+      // records no idempotent ID for a deleted entry.
       if (isTrimmed) {
         options.propagateTrim(request, stream, at);
       }
@@ -259,7 +261,9 @@ public final class StreamCommands {
       throw new CommandError(Errors.NO_SUCH_KEY);
     }
     StreamValue stream = request.values().stream(entry);
-    if (!request.isReplaying() // Redis 7.0 lacks this check, so its AOF must still load
+    // Skip the max-deleted-ID check during replay, because Redis 7.0 lacks it and its AOF files
+    // must still load.
+    if (!request.isReplaying()
         && StreamValue.compareIds(id.ms, id.seq, stream.deletedMs(), stream.deletedSeq()) < 0) {
       throw new CommandError(
           "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");

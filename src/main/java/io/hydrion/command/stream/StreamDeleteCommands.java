@@ -41,7 +41,7 @@ public final class StreamDeleteCommands {
               .event("xdel")
               .run(StreamDeleteCommands::delete));
 
-  /** The reply for a missing entry. */
+  /** The reply code of XDELEX and XACKDEL for an entry ID that was not found. */
   private static final int NOT_THERE = -1;
 
   private static final int DELETED = 1;

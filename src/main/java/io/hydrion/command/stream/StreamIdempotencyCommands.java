@@ -211,7 +211,8 @@ public final class StreamIdempotencyCommands {
     int found =
         producers.find(
             ByteBuffer.wrap(producer), 0, producer.length, next.id(), 0, next.id().length);
-    // On replay, overwrite an ID that had expired on the original server.
+    // During replay, overwrite an existing idempotent ID, because it must have expired on the
+    // server that first ran the command.
     if (found == 0 || request.isReplaying()) {
       boolean isFirst = !producers.exists();
       producers.forget(ByteBuffer.wrap(producer), 0, producer.length, next.id());

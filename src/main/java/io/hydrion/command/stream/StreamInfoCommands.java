@@ -163,7 +163,7 @@ public final class StreamInfoCommands {
   private static void marks(Request request, RespWriter out, StreamValue stream) {
     StreamProducers producers = stream.producers();
     if (producers.exists()) {
-      // Expired idempotent IDs may still be stored.
+      // Count only unexpired idempotent IDs, because expired ones may not have been removed yet.
       long untilMs = request.now() - producers.duration() * 1000L;
       int names = 0;
       long ids = 0;

@@ -326,7 +326,9 @@ public final class StreamReadCommands {
         if (isHistory) {
           n = limits == null ? most : fitting(stream, from, consumer, most);
           if (from.firstPendingOf(consumer, id.ms, id.seq)) {
-            request.db().invalidate(entry); // reading pending entries changes their delivery counts
+            // Signal the key as modified, because reading pending entries increments their delivery
+            // counts.
+            request.db().invalidate(entry);
           }
         } else if (isGiven) {
           n -= claims == null ? 0 : claim(i, stream, from, consumer, claims);
@@ -572,7 +574,8 @@ public final class StreamReadCommands {
     if (n == 0) {
       return 0;
     }
-    // The propagated XCLAIMs do not carry the entries-read counter.
+    // Also propagate XGROUP SETID, because the propagated XCLAIMs do not carry the group's
+    // entries-read counter.
     StreamEffects.lastId(request, keyAt(i), group, from);
     if (!noAck) {
       from.setActive(consumer, request.now());

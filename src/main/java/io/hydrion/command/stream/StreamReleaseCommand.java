@@ -124,8 +124,9 @@ public final class StreamReleaseCommand {
       group.release(count(group.deliveries()));
       return true;
     }
-    // A replayed XNACK with a single ID either had an effect originally or recreates a pending
-    // entry, so it applies even if the stream entry is gone.
+    // When replaying XNACK FORCE with a single ID, create the pending entry even if the stream
+    // entry is gone. Such a command either succeeded originally or was generated to restore that
+    // pending entry.
     boolean isCopy = request.isCopying() && end - first == 1;
     if (isForced && (isCopy || stream.cursor().find(id.ms, id.seq))) {
       group.addReleased(id.ms, id.seq, count(0));

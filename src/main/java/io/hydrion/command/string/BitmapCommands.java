@@ -317,7 +317,9 @@ public final class BitmapCommands {
     if (changes > 0) {
       request.db().changedValue(entry, changes);
     } else if (grown) {
-      request.logAsSent(); // failed operations may have extended the string, as in Redis
+      // Propagate BITFIELD even though all its writes failed, because it has still extended the
+      // string, as in Redis.
+      request.logAsSent();
       request.db().invalidate(entry);
     }
   }

@@ -114,7 +114,10 @@ final class ExpireOptions {
     return options & 0xffff_ffffL | unit | (long) i << 32;
   }
 
-  /** The unit of the time that follows an argument, if that is EX, PX or similar; otherwise 0. */
+  /**
+   * Returns the time unit flag for an argument that is EX, PX, EXAT or PXAT, or 0 for any other
+   * argument.
+   */
   static int unit(Request request, int i) {
     if (request.is(i, "ex")) {
       return SECONDS;

@@ -26,7 +26,9 @@ final class LcsCommand {
     Entry b = request.otherKey(2);
     request.db().read(a);
     request.db().read(b);
-    request.db().peek(a); // look up the first key again: expiring the second may have moved it
+    // Look up the first key again, because deleting an expired second key may have moved the first
+    // in memory.
+    request.db().peek(a);
     if ((a.exists() && !a.isString()) || (b.exists() && !b.isString())) {
       throw new CommandError("ERR The specified keys must contain string values");
     }

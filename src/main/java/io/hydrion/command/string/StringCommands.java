@@ -216,7 +216,9 @@ public final class StringCommands {
         return false;
       }
     }
-    return call.argc() >= 3; // the embedding application's calls have no arguments
+    // Return false for a direct call from the embedding application, which has no command
+    // arguments.
+    return call.argc() >= 3;
   }
 
   private static void append(Request request, RespWriter out) {

@@ -209,7 +209,7 @@ public final class SortedSetPops {
       set.seek(isMax ? set.size() - count : 0);
       long bytes = 0;
       for (long i = 0; i == 0 || (i < count && set.next()); i++) {
-        // Assume a 13-digit score, like a timestamp.
+        // Estimate the reply size assuming 13-digit scores, such as millisecond timestamps.
         bytes += RespWriter.bulkBytes(set.length()) + RespWriter.bulkBytes(13);
       }
       out.expect(bytes);

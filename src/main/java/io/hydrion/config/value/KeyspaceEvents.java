@@ -37,7 +37,7 @@ public final class KeyspaceEvents {
 
   public static final int ARRAY = 1 << 23;
 
-  // How events with the names of the changed hash fields are published.
+  // The following flags select the channels for notifications that name the changed hash fields.
 
   /** Flag {@code S}: publishes hash field events on {@code __subkeyspace@db__:key}. */
   public static final int SUBKEYSPACE = 1 << 19;

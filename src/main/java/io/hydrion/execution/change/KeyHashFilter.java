@@ -14,7 +14,7 @@ public final class KeyHashFilter {
     counts.addTo(key.hash(), 1);
   }
 
-  /** Takes back one {@link #add} of a key. */
+  /** Decrements the count for a key's hash, undoing one {@link #add}. */
   public void remove(Entry key) {
     if (counts.addTo(key.hash(), -1) == 1) {
       counts.remove(key.hash());

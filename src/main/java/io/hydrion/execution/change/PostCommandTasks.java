@@ -43,7 +43,7 @@ public final class PostCommandTasks {
   private long bytes;
   private boolean hasDropped;
 
-  /** How many notices {@link #addFirst} has added. */
+  /** The number of tasks that {@link #addFirst} has placed at the front of the queue. */
   private int leading;
 
   public PostCommandTasks(WorkMemory work) {

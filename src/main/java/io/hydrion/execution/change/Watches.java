@@ -190,7 +190,8 @@ public final class Watches implements KeyListener {
     for (Watch watch :
         map.getOrDefault(new DatabaseKey(change.database(), change.key()), List.of())) {
       if (change.reason() == KeyChange.Reason.EXPIRY && watch.expired) {
-        watch.expired = false; // the key had already expired at WATCH time
+        // Deleting a key that had already expired at WATCH time does not abort the transaction.
+        watch.expired = false;
       } else {
         watch.session.watched().setDirty(true);
       }
@@ -233,7 +234,9 @@ public final class Watches implements KeyListener {
           watch.expired = is == State.EXPIRED;
         }
       }
-    } catch (TierException e) { // a flush must not fail half-way
+    } catch (TierException e) {
+      // If the disk tier cannot be read, treat the watched key as changed, because a database flush
+      // must not fail halfway.
       watches.forEach(watch -> watch.session.watched().setDirty(true));
     }
   }

@@ -59,7 +59,8 @@ public final class ClientLifecycle {
    * @return false if its connection has already been told to resume, or is about to be
    */
   public boolean cancelWait(Session session) {
-    executor.background().interrupt(session); // this also resumes the connection
+    // Interrupting the client's background work also resumes its connection.
+    executor.background().interrupt(session);
     return executor.blocking().forget(session) || pause.forget(session);
   }
 

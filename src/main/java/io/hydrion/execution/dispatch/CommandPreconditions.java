@@ -124,7 +124,9 @@ final class CommandPreconditions {
             session,
             worker,
             request,
-            transaction); // the server that runs EXEC does the other checks
+            // Queue the command without further checks. The node to which the transaction is
+            // forwarded performs them.
+            transaction);
       }
       refuse(session, worker, request, error);
       return null;

@@ -112,8 +112,8 @@ public final class DirectAccess {
         entry.key(key, 0, key.length, slot, hash);
         return;
       }
-      // Copying is cheaper than the write barrier of a stored reference, and keeps no caller's
-      // array alive.
+      // Copy a short key into a reusable buffer. Storing a reference to the caller's array would
+      // cost more (a GC write barrier) and keep that array alive.
       System.arraycopy(key, 0, keyBytes, 0, key.length);
       entry.key(keyBytes, 0, key.length, slot, hash);
     }
@@ -134,7 +134,10 @@ public final class DirectAccess {
     }
   }
 
-  /** Locks the shard of a key and points at it; {@link #end} must follow. */
+  /**
+   * Locks a key's shard, and returns the shard's call state with its entry set to that key. The
+   * caller must then call {@link #end}.
+   */
   private Caller begin(byte[] key) {
     int slot = Slots.of(key, 0, key.length);
     Shard shard = keyspace.shardOfSlot(slot);

@@ -77,11 +77,14 @@ public final class Dispatcher {
       boolean needsLogin = context.users().needLogin();
       decoder.setAuthenticated(!needsLogin);
       if (!needsLogin) {
-        session.endPendingLogin(); // the password has been removed meanwhile
+        // Lift the limits for unauthenticated clients, because the server no longer requires a
+        // password.
+        session.endPendingLogin();
       }
     }
     worker.begin(session, end - from, a.length - end);
-    eviction.evictToLimit(worker); // as in Redis, any command may evict
+    // As in Redis, evict keys over the memory limit before any command, not just before writes.
+    eviction.evictToLimit(worker);
     int at = from;
     long drained = out.drained();
     long changes = worker.stats().dirty;
@@ -146,7 +149,9 @@ public final class Dispatcher {
       session.totals().commands += worker.commandsInBatch();
       worker.end();
       if (end - from > COUNTED_FROM) {
-        context.clientMemory().update(session); // the client may retain part of the input
+        // Update the client's memory usage after a large read, because the client may still hold
+        // part of that input.
+        context.clientMemory().update(session);
       }
       if (worker.stats().dirty != changes) {
         reclaimer.assist(worker, end - from);

@@ -7,8 +7,8 @@ import io.hydrion.config.Settings;
 import io.hydrion.store.Keyspace;
 
 /**
- * How the keyspace is divided: {@code shards-max} is the number of its shards, which is fixed, and
- * {@code shards} that of the lock stripes that they form (decision 126).
+ * Sizes the keyspace's shards and locks. {@code shards-max} sets the fixed number of shards, and
+ * {@code shards} the number of lock stripes into which they are grouped (decision 126).
  */
 public final class Stripes {
   /**
@@ -41,7 +41,10 @@ public final class Stripes {
     return Math.min(Keyspace.SHARDS_MAX, Integer.highestOneBit(count * 2 - 1));
   }
 
-  /** Gives a keyspace as many stripes as the settings demand, now and after each change. */
+  /**
+   * Sets the keyspace's number of lock stripes from the {@code shards} setting, now and whenever it
+   * changes.
+   */
   public static void follow(Settings settings, Keyspace keyspace) {
     restripe(settings, keyspace);
     int most = keyspace.shardCount();

@@ -48,7 +48,10 @@ public final class Eviction {
   /** The clock is read once per this many evictions. */
   private static final int EVICTIONS_PER_CLOCK_CHECK = 16;
 
-  /** After this many attempts that found their shards locked, a worker waits for the lock. */
+  /**
+   * After this many eviction attempts that found their shard locked, a worker waits for the lock
+   * instead of trying another shard.
+   */
   private static final int ATTEMPTS_WITHOUT_WAITING = 16;
 
   /**
@@ -63,7 +66,10 @@ public final class Eviction {
    */
   private static final int SPARING_ATTEMPTS = 64;
 
-  /** How many partitions are sampled for one eviction while the pool is nearly empty. */
+  /**
+   * How many partitions are sampled for one eviction while the pool of eviction candidates is
+   * nearly empty.
+   */
   private static final int DRAWS_MAX = 16;
 
   private static final long TENACITY_STEP_NANOS = 50_000;
@@ -217,7 +223,10 @@ public final class Eviction {
     Thread.yield(); // let clients run on a single-core machine
   }
 
-  /** As {@link #evictToLimit(Worker, int, long)}, for a caller that adds little or nothing. */
+  /**
+   * Evicts keys like {@link #evictToLimit(Worker, int, long)}, for a caller that is about to store
+   * little or no data.
+   */
   public boolean evictToLimit(Worker worker) {
     return evictToLimit(worker, -1, 0);
   }
@@ -249,7 +258,9 @@ public final class Eviction {
     if (store.refusal() != null) {
       return !flags.expiresKeys() && !store.isTiered() && !flags.isImporting();
     } else if (!store.isFull() || (store.isTiered() && store.hasAbsentKeys())) {
-      return true; // keys on disk are evicted off the event loop
+      // Evict nothing here if the store is not full or has disk-only keys, which are evicted off
+      // the event loop.
+      return true;
     }
     BooleanSupplier isNeeded = () -> store.isFull() && flags.expiresKeys();
     return !flags.isImporting()
@@ -495,7 +506,9 @@ public final class Eviction {
       return TRY_AGAIN;
     }
     executor.begin(worker, shard.index());
-    shard.unlock(); // executor.begin has taken the lock again
+    // Release the extra hold on the reentrant shard lock, which executor.begin has acquired a
+    // second time.
+    shard.unlock();
     try {
       EvictionPool pool = worker.evictionPool();
       Entry key = pool.entry;

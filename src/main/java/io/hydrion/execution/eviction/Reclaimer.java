@@ -57,8 +57,8 @@ public final class Reclaimer implements DirectReclaim {
   private static final int DIRECT_STEPS_MAX = 50_000;
 
   /**
-   * Finding a shard locked counts as this many defragmentation steps, which bounds the time spent
-   * waiting for it.
+   * The number of steps deducted from the defragmentation budget when a shard is found locked,
+   * which bounds the time spent retrying.
    */
   private static final int BLOCKED_STEPS = 100;
 
@@ -219,7 +219,9 @@ public final class Reclaimer implements DirectReclaim {
   @Override
   public void assist(Worker worker, int bytes) {
     long excess = budget.machineExcess();
-    if (excess > LARGE_BYTES) { // a command stored far more than its request size
+    // Evict at once if the data is well beyond the machine's capacity, as after a command that
+    // stored far more than its request size.
+    if (excess > LARGE_BYTES) {
       eviction.evictBytes(worker, excess);
     }
     keepUp(worker, bytes);
@@ -228,14 +230,18 @@ public final class Reclaimer implements DirectReclaim {
   @Override
   public void assistNested(Request request) {
     long excess = budget.machineExcess();
-    // Parallel replay only borrows its locks.
+    // Do not evict on a parallel replay thread, which only borrows its shard locks from the
+    // replication thread.
     if (excess > 0 && !request.worker().effects().isCollecting()) {
       eviction.evictNested(request, excess + LARGE_BYTES);
       keepUp(request.worker(), LARGE_BYTES);
     }
   }
 
-  /** Whether {@link #assist} would do anything. */
+  /**
+   * Whether memory is so full or fragmented that writing threads should call {@link #assist} to
+   * evict or defragment.
+   */
   public boolean needsAssistance() {
     return budget.machineExcess() > LARGE_BYTES || budget.isFragmented();
   }

@@ -236,7 +236,7 @@ public final class ActiveExpiry {
     nanos = 0;
   }
 
-  /** Removes some keys; false when the partition has no more expired ones. */
+  /** Removes one batch of expired keys. Returns false when the partition has no more. */
   private boolean expireKeys(Shard shard, int database, Entry entry) {
     Partition seen = shard.partition(database);
     if (seen == null || seen.expiring() == 0) {
@@ -250,7 +250,7 @@ public final class ActiveExpiry {
     return step(shard, database, step) >= KEYS_PER_STEP;
   }
 
-  /** Removes some hash fields; false when the partition has no more expired ones. */
+  /** Removes one batch of expired hash fields. Returns false when the partition has no more. */
   private boolean expireFields(Shard shard, int database, Entry entry) {
     Partition seen = shard.partition(database);
     if (seen == null || seen.fieldExpiring() == 0) {
@@ -282,7 +282,7 @@ public final class ActiveExpiry {
     try {
       Partition partition = shard.partition(database);
       synchronized (stepping) {
-        // Recheck now that the lock is held.
+        // Check again, now under the lock, that active expiry is still allowed.
         if (partition != null && isOn() && mayRun.test(flags)) {
           Database db = worker.request().db();
           db.select(database);

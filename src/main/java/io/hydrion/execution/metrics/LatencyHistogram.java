@@ -45,7 +45,7 @@ public final class LatencyHistogram {
     return (part + 1 << shift) - 1;
   }
 
-  /** The calls that have been added since an earlier state. */
+  /** Returns a histogram of only the calls recorded since the given earlier histogram. */
   public LatencyHistogram minus(LatencyHistogram earlier) {
     long[] added = new long[BUCKETS];
     Arrays.setAll(added, i -> counts[i] - earlier.counts[i]);

@@ -79,7 +79,7 @@ public final class Monitors {
     if (by.addresses().isUnix()) {
       line.append("unix:");
     }
-    // Scripts have no address.
+    // A script's session has no client address, so MONITOR shows "lua" instead.
     line.append(by.address().isEmpty() ? "lua" : by.address()).append(']');
     long bytesInAll = byteCount(arguments);
     boolean whole = fits(bytesInAll);

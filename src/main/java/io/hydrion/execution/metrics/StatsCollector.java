@@ -19,7 +19,7 @@ public final class StatsCollector {
 
   private volatile StatsSnapshot atReset;
 
-  /** Empty statistics for this many commands. */
+  /** Creates an empty statistics collector for a command table of the given size. */
   public StatsCollector(int commandCount) {
     this.commandCount = commandCount;
     retired = new StatsSnapshot(commandCount);

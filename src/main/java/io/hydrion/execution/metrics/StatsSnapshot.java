@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 public final class StatsSnapshot {
   final WorkerStats sum;
 
-  /** Empty sums for this many commands. */
+  /** Creates a snapshot with all counters at zero, for a command table of the given size. */
   StatsSnapshot(int commandCount) {
     sum = new WorkerStats(commandCount);
   }

@@ -183,7 +183,9 @@ public final class PubSub {
             .send(
                 out.toBytes(),
                 () -> {
-                  last.end(); // end it last, so that earlier messages are still sent
+                  // End the subscription only when the unsubscribe notification is sent, so that
+                  // messages queued before it are still delivered.
+                  last.end();
                   return true;
                 });
       }

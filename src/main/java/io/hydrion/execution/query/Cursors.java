@@ -23,7 +23,10 @@ public final class Cursors {
   /** A cursor's fixed overhead in bytes, in addition to the memory that its query has reserved. */
   private static final int CURSOR_BYTES = 2048;
 
-  /** The state of a query between two reads. It belongs to whoever has taken it. */
+  /**
+   * The state of a query between two cursor reads. Only the thread that has taken the cursor for a
+   * read may use it.
+   */
   public interface Cursor {
     /** Whether the cursor can still be read. Checked once a second while it is idle. */
     default boolean isValid() {

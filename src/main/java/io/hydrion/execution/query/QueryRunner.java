@@ -224,7 +224,9 @@ public final class QueryRunner implements AutoCloseable {
     long limitMillis = server.settings().get(ATOMIC_QUERY_TIMEOUT);
     long leftNanos = MILLISECONDS.toNanos(limitMillis) - request.worker().nestedQueryNanos();
     long began = server.clock().nanos();
-    Session session = request.session(); // a script's own session never closes
+    // In a script, this is the script's internal session, so a client disconnect does not cancel
+    // the query.
+    Session session = request.session();
     budget.setSupervisor(
         () -> {
           if (session.isClosing()) {
@@ -317,7 +319,7 @@ public final class QueryRunner implements AutoCloseable {
     switch (result.exceptionNow()) {
       case Restart restart -> restart.handler.handle(request, out);
       case RuntimeException failure -> throw failure;
-      // Only an embedded server gets here.
+      // Only an embedded server survives an OutOfMemoryError; a standalone process exits.
       case OutOfMemoryError full -> throw NoMemoryException.forWork(0);
       case Throwable failure -> throw new IllegalStateException(failure);
     }

@@ -86,7 +86,8 @@ final class QueryScheduler {
   private final BooleanSupplier holdsLocks;
   private final AtomicInteger participants = new AtomicInteger();
 
-  @SuppressWarnings("ThreadLocalUsage") // one per server; values are removed after use
+  // Each server needs its own ThreadLocal, and its values are removed after use.
+  @SuppressWarnings("ThreadLocalUsage")
   private final ThreadLocal<@Nullable Participant> current = new ThreadLocal<>();
 
   /** The query that currently has priority for memory, and when that priority ends. */
@@ -160,8 +161,8 @@ final class QueryScheduler {
       usage.isQueued = false;
     }
     if (self.thread.isVirtual()) {
-      // Park instead of yielding: after Thread.yield, the carrier resumes the same virtual thread.
-      // Only an idle carrier picks up new ones.
+      // Park briefly so that other virtual threads can run. Thread.yield is not enough: the carrier
+      // thread would resume this one, and picks up new ones only when idle.
       LockSupport.parkNanos(IDLE_NANOS);
     }
     self.sliceBeganNanos = clock.nanos();
@@ -176,7 +177,7 @@ final class QueryScheduler {
 
   private synchronized void enqueue(Participant self, long priority) {
     running.remove(self);
-    queue.remove(self); // still queued if its last wait threw an exception
+    queue.remove(self); // The thread may still be in the queue if its last wait threw an exception.
     self.isWaking = false;
     self.hasQueued = true;
     self.priority = priority;
@@ -237,7 +238,8 @@ final class QueryScheduler {
     long wanted = heldBytes + moreBytes;
     return ofQueries + moreBytes <= most / 4
         || wanted <= most / 8 / Math.max(1, participants.get())
-        || wanted > most // can never fit, so fail without waiting
+        // Do not wait for more memory than can ever be available; let the reservation fail at once.
+        || wanted > most
         || tryLead(usage);
   }
 

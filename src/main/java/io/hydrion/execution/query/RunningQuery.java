@@ -48,14 +48,16 @@ public final class RunningQuery {
     out.collect(replyBudget, () -> task.run(this, out));
   }
 
-  /** Hands the budget over to a cursor. */
+  /**
+   * Keeps the query's memory reserved after this run, for the cursor that will continue the query.
+   */
   void keep() {
     replyBudget.releaseAll();
     isKept = true;
     budget.suspend();
   }
 
-  /** Releases the memory, unless a cursor has taken it over. */
+  /** Releases the query's reserved memory, unless it has been kept for a cursor. */
   void release() {
     if (!isKept) {
       budget.releaseAll();

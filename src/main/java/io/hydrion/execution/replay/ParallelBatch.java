@@ -103,11 +103,15 @@ public final class ParallelBatch {
   boolean add(Request request, byte[] a, int off, int len) {
     CommandSpec command = request.command();
     if (len > COMMAND_BYTES_MAX
-        || a[off] != '*' // decoding has changed the bytes of an inline command
+        // An inline command cannot be parsed again by another thread, because decoding has modified
+        // its bytes.
+        || a[off] != '*'
         || !command.has(CommandFlags.WRITE)
         || request.hasFlag(
             CommandFlags.UNDECLARED_KEYS
-                | CommandFlags.FOLLOWS_LINKS // an earlier command may link keys across shards
+                // A command that follows links between keys may need a second shard, if an earlier
+                // command in the batch creates such a link.
+                | CommandFlags.FOLLOWS_LINKS
                 | CommandFlags.LONG
                 | CommandFlags.BLOCKING
                 | CommandFlags.ALL_SHARDS)) {
@@ -175,7 +179,9 @@ public final class ParallelBatch {
       }
       owner.effects().takeOver(lane.worker.effects());
       owner.changes().takeOver(lane.worker.changes());
-      lane.worker.forgetValues(); // do not pin slabs while waiting for the next batch
+      // Drop the worker's references to stored values, so that they do not keep freed slabs in
+      // memory until the next batch.
+      lane.worker.forgetValues();
       lane.input.clear();
       lane.ownShards = 0;
     }
@@ -201,7 +207,7 @@ public final class ParallelBatch {
     }
   }
 
-  /** Ends the threads. */
+  /** Stops the parallel replay threads and retires their workers. */
   void close() {
     threads.close();
     for (Lane lane : lanes) {

@@ -65,7 +65,10 @@ public final class ReplicationApplier implements RecordedCommands.Target {
    */
   private final boolean forwardsStream;
 
-  /** The commands from {@link #start} on that have not run yet; created on first use. */
+  /**
+   * The batch of replicated commands, from buffer offset {@link #start} on, that wait to be applied
+   * in parallel. Created on first use.
+   */
   private @Nullable ParallelBatch batch;
 
   /** Whether a skipped unknown command lies in the buffer before the next command. */
@@ -206,7 +209,9 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       if (large != null) {
         end -= arrived;
         unfilled = large.bytes().duplicate().put(buffer, end, arrived);
-        moveTo(buffer); // compact now, so that the insert's offset stays valid
+        // Compact the buffer before recording the large argument's offset in it, because compacting
+        // later would invalidate that offset.
+        moveTo(buffer);
         inserts.add(end, large.bytes(), large.span().retain());
         decoder.detach(large);
       }
@@ -225,7 +230,8 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     worker.begin(session, end - decoded, buffer.length - end);
     worker.out().setMuted(true);
     isBatching = len >= BEHIND_BYTES && mayBatch();
-    // batchedBytes is from the previous read.
+    // Skip key prefetching if most commands will run on other threads, judging by how many bytes of
+    // the previous read were batched.
     commands.setPrefetches(!isBatching || batchedBytes < len / 2);
     batchedBytes = 0;
     try {
@@ -238,7 +244,8 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       session.totals().commands += worker.commandsInBatch();
       worker.end();
     }
-    if (forwardsStream) { // help to defragment, as the primary's writers do
+    // Help to defragment memory after applying writes, as writing threads do on the primary.
+    if (forwardsStream) {
       executor.assistReclaim(worker, len);
     }
     String misuse = session.decoder().error();
@@ -256,7 +263,9 @@ public final class ReplicationApplier implements RecordedCommands.Target {
    */
   private boolean mayBatch() {
     return forwardsStream
-        && !context.keyspace().slabs().isFull() // a batch could run out of memory halfway
+        // When memory is full, apply commands one by one, because a parallel batch could fail
+        // halfway.
+        && !context.keyspace().slabs().isFull()
         && context.settings().ioThreads() > 1
         && context.telemetry().monitors().isEmpty()
         && context.flags().notifiedClasses() == 0;
@@ -350,20 +359,25 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     runBatch();
     hasSkipped = false;
     boolean begins = request.command().name().equals("multi");
-    boolean mayBePutOff =
-        request.command().name().equals("replconf"); // may carry events, which a full disk defers
+    // REPLCONF may carry event store records that cannot be applied while the disk is full, so
+    // forward it to sub-replicas only after it succeeds.
+    boolean mayBePutOff = request.command().name().equals("replconf");
     if (!begins && !mayBePutOff && forwardsStream) {
       worker.appender().setSource(buffer, start, after - start, inserts);
     }
     execute(request);
-    if (session.isClosing()) { // the primary resends it after reconnecting
+    // The command could not be applied, so drop the replication link. The primary resends the
+    // command after the reconnect.
+    if (session.isClosing()) {
       throw new IOException("'" + request.command().fullName() + "' cannot be applied now");
     }
     if (mayBePutOff && forwardsStream) {
       context.journal().pass(buffer, start, after - start, inserts);
     }
     if (!begins) {
-      worker.appender().passSource(); // in case the command had no effects
+      // Forward the command to sub-replicas now, in case it changed nothing and so has not been
+      // forwarded yet.
+      worker.appender().passSource();
       start = after;
       releaseInserts();
     }

@@ -198,7 +198,9 @@ public final class AdmissionControl {
    */
   public void closeDenied(Session author, Consumer<Session> close) {
     List<Session> clients;
-    synchronized (this) { // wait for admissions that still use the old lists
+    // Taking the lock waits for connections that are still being admitted under the old ip-allow
+    // and ip-deny lists.
+    synchronized (this) {
       clients = List.copyOf(sessions.all());
     }
     for (Session client : clients) {

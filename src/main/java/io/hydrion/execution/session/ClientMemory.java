@@ -105,8 +105,8 @@ public final class ClientMemory {
   private final AtomicLong evicted = new AtomicLong();
 
   /**
-   * Set when all clients that may be closed have been, and the rest are exempt: there is no use in
-   * checking them again until they hold more than this, or until the next {@link #updateAll}.
+   * The total client memory up to which client eviction is skipped, because the last attempt left
+   * only exempt clients. Applies until the next {@link #updateAll}.
    */
   private volatile long exhaustedUpTo;
 
@@ -128,7 +128,10 @@ public final class ClientMemory {
     return logins;
   }
 
-  /** Counts a session that is not among the {@link Sessions}, until {@link #forget}. */
+  /**
+   * Includes a session that is not registered in {@link Sessions} in the client memory accounting,
+   * until {@link #forget}.
+   */
   public void track(Session session) {
     tracked.add(session);
   }
@@ -367,7 +370,8 @@ public final class ClientMemory {
   private synchronized void closeLargest() {
     holders().forEach(this::count);
     long wanted = wantedLimit();
-    // As in Redis, maxmemory-clients does not group clients by user.
+    // As in Redis, enforce maxmemory-clients by closing the largest individual clients, regardless
+    // of their user.
     evict(
         total.get() - wanted,
         each ->

@@ -12,7 +12,10 @@ public final class ClusterState {
   /** For {@link #onlySlot}: the client's commands may use any slot. */
   public static final int ANY_SLOT = -1;
 
-  /** For {@link #onlySlot}: the next command decides which slot it is. */
+  /**
+   * The value of {@link #onlySlot} for a script that will be restricted to the first slot that it
+   * accesses.
+   */
   public static final int NEXT_SLOT = -2;
 
   /** Which replicas must have a write before it is acknowledged to the client (CLIENT ACKS). */

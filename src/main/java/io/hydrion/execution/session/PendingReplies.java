@@ -12,14 +12,17 @@ import org.jspecify.annotations.Nullable;
  * to one thread at a time.
  */
 public final class PendingReplies {
-  /** What a client gets instead of a reply that has waited for too long. */
+  /** The error that replaces a reply when replicas do not acknowledge the writes in time. */
   public static final String ERROR =
       "UNCONFIRMED Replicas have not confirmed the latest changes in time. The changes have been"
           + " made, but may be lost if this server fails.";
 
   private static final byte[] ERROR_REPLY = Bytes.of("-" + ERROR + "\r\n");
 
-  /** For each range of replies: where it begins, and where it ends. */
+  /**
+   * The start and end buffer offsets, in pairs, of the replies that wait for replica
+   * acknowledgement.
+   */
   private int[] ranges = new int[4];
 
   private int length;
@@ -116,7 +119,8 @@ public final class PendingReplies {
       while (at < ranges[i + 1]) {
         int end = Replies.end(replies, at, ranges[i + 1]);
         assert end > 0 : "a reply is not whole";
-        if (replies[at] == '>') { // keep an interleaved push message
+        // Keep RESP3 push messages; only command replies are replaced by the error.
+        if (replies[at] == '>') {
           out.write(replies, at, end - at);
         } else {
           out.writeBytes(ERROR_REPLY);

@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Session implements LogTags.Source {
   /**
-   * The first of the restriction bits, which send a client's commands through the full checks. An
-   * ordinary client has none set.
+   * Set while the client has not authenticated. Like the following restriction bits, it keeps the
+   * client's commands off the dispatcher's fast path.
    */
   public static final int UNAUTHENTICATED = 1;
 
@@ -132,10 +132,13 @@ public final class Session implements LogTags.Source {
   /** The memory of the client's watched keys and subscriptions, in bytes. */
   private volatile long namesBytes;
 
-  /** How often {@link ClientMemory#mayKeepName} has been asked. */
+  /**
+   * The number of calls to {@link ClientMemory#mayKeepName}, which recomputes the client's memory
+   * usage only every so many calls.
+   */
   int namesAsked;
 
-  /** What {@link ClientMemory} has counted for this client. */
+  /** The bytes that {@link ClientMemory} currently attributes to this client. */
   final AtomicLong heldBytes = new AtomicLong();
 
   private volatile boolean cutOff;
@@ -534,7 +537,10 @@ public final class Session implements LogTags.Source {
     return namesBytes + prefixBytes + labels.bytes() + (blocked == null ? 0 : blocked.memory());
   }
 
-  /** Counts a watched key or a subscription that has been added or removed. */
+  /**
+   * Updates the client's memory usage for a watched key or a subscription that has been added or
+   * removed.
+   */
   public synchronized void countName(ByteKey name, boolean isNew) {
     int bytes = NAME_BYTES + name.bytes().length;
     namesBytes += isNew ? bytes : -bytes;

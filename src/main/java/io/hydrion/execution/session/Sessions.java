@@ -49,7 +49,10 @@ public final class Sessions {
     index(session);
   }
 
-  /** Makes {@link #byNetwork} agree with {@link #byId} about a session. */
+  /**
+   * Adds a session to the {@link #byNetwork} index or removes it, depending on whether it is still
+   * in {@link #byId}.
+   */
   private void index(Session session) {
     Map<InetAddress, Set<Session>> networks = byNetwork;
     InetAddress ip = session.ip();
@@ -114,7 +117,9 @@ public final class Sessions {
     rejected.incrementAndGet();
   }
 
-  /** Counts a connection that is refused after it has been added. */
+  /**
+   * Counts a connection that was accepted provisionally, and then refused because of maxclients.
+   */
   void countRejectedLate() {
     rejected.incrementAndGet();
   }

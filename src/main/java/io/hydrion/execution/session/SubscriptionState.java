@@ -58,14 +58,20 @@ public final class SubscriptionState {
     return eventSubscriptions;
   }
 
-  /** Counts a subscription to the events of a stream that has begun or ended. */
+  /**
+   * Updates the client's subscription count when it subscribes to or unsubscribes from an event
+   * stream.
+   */
   public synchronized void countEventSubscription(ByteKey stream, boolean isNew) {
     session.countName(stream, isNew);
     eventSubscriptions += isNew ? 1 : -1;
     updateSubscribed();
   }
 
-  /** Recounts the subscriptions; call it after changing one of the maps. */
+  /**
+   * Updates the client's cached subscription counts. Call it after changing its channels, patterns
+   * or shard channels.
+   */
   public void updateSubscribed() {
     channelCount = channels.size();
     patternCount = patterns.size();

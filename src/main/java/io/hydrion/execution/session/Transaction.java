@@ -13,7 +13,10 @@ public final class Transaction {
   private boolean failed;
   private int flags;
 
-  /** Those of the STALE and LOADING flags that at least one queued command lacks. */
+  /**
+   * The command flags, out of STALE and LOADING, that at least one queued command lacks. They
+   * determine whether EXEC may run on stale or loading data.
+   */
   private int lacking;
 
   private volatile long memory;

@@ -151,7 +151,7 @@ public final class Pause {
     all.forEach(session -> session.output().resume());
   }
 
-  /** Whether commands of these flags are held back. */
+  /** Whether the current pause postpones commands that have these flags. */
   public synchronized boolean holdsBack(int flags) {
     if (mode != Mode.OFF && clock.millis() >= untilMillis) {
       end();
@@ -161,7 +161,10 @@ public final class Pause {
             && (flags & (CommandFlags.WRITE | CommandFlags.MAY_REPLICATE)) != 0);
   }
 
-  /** Forgets a client; false when it is not postponed, or has already been resumed. */
+  /**
+   * Removes a client from the set of postponed clients. Returns false if it was not postponed, or
+   * has already been resumed.
+   */
   public synchronized boolean forget(Session session) {
     return postponed.remove(session);
   }

@@ -28,7 +28,10 @@ import org.jspecify.annotations.Nullable;
  * They are recomputed when a setting or the state changes. Thread-safe.
  */
 public final class ServerFlags {
-  /** Bits of {@link #restrictions}: why commands have to go through all checks. */
+  /**
+   * The bit of {@link #restrictions} that is set while clients are paused. Any set bit makes
+   * commands go through all checks before they run.
+   */
   public static final int PAUSED = 1 << 16;
 
   public static final int MONITORED = 1 << 17;
@@ -67,8 +70,8 @@ public final class ServerFlags {
   public static final int RATE_LIMITED = 1 << 28;
 
   /**
-   * Upper bounds on the duration and the request or reply size of commands that are timed in
-   * groups. A lower log threshold forces individual timing.
+   * If a command log threshold (such as the slow log's) is below this duration or size, each
+   * command is timed individually rather than in groups.
    */
   private static final long TIMED_IN_RUNS_MICROS = 1000;
 
@@ -103,7 +106,10 @@ public final class ServerFlags {
     refuseWrites(READ_ONLY, () -> Errors.READ_ONLY);
   }
 
-  /** Computes everything now and after each change of a setting. */
+  /**
+   * Computes the flags that depend on settings, and registers listeners that recompute them when
+   * those settings change.
+   */
   public void listenToSettings() {
     settings.addListener(this::updateNotifiedClasses, NOTIFY_KEYSPACE_EVENTS);
     settings.addListener(() -> tracksLatency = settings.get(LATENCY_TRACKING), LATENCY_TRACKING);
@@ -117,7 +123,10 @@ public final class ServerFlags {
         LATENCY_MONITOR_THRESHOLD);
   }
 
-  /** The restrictions in force, as bits; 0: a plain command may run at once. */
+  /**
+   * Returns the server states that restrict commands, such as paused or loading, as a bit mask; 0
+   * if there are none.
+   */
   public int restrictions() {
     return restrictions;
   }
@@ -173,7 +182,10 @@ public final class ServerFlags {
     return writeError(-1);
   }
 
-  /** As {@link #writeError()}, for writes that free space on a full disk. */
+  /**
+   * Like {@link #writeError()}, but ignores append log and snapshot failures, so that writes that
+   * free space can run on a full disk.
+   */
   public @Nullable String freeingError() {
     return writeError(~(CANNOT_LOG | CANNOT_SAVE));
   }
@@ -289,8 +301,8 @@ public final class ServerFlags {
   }
 
   /**
-   * Whether a reply waits for all replicas in sync. A client that has asked for that also waits for
-   * what it reads: otherwise it could see a change that is lost later.
+   * Whether a reply must wait until all in-sync replicas have acknowledged. If the client has asked
+   * for this, its reads wait too, since it could otherwise see a change that is later lost.
    */
   public boolean needsAll(Session session, boolean isChange) {
     boolean isAsked =
@@ -337,7 +349,7 @@ public final class ServerFlags {
             || (restrictions & MONITORED) != 0;
   }
 
-  /** Sets whether the cost of each key is tracked. */
+  /** Sets whether hot key tracking is on, which requires timing each command individually. */
   public synchronized void setTracksKeys(boolean value) {
     tracksKeys = value;
     updateTiming();

@@ -70,8 +70,9 @@ public final class TierDirectory implements AutoCloseable {
   private static final int FORMAT = 2;
 
   /**
-   * How many times a broken storage engine is overlaid with a new one. Each overlay takes
-   * tier-memory, and a disk that has broken this many engines will break the next too.
+   * How many times the disk tier may open a new storage engine on top of one that no longer accepts
+   * writes. Each engine takes tier-memory, and a disk that has broken this many will break the next
+   * too.
    */
   private static final int OVERLAYS_MAX = 3;
 
@@ -312,8 +313,8 @@ public final class TierDirectory implements AutoCloseable {
     try {
       List<String> partitions = new ArrayList<>();
       for (NamedStore store : stores.all()) {
-        // Skip stores that share keys with other databases: the append log could not be replayed
-        // without the keys that it moves between them.
+        // Leave a store out of the checkpoint if commands have moved keys between it and other
+        // databases. Replaying those commands from the append log needs the store's keys.
         if (store.options().engine() == StoreOptions.Engine.DISK
             && store.options().persists()
             && !(isLogged && stores.hasSharedKeys(store.database()))

@@ -88,7 +88,10 @@ public final class Tiering implements AutoCloseable {
   private final AtomicBoolean isCompacting = new AtomicBoolean();
   private volatile long nextCompactionNanos = System.nanoTime();
 
-  /** Held while keys on disk are expired, so that a purge can wait for those under way. */
+  /**
+   * The lock held while expired keys are removed from the disk tier, so that a purge can wait for
+   * those removals to finish.
+   */
   private final Object expiring = new Object();
 
   // Only the periodic tick, which never runs concurrently, uses these fields.
@@ -179,8 +182,8 @@ public final class Tiering implements AutoCloseable {
    */
   private void demote(NamedStore store) {
     long target = store.memoryTarget();
-    // Move only the current excess. Otherwise concurrent writers could keep this loop running
-    // forever.
+    // Move to disk only as many bytes as exceed the memory target now. Otherwise concurrent writers
+    // could keep this loop running forever.
     for (long owed = store.memory() - target; owed > 0 && !threads.isShutdown(); ) {
       DiskTier disk = stores.openTier().disk();
       if (disk.isBehind() && !store.hasOutrunDisk()) {
@@ -356,7 +359,9 @@ public final class Tiering implements AutoCloseable {
       disk.compact();
     } catch (IOException e) {
       throw new TierException("cannot be compacted: " + OsErrors.text(e), e);
-    } finally { // back off, since compaction is futile during a snapshot
+    } finally {
+      // Delay the next compaction, to avoid repeating it constantly while a snapshot keeps it from
+      // freeing space.
       nextCompactionNanos = began + COMPACTION_PARTS * (System.nanoTime() - began);
     }
   }

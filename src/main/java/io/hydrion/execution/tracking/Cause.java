@@ -15,8 +15,8 @@ public record Cause(Kind kind, long writer, AfterCommand afterCommand) {
   @FunctionalInterface
   public interface Sending {
     /**
-     * Starts sending. The stage completes when the client's thread has sent all invalidations that
-     * it currently may.
+     * Starts sending a client's queued invalidations. The stage completes when the client's thread
+     * has sent all that are not being held back.
      */
     CompletionStage<?> start();
   }

@@ -33,7 +33,10 @@ sealed interface Invalidation {
     }
   }
 
-  /** The connection that is to get a client's invalidations has ended. */
+  /**
+   * Tells a client that its REDIRECT target, the connection that receives its invalidations, has
+   * closed.
+   */
   record BrokenRedirect(long clientId) implements Invalidation {
     @Override
     public void write(RespWriter out) {

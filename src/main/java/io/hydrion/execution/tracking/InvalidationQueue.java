@@ -50,7 +50,10 @@ final class InvalidationQueue {
   // The following fields are guarded by this queue's monitor.
   private List<Invalidation> queued = new ArrayList<>();
 
-  /** The keys of queued messages that the running command may add to, by topic. */
+  /**
+   * The key lists of the queued invalidation messages, by topic, to which the running command may
+   * still add keys.
+   */
   private final Map<Object, Collection<byte[]>> open = new HashMap<>();
 
   private long openBytes;
@@ -66,7 +69,8 @@ final class InvalidationQueue {
   private Cause.@Nullable AfterCommand waker;
 
   /**
-   * The tick at which the queue is flushed even if the command has not ended, or 0 if not set yet.
+   * The timer tick at which queued invalidations are sent even if the command that caused them has
+   * not ended, or 0 if not set yet.
    */
   private long dueTick;
 

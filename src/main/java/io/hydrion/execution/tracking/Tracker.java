@@ -289,7 +289,9 @@ public final class Tracker implements TrackingState {
         AclRules current = rules();
         if (!Objects.equals(current, cachedUnder)) {
           invalidateAll(Cause.NOW);
-          cachedUnder = current; // set last, or a reply could overtake the invalidation
+          // Record the new ACL rules only after queuing the invalidation. Otherwise a reply could
+          // overtake it.
+          cachedUnder = current;
         }
       }
     }

@@ -98,7 +98,7 @@ public final class Tracking implements KeyListener {
     }
     Tracker tracker = attach(session);
     if (session.isClosing()) {
-      return; // the session may already have been cleaned up
+      return; // do not track a closing session: its cleanup may already have run
     }
     tracker.setOptions(options);
     trackers.put(session.id(), tracker);
@@ -169,7 +169,8 @@ public final class Tracking implements KeyListener {
 
   /** Records a command that has run for a client; the locks of its keys are still held. */
   public void ran(Session client, CommandSpec command, Arguments arguments) {
-    // The commands of a script are recorded one by one.
+    // Do not track a script's declared keys as read: each command that it calls is tracked
+    // separately.
     record(client, command, arguments, command.has(CommandFlags.READONLY) && !command.runsScript());
   }
 
@@ -254,7 +255,8 @@ public final class Tracking implements KeyListener {
       tracker.invalidateAll(Cause.NOW);
     } else {
       table.add(key, tracker.session.id());
-      evict(2 + key.length / 64); // frees more than the new key takes
+      // If the tracking table is full, evict more bytes than the new key adds.
+      evict(2 + key.length / 64);
     }
   }
 
@@ -305,7 +307,8 @@ public final class Tracking implements KeyListener {
           } else if (!tracker.hears(cause.kind()) || !tracker.maySee(database, key)) {
             return false;
           } else if (tracker.hasWritten(cause)) {
-            // By the time another node reports the write, the client may have read the key again.
+            // Keep tracking the key for a cluster client that wrote it: by the time another node
+            // reports that write, the client may have cached the key again.
             return tracker.options().scope() != Scope.CLUSTER;
           }
           tracker.invalidate(key, cause.afterCommand());
@@ -368,7 +371,8 @@ public final class Tracking implements KeyListener {
 
   private void evict(int most) {
     for (int i = 0; i < most && isTableFull(); i++) {
-      synchronized (table) { // so that two threads do not evict for the same excess
+      // Recheck the size under the lock, so that concurrent threads do not evict too many keys.
+      synchronized (table) {
         if (isTableFull()) {
           evictedKeys.incrementAndGet();
           table.evict(this::untrack);

@@ -84,7 +84,9 @@ final class TrackingTable {
       }
       int before = clients.size();
       if (clients.add(client) && before >= HASHED_FROM && Integer.bitCount(before) == 1) {
-        clients.removeIf(isGone); // or stale IDs pile up on a key that never changes
+        // Drop clients that have stopped tracking, or their IDs would pile up on a key that never
+        // changes.
+        clients.removeIf(isGone);
         clients = new LongOpenHashSet(clients);
         stripe.readers.put(name, clients);
       }

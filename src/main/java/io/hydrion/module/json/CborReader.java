@@ -13,7 +13,7 @@ import java.nio.charset.StandardCharsets;
  * (RFC 8746), which become plain arrays.
  */
 public final class CborReader {
-  // Major types.
+  // CBOR's major types.
   private static final int UNSIGNED = 0;
   private static final int NEGATIVE = 1;
   private static final int BYTES = 2;

@@ -17,7 +17,8 @@ public final class JsonCursor {
    */
   private final List<Rope> ahead = new ArrayList<>();
 
-  // What is left of the current leaf: `at` is the byte before its next member.
+  // The unread text of the current rope leaf. `at` is the offset of the byte before the next JSON
+  // member.
   private byte[] text = Bytes.EMPTY;
   private int at;
   private int end;

@@ -124,7 +124,8 @@ public final class JsonNumbers {
     double times = doubleValue(exponent);
     return areIntegers(base, exponent) && times >= 0 && times <= Long.SIZE
         ? exactly(integerValue(base).pow((int) times))
-        : ofDouble(StrictMath.pow(doubleValue(base), times)); // StrictMath, so replicas agree
+        // StrictMath gives the same result on every replica.
+        : ofDouble(StrictMath.pow(doubleValue(base), times));
   }
 
   private static Json exactly(BigInteger value) {

@@ -193,6 +193,6 @@ public final class JsonOperations {
         return false;
       }
     }
-    return true; // the texts have equal length, so b has no extra members
+    return true; // both JSON texts have the same length, so the second value has no extra members
   }
 }

@@ -21,11 +21,12 @@ import org.jspecify.annotations.Nullable;
 public final class JsonTextReader {
   private static final JsonFactory FACTORY =
       JsonFactory.builder()
-          // Clients could flood the name cache.
+          // Disable Jackson's cache of field names, which clients could flood.
           .disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES)
           .streamReadConstraints(
               StreamReadConstraints.builder()
-                  .maxStringLength(2 * StringCutter.PART) // limits the buffer of every token type
+                  // Jackson applies this limit to all tokens, not only strings.
+                  .maxStringLength(2 * StringCutter.PART)
                   .maxNameLength(Json.NAME_MAX)
                   .build())
           .build();

@@ -77,7 +77,10 @@ public final class BloomValue extends ScalableFilter {
       this.size = size;
     }
 
-    /** How many of an item's bits are set, up to the first that is not. */
+    /**
+     * Tests an item's bits in this Bloom sub-filter, and returns how many were set before the first
+     * unset one.
+     */
     int matches(long hash, long stride) {
       int i = 0;
       for (; i < shape.hashes; i++) {
@@ -220,7 +223,8 @@ public final class BloomValue extends ScalableFilter {
       out.unsigned(layer.shape.hashes);
       out.real(layer.shape.bitsPerItem);
       out.unsigned(layer.shape.bits);
-      out.unsigned(0); // Redis's log2 of the size, used only for power-of-two sizes
+      // Placeholder for log2 of the filter size, which Redis uses only for power-of-two sizes.
+      out.unsigned(0);
       layer.bitmap.save(out);
       out.unsigned(layer.size);
     }

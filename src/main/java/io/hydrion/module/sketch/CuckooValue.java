@@ -172,7 +172,8 @@ public final class CuckooValue extends ScalableFilter {
    */
   public Addition add(byte[] a, int off, int len, Quota quota) {
     long hash = hash(a, off, len, quota);
-    while (!place(hash, quota)) { // the item always fits into a new table
+    // Loops at most once, since the item always fits into a new cuckoo table.
+    while (!place(hash, quota)) {
       if (expansion == 0 || tables.size() == TABLES_MAX) {
         return Addition.FULL;
       }

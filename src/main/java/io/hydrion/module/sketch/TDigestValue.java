@@ -361,7 +361,8 @@ public final class TDigestValue extends Sketch {
     digest.merges = in.signed();
     double weight = in.real() + in.real();
     for (int i = 0; i < digest.size; i++) {
-      digest.reserve(i + 1L, quota); // grow gradually: the saved count may be corrupt
+      // Grow the arrays as centroids are read, since their saved count may be corrupt.
+      digest.reserve(i + 1L, quota);
       digest.means[i] = in.real();
     }
     for (int i = 0; i < digest.size; i++) {

@@ -35,7 +35,10 @@ final class HashIndex {
     private long[] rows = new long[FIRST];
     private int[] hashes = new int[FIRST];
 
-    /** The previous entry in the same chain, plus one. */
+    /**
+     * For each entry, the index plus one of the previously added entry in its hash bucket, or 0 if
+     * there is none.
+     */
     private int[] next = new int[FIRST];
 
     private int[] heads = new int[FIRST];
@@ -56,7 +59,9 @@ final class HashIndex {
     }
 
     private void grow() {
-      Heap.require(2L * ENTRY_BYTES * rows.length); // equal values can make one partition huge
+      // Check for free heap before growing, because many equal values can make one hash partition
+      // huge.
+      Heap.require(2L * ENTRY_BYTES * rows.length);
       rows = Arrays.copyOf(rows, 2 * rows.length);
       hashes = Arrays.copyOf(hashes, rows.length);
       next = new int[rows.length];

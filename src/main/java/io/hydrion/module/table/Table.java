@@ -36,8 +36,8 @@ public final class Table {
   private static final int SMALL = RowGroup.ROWS / 4;
 
   /**
-   * Inserts with fewer rows than this are stored with high overhead, so they count towards
-   * rewriting the table.
+   * Inserts with fewer rows than this are stored with high overhead. A table that consists mostly
+   * of such rows is worth compacting.
    */
   private static final int FEW = 256;
 

@@ -213,7 +213,9 @@ public final class CompactionRule {
     long current = source.isEmpty() ? NO_BUCKET : buckets.of(source.lastTime());
     if (target != null) {
       target.deleteSamples(buckets.start(first), buckets.start(last));
-      if (current != NO_BUCKET && last > current) { // an earlier bucket is the unfinished one again
+      // The deletion has made an earlier bucket the newest, unfinished one, so remove its aggregate
+      // from the destination series.
+      if (current != NO_BUCKET && last > current) {
         target.deleteSamples(buckets.start(current), buckets.start(current));
       }
     }
@@ -253,7 +255,9 @@ public final class CompactionRule {
       long last = buckets.last(buckets.of(time));
       Sample next = isWeighted() ? source.view(last, last).after() : null;
       BucketSummary whole = summarize(source, time);
-      if (whole.isEmpty()) { // for COUNTNAN, a number may have replaced the only NaN
+      // Remove the old aggregate of a bucket that is now empty, as with COUNTNAN after its only NaN
+      // was overwritten.
+      if (whole.isEmpty()) {
         long start = buckets.start(buckets.of(time));
         target.deleteSamples(start, start);
       }

@@ -46,7 +46,7 @@ public final class LabelPostings {
   private int sizeMax;
   private long bytes;
 
-  /** The hash of a label. */
+  /** Returns the hash of a label's name and value, which is its key in the label index. */
   static long term(String name, String value) {
     return SeededHash.of(Bytes.of(name + '=' + value));
   }

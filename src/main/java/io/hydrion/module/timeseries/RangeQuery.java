@@ -10,7 +10,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Selects samples of a range, and may aggregate them. Not changed once it is used. */
 public final class RangeQuery {
-  /** The steps of a {@link Budget} for merging one sample. */
+  /**
+   * The units of work charged to the {@link Budget} per sample when REDUCE merges several series.
+   */
   private static final int REDUCE_STEPS = 8;
 
   private static final long NO_TIME = -1;

@@ -236,7 +236,9 @@ public final class TimeSeries implements ObjectValue {
 
   long deleteSamples(long from, long to) {
     if (to >= lastTime()) {
-      purge(); // deleting the newest sample lowers the retention cutoff, which would revive samples
+      // Remove expired samples first. Deleting the newest sample moves the retention cutoff back,
+      // which would make them visible again.
+      purge();
     }
     return samples.delete(Math.max(from, horizon()), to);
   }
@@ -315,7 +317,8 @@ public final class TimeSeries implements ObjectValue {
   @Override
   public void relink(ByteKey from, @Nullable ByteKey to) {
     if (to != null) {
-      relink(to, null); // drop links to the series that previously had the new name
+      // A rename overwrites its target key, so drop compaction links to the series that was there.
+      relink(to, null);
     }
     if (from.equals(source)) {
       source = to;

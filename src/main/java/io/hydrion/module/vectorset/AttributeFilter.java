@@ -39,7 +39,7 @@ public final class AttributeFilter {
 
   private static final JsonFactory FACTORY =
       JsonFactory.builder()
-          // Clients could flood Jackson's table of field names.
+          // Disable Jackson's cache of field names, which clients could flood with arbitrary names.
           .disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES)
           .build();
 

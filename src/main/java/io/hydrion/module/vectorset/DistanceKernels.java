@@ -7,7 +7,10 @@ import io.hydrion.util.Bytes;
  * them on Java 25 with bit-identical results; {@link KernelChoice} selects the implementation.
  */
 class DistanceKernels {
-  /** Floats are summed in blocks of this many components, two for each of eight lanes. */
+  /**
+   * The number of vector components that a distance computation sums per block: two for each of
+   * eight SIMD lanes.
+   */
   static final int BLOCK = 16;
 
   /**

@@ -45,9 +45,9 @@ final class Hnsw {
    */
   Hnsw(NodeTable nodes, VectorSpace space, int m) {
     this.nodes = nodes;
-    // With the inner product metric, all nodes would link to the few longest vectors. A Euclidean
-    // graph works for it too, because an inner product query is equivalent to a Euclidean query
-    // from a distant point.
+    // For the inner product metric, choose graph links by Euclidean distance; otherwise all nodes
+    // would link to the few longest vectors. Searches still work, because an inner product query is
+    // equivalent to a Euclidean query from a distant point.
     this.space =
         space.metric() == VectorMetric.IP
             ? new VectorSpace(space.type(), space.dimensions(), VectorMetric.L2)
@@ -89,7 +89,7 @@ final class Hnsw {
     if (copy != NONE) {
       chain(node, copy);
     }
-    // One node represents all duplicates of a vector in the upper layers.
+    // Of all nodes with identical vectors, only one is linked into the upper HNSW layers.
     int head = copy == NONE ? node : copy;
     int lowest = copy == NONE ? 0 : nodes.level(copy) + 1;
     boolean isHighest = entry == NONE || level > nodes.level(entry);
@@ -259,7 +259,8 @@ final class Hnsw {
 
   /** Ensures that a path connects two graph nodes, even if both are at their link limit. */
   private void bridge(int a, int b, int layer) {
-    // If connecting fails, the two nodes are identical or already linked, so a path exists anyway.
+    // The result of tryConnect can be ignored: it fails only if the two graph nodes are the same or
+    // already linked, and then a path exists anyway.
     tryConnect(nearestWithFreeLink(a, layer), nearestWithFreeLink(b, layer), layer);
   }
 
@@ -306,13 +307,14 @@ final class Hnsw {
       return;
     }
     int copy = linkedCopy(slot);
-    // If the removed vector has a duplicate, the duplicate takes the better connected of their two
-    // graph positions.
+    // If another node holds an identical vector, remove whichever of the two nodes has fewer links,
+    // and keep the duplicate's data in the other.
     int node = copy != NONE && nodes.degree(copy, 0) < nodes.degree(slot, 0) ? copy : slot;
     Gap[] gaps = new Gap[nodes.level(node) + 1];
     Arrays.setAll(gaps, layer -> new Gap(nodes.links(node, layer), layer));
     long[][] pairs = Arrays.stream(gaps).map(this::pairs).toArray(long[][]::new);
-    synchronized (nodes) { // holding the monitor keeps views from seeing a partly repaired graph
+    // Hold the node table's monitor, so that no query sees a partly repaired graph.
+    synchronized (nodes) {
       nodes.swap(slot, node);
       boolean isEntry = nodes.entry() == node;
       int entry = isEntry ? NONE : nodes.entry();

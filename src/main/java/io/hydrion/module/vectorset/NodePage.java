@@ -12,8 +12,8 @@ final class NodePage {
   static final int CAPACITY = 1 << BITS;
 
   /**
-   * The column in which row i stores the first node of hash bucket i. It is unrelated to the row's
-   * own node.
+   * The column of a node page that doubles as the bucket array of the hash index by label: row i
+   * holds the first node of bucket i. The value is unrelated to the graph node stored in row i.
    */
   static final int BUCKET = 0;
 

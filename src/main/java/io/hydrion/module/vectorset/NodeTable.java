@@ -37,8 +37,8 @@ final class NodeTable implements NodeReader {
   private final List<NodeView> views = new ArrayList<>();
 
   /**
-   * The page array is replaced whenever a page is added or removed, because open views still refer
-   * to it.
+   * The pages of graph nodes. Adding or removing a page replaces this array instead of modifying
+   * it, because open point-in-time views still use the old one.
    */
   private volatile NodePage[] pages;
 

@@ -18,7 +18,7 @@ public final class SortedNames {
   /** The estimated heap size per name, without the name itself. */
   static final int NAME_BYTES = 6;
 
-  /** One end of a range. */
+  /** The lower or upper bound of a range of element names. */
   public record Limit(byte[] name, boolean isIncluded) {}
 
   private final List<byte[][]> blocks;

@@ -55,7 +55,7 @@ public final class VectorIndex {
   private final NodeTable nodes;
   private final @Nullable Hnsw graph;
 
-  /** Held by whoever changes the graph. */
+  /** The lock that a thread must hold to change the HNSW graph. */
   private final Lock linking = new ReentrantLock(true);
 
   /** The label of each node that is marked as removed. Guarded by {@link #nodes}. */
@@ -335,8 +335,9 @@ public final class VectorIndex {
               : search.matches(search.scan(all).sorted(), Integer.MAX_VALUE, radius);
         }
         long[] sorted = found.sorted();
-        // Only the nearer half of a graph search's candidates is assumed to be complete, so that
-        // half must cover the radius.
+        // The graph search is approximate, and is trusted to have missed no vector only up to its
+        // median candidate. If that candidate is still within the search radius, retry with more
+        // candidates.
         if (sorted.length < ef || Candidates.distance(sorted[ef / 2]) > reach) {
           return search.matches(sorted, Integer.MAX_VALUE, radius);
         }

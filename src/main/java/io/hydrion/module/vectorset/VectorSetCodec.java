@@ -202,7 +202,10 @@ final class VectorSetCodec {
     }
   }
 
-  /** Checks that a number of a payload lies within inclusive bounds. */
+  /**
+   * Checks that a number read from a serialized vector set lies within inclusive bounds, and
+   * returns it.
+   */
   static int number(long number, int min, int max, String what) throws IOException {
     check(number >= min && number <= max, what);
     return (int) number;

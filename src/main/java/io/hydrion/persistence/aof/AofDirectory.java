@@ -93,7 +93,8 @@ public final class AofDirectory extends LogDirectory {
         files.replaceManifest(whole.endedAt(end));
       }
     } catch (IOException e) {
-      // The next startup estimates the AOF's end offset instead.
+      // Ignore the failure: if the manifest lacks the AOF's end offset, the next startup estimates
+      // it.
     } finally {
       lock.unlock();
     }
@@ -153,7 +154,10 @@ public final class AofDirectory extends LogDirectory {
     return false;
   }
 
-  /** Without checksums, padding could not be told from a torn write. */
+  /**
+   * Returns the filler bytes that preallocate space at the end of the AOF. Empty if checksums are
+   * off, because the loader could not then distinguish the filler from a torn write.
+   */
   @Override
   public byte[] padding(int bytes) {
     return hasSums ? AofReader.padding(bytes) : Bytes.EMPTY;
@@ -217,7 +221,8 @@ public final class AofDirectory extends LogDirectory {
         next = next.endedAt(-1);
       }
       if (next.equals(files.manifest())) {
-        // Makes renames by a killed process durable.
+        // Fsync the directory, in case the previous server process was killed after renaming a file
+        // but before making the rename durable.
         files.syncDirectory();
       } else {
         files.replaceManifest(next);

@@ -227,7 +227,7 @@ record AofManifest(@Nullable Part base, List<Part> increments, List<Part> histor
           case "endoffset" -> end = number(value);
           case "type" -> type = value.isEmpty() ? 0 : value.charAt(0);
           default -> {
-            // Fields of later versions are ignored.
+            // Ignore unknown manifest fields, which later versions may add.
           }
         }
       }
@@ -269,7 +269,10 @@ record AofManifest(@Nullable Part base, List<Part> increments, List<Part> histor
     }
   }
 
-  /** Words separated by blanks, quoted or not; null when quotes are unbalanced. */
+  /**
+   * Splits a manifest line at whitespace into tokens, which may be quoted. Returns null if the
+   * quoting is invalid.
+   */
   private static @Nullable List<String> split(String line) {
     List<String> words = new ArrayList<>();
     int at = 0;

@@ -144,7 +144,8 @@ final class AofReader {
     if (bytes < PADDING_HEAD + 2) {
       return -1;
     }
-    long length = bytes - PADDING.length - PADDING_DIGITS - 4; // the 4 bytes are two CRLFs
+    // Subtract 4 for the CRLFs after the bulk string's length and after its content.
+    long length = bytes - PADDING.length - PADDING_DIGITS - 4;
     assert length <= PADDING_LENGTH_MAX;
     System.arraycopy(PADDING, 0, a, at, PADDING.length);
     int text = at + PADDING.length + PADDING_DIGITS;
@@ -241,7 +242,8 @@ final class AofReader {
           return over(End.LATER);
         }
         if (base + at == sumsUpTo) {
-          // Treat the annotation as part of the checksum marker that follows it.
+          // Count this "#" annotation line as verified, so that the next checksum marker is
+          // expected right after it.
           sumsUpTo = base + lineEnd;
         }
       } else if (base + at < sumsUpTo) {

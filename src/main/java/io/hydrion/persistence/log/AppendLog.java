@@ -75,13 +75,17 @@ public final class AppendLog implements Closeable {
    * The number of buffered bytes at which an appending thread must write the buffer to the file
    * itself.
    */
-  // With its headers, the buffer fits into one heap region.
+  // Slightly less than 1 MiB, so that the buffer and its headers fit into one region of the JVM
+  // heap.
   static final int BUFFER = (1 << 20) - 1024;
 
   /** The maximum time for which replies are held back to form a larger group commit. */
   private static final long GATHER_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(1);
 
-  /** How many bytes before a record {@link #append} may overwrite. */
+  /**
+   * The number of bytes that a caller of {@link #append} must leave free before the record in its
+   * array, because they may be overwritten.
+   */
   public static final int HEADROOM = 48;
 
   private final LogDirectory directory;
@@ -151,7 +155,9 @@ public final class AppendLog implements Closeable {
   public void close() throws IOException {
     threads.stop();
     sync();
-    sync(); // the second sync makes the marker durable that the first sync appended
+    // The first fsync may append a marker that records it in the log file. Fsync again to make that
+    // marker durable.
+    sync();
     complete();
     try {
       writer.close();
@@ -430,8 +436,9 @@ public final class AppendLog implements Closeable {
   }
 
   private void complete() {
-    // Read the positions before the failure state, so that a position reached by a failed log is
-    // not reported as durable.
+    // Read the written and synced positions before checking for an append log failure. In the other
+    // order, a failure between the reads would be missed, and lost writes could be reported as
+    // durable.
     long writtenTo = writer.written();
     long syncedTo = writer.synced();
     waiters.complete(writtenTo, syncedTo, health.failure());
@@ -523,8 +530,8 @@ public final class AppendLog implements Closeable {
   }
 
   /**
-   * Identifies the write or sync that is due or running, so that one which hangs can be found; 0 if
-   * there is none, or the log has failed. Takes no lock.
+   * Returns an ID for the append log's pending or running write or fsync. An ID that stays the same
+   * over time reveals hung I/O. Returns 0 if the log is idle or has failed. Takes no lock.
    */
   public long oldestTask() {
     long written = writer.written();

@@ -41,10 +41,16 @@ public final class Journal {
 
   private static final int RING_BYTES = 32 * 1024;
 
-  /** What {@link #tryStage} returns for a record that has to be appended instead. */
+  /**
+   * The result of {@link #tryStage} when a record could not be queued in the lock-free ring buffer.
+   * The caller must then use {@link #append}.
+   */
   public static final long NOT_STAGED = RecordRing.REFUSED;
 
-  /** Where a record's commands begin in its array. The space before is for the log's headers. */
+  /**
+   * The array index at which a journal record's commands begin. The bytes before it are reserved
+   * for headers that are prepended in place.
+   */
   public static final int HEAD = 192;
 
   /** How much free space a record needs after its commands, in bytes. */
@@ -132,7 +138,10 @@ public final class Journal {
     ring = new RecordRing(ringBytes);
   }
 
-  /** Whether there is a reader: otherwise nothing needs to be appended. */
+  /**
+   * Returns whether the journal has any consumer, such as the append log or the replication
+   * backlog. If not, changes need not be recorded.
+   */
   public boolean isRead() {
     return isRead;
   }
@@ -151,7 +160,10 @@ public final class Journal {
     }
   }
 
-  /** The database of the last record; 0 when the next one selects its own. */
+  /**
+   * Returns the database selected in the replication stream, or 0 if the next record will start
+   * with a SELECT anyway.
+   */
   public int database() {
     lock.lock();
     try {
@@ -168,7 +180,10 @@ public final class Journal {
     return offset.get();
   }
 
-  /** The {@link #offset} up to which all readers have taken everything. */
+  /**
+   * Returns the replication {@link #offset} up to which all records have been delivered to the
+   * journal's readers.
+   */
   public long takenOffset() {
     lock.lock();
     try {
@@ -179,7 +194,10 @@ public final class Journal {
     }
   }
 
-  /** The {@link #offset} after the last record that may have changed a key, or a later one. */
+  /**
+   * Returns a replication {@link #offset} that covers all key changes so far. It may exclude
+   * trailing commands that change no key, such as pings.
+   */
   public long changedOffset() {
     long end = offset();
     Range last = lastNoOpRange;
@@ -544,8 +562,9 @@ public final class Journal {
   }
 
   /**
-   * Delivers the staged records, except when the lock is held reentrantly: no record may be
-   * inserted between the steps of the outer call.
+   * Delivers the records queued in the ring buffer to the journal's readers and the append log.
+   * Does nothing if the journal's lock is held reentrantly, because the records would then
+   * interleave with the enclosing operation.
    */
   @GuardedBy("lock")
   private void drain(long staged) {
@@ -554,7 +573,8 @@ public final class Journal {
     }
   }
 
-  // The lock is held, because this method is only called back from drain.
+  // Suppressing the GuardedBy warning is safe: this callback runs only within drain(), which holds
+  // the journal's lock.
   @SuppressWarnings("GuardedBy")
   private void takeStaged(
       byte[] a, int len, int records, boolean isGroup, int inDatabase, int targets) {
@@ -583,7 +603,8 @@ public final class Journal {
       int commands = first == database ? HEAD : putSelect(a, HEAD, first);
       int from = isGroup ? putMulti(a, commands) : commands;
       int to = isGroup ? putExec(a, HEAD + len) : HEAD + len;
-      // Avoid a needless store, because all writing threads read this cache line.
+      // Assign the database field only if it changed: a store would invalidate a cache line that
+      // all writing threads read.
       if (database != last) {
         database = last;
       }

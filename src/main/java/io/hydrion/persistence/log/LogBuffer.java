@@ -17,7 +17,10 @@ import org.jspecify.annotations.Nullable;
  * lock decides the order of records ({@link AppendLog} explains the locks).
  */
 final class LogBuffer {
-  /** Returned when the active batch has no space for a sync marker. */
+  /**
+   * The result of {@link #appendMark} when no fsync marker was appended, for example because the
+   * write buffer is full.
+   */
   static final long FULL = -1;
 
   private static final VarHandle APPENDED;
@@ -50,7 +53,10 @@ final class LogBuffer {
   @GuardedBy("lock")
   private @Nullable LogBatch spare;
 
-  /** Whether appended records are dropped. */
+  /**
+   * Whether appended records are discarded instead of buffered, as they are before the append log
+   * starts and after a failure that needs a rewrite.
+   */
   @GuardedBy("lock")
   private boolean isDropping = true;
 
@@ -106,7 +112,10 @@ final class LogBuffer {
 
   // ---- appending
 
-  /** The most bytes a record can take, including what is put before it. */
+  /**
+   * Returns the maximum buffer space that a log record of this length needs, including its header
+   * and a prepended SELECT.
+   */
   private int needed(int len) {
     return len + head + AppendLog.HEADROOM;
   }
@@ -145,7 +154,10 @@ final class LogBuffer {
     }
   }
 
-  /** How many bytes before its record {@link #appendLong} overwrites. */
+  /**
+   * Returns how many free bytes {@link #appendLong} needs before a record in its array, to prepend
+   * headers in place.
+   */
   int spaceBefore() {
     return directory.batchHead() + head + AppendLog.HEADROOM;
   }
@@ -172,10 +184,12 @@ final class LogBuffer {
   }
 
   /**
-   * Makes a record a batch of its own, which should be written soon.
+   * Queues a long log record as a separate write batch, without copying it. The caller should write
+   * the batch soon.
    *
-   * @param a from the pool, to which the batch returns it; see {@link #hasSpaceAround}
-   * @param inserts the batch releases them
+   * @param a a pooled array with the record, which the batch returns to the pool; see {@link
+   *     #hasSpaceAround}
+   * @param inserts the record's large arguments stored outside the array, which the batch releases
    */
   long appendLong(byte[] a, int off, int len, Inserts inserts, int first, int last) {
     int sum = directory.recordSum(inserts.pieces(a, off, off + len));
@@ -212,11 +226,11 @@ final class LogBuffer {
   }
 
   /**
-   * Appends a marker that records the last fsync, if the format uses such markers and the batch has
-   * space.
+   * Appends a marker that records how far the append log has been fsynced, if the format uses such
+   * markers and the write buffer has space.
    *
-   * @return the position up to which a later fsync needs no new marker, or {@link #FULL} if no
-   *     marker was added
+   * @return the position that a later fsync must exceed to need a new marker, or {@link #FULL} if
+   *     no marker was added
    */
   long appendMark(long synced) {
     lock.lock();
@@ -229,7 +243,8 @@ final class LogBuffer {
       put(active, mark, 0, mark.length, directory.recordSum(mark, 0, mark.length));
       boolean isNext = appended == synced;
       long end = advance(size);
-      // If unsynced records precede this marker, the next fsync needs a marker of its own.
+      // This marker only records that the append log is durable up to `synced`. If records were
+      // appended after that position, the next fsync must add another marker for them.
       return isNext ? end : synced;
     } finally {
       lock.unlock();

@@ -140,7 +140,10 @@ public abstract class LogDirectory {
     return Bytes.EMPTY;
   }
 
-  /** How many bytes after a batch {@link #putPaddingHead} may need. */
+  /**
+   * Returns how many free bytes a write buffer needs after its records, so that {@link
+   * #putPaddingHead} can add the header of the file's remaining padding.
+   */
   public int paddingHead() {
     return 0;
   }

@@ -45,7 +45,10 @@ final class LogHealth {
     return failure;
   }
 
-  /** Whether writing has stopped, except to find out whether there is space again. */
+  /**
+   * Returns whether writes to the append log file are suspended, apart from retries that test
+   * whether a full disk has space again.
+   */
   boolean isStopped() {
     return isStopped;
   }
@@ -145,7 +148,7 @@ final class LogHealth {
 
   // ---- recovering
 
-  /** Marks the log as working: it has a file. */
+  /** Clears the failure state and starts accepting records, once the append log's file is open. */
   void begin() {
     buffer.lock.lock();
     try {
@@ -162,8 +165,8 @@ final class LogHealth {
     buffer.lock.lock();
     try {
       LogFailure why = failure;
-      // Once a recovery rewrite has begun, the log has a new file, which is valid only after the
-      // rewrite's snapshot is installed.
+      // Do not clear the disk-full failure if a rewrite has begun to recover from it: the append
+      // log's new file is valid only once the rewrite's snapshot is installed.
       if (why != null && why.heals() && restart == null) {
         set(null);
         isStopped = false;

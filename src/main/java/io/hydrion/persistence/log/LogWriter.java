@@ -51,14 +51,22 @@ final class LogWriter {
   @GuardedBy("fileLock")
   private long fileSize;
 
-  /** How much padding is written at a time. */
+  /**
+   * The number of padding bytes by which the append log file is extended at a time, to preallocate
+   * space for records.
+   */
   private final int paddingSize;
 
-  /** The padding to write; null until first used. */
+  /**
+   * The filler bytes that preallocate space at the end of the append log file; null until first
+   * used.
+   */
   @GuardedBy("fileLock")
   private byte @Nullable [] padding;
 
-  /** The end of the padding that will be overwritten; 0 without padding. */
+  /**
+   * The file offset at which the space preallocated for future records ends, or 0 if there is none.
+   */
   @GuardedBy("fileLock")
   private long paddedTo;
 
@@ -68,7 +76,10 @@ final class LogWriter {
   @GuardedBy("fileLock")
   private @Nullable LogRotation due;
 
-  /** The log position up to which an fsync needs no new sync marker. Guarded by syncLock. */
+  /**
+   * The append log position that an fsync must exceed before another marker is appended to record
+   * the fsync. Guarded by syncLock.
+   */
   private long markEnd;
 
   private volatile long written;
@@ -158,7 +169,8 @@ final class LogWriter {
       Disk.Output out = directory.resume(empty);
       file = out;
       fileSize = out.size();
-      // Bytes left by a killed process may only be in the page cache.
+      // Fsync the reopened file: if the previous server process was killed, its last writes may
+      // still be only in the page cache.
       out.sync();
       syncedSize = fileSize;
       directory.currentSize(fileSize);
@@ -169,7 +181,7 @@ final class LogWriter {
       } finally {
         buffer.lock.unlock();
       }
-      markEnd = 0; // the fsync above still needs a sync marker
+      markEnd = 0; // Force a marker to be appended that records the fsync of the reopened file.
       mark(synced);
       writeOut(false, false);
     } finally {
@@ -369,8 +381,8 @@ final class LogWriter {
   }
 
   /**
-   * Writes a batch through its last large argument, and returns the array index at which the
-   * unwritten rest begins.
+   * Writes a batch of log records up to the end of its last large argument, which is stored outside
+   * the batch's array. Returns the array index of the first byte that is still unwritten.
    */
   private static int writeUpToLastPiece(Disk.Output out, LogBatch batch, int from)
       throws IOException {
@@ -406,7 +418,10 @@ final class LogWriter {
     return Math.max(head, 0);
   }
 
-  /** Extends the file in advance if replies wait for syncs, which then take less time. */
+  /**
+   * Preallocates space in the append log file by appending padding, so that later fsyncs need not
+   * update the file size and are faster. This is done only if replies wait for fsyncs.
+   */
   @GuardedBy("fileLock")
   private void renewPadding(Disk.Output out, int len) throws IOException {
     if (!pads || len > paddingSize / 2) {
@@ -423,11 +438,13 @@ final class LogWriter {
       out.write(bytes, 0, bytes.length, 0);
     } catch (IOException e) {
       paddedTo = 0;
-      out.truncate(fileSize); // there may be space for the record without padding
+      // Preallocating file space failed. Undo it and continue, because the disk may still have
+      // space for the record itself.
+      out.truncate(fileSize);
     }
   }
 
-  /** Removes the remaining padding. */
+  /** Truncates the unused preallocated space (padding) at the end of the append log file. */
   @GuardedBy("fileLock")
   private void trim(Disk.Output out) throws IOException {
     if (fileSize < paddedTo) {

@@ -19,7 +19,7 @@ final class RecordRing {
    * to 0 again. A record that begins near the end of the ring goes on beyond it instead of wrapping.
    */
 
-  /** Returned for a record that is too long, or finds the ring full. */
+  /** The result of {@link #offer} if the record is too long or the ring buffer is full. */
   static final long REFUSED = -1;
 
   /**
@@ -92,8 +92,9 @@ final class RecordRing {
     assert targets != 0;
     int size = HEADER + len;
     long start;
-    // Start the CAS from a guess: unlike a read, even a failed CAS fetches the cache line for
-    // writing.
+    // Use the end of the caller's previous record as the first expected value of the CAS, instead
+    // of reading the counter. A failed CAS also returns the current value and, unlike a read,
+    // fetches the cache line for writing.
     long found = lastEnd;
     do {
       start = found;

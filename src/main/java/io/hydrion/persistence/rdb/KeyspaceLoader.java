@@ -195,7 +195,8 @@ public final class KeyspaceLoader
     }
     if (expiry <= nowMillis || keyspace.stores().isReopened(firstDatabase + inDatabase)) {
       expired += expiry <= nowMillis ? 1 : 0;
-      // An unexpired key counts as loaded, because the reopened disk tier already has it.
+      // Count a skipped but unexpired key as loaded: it was skipped because its store's disk tier
+      // still has it from before the restart.
       loaded += expiry <= nowMillis ? 0 : 1;
       isWanted = false;
       return IgnoredValue.INSTANCE;
@@ -501,7 +502,9 @@ public final class KeyspaceLoader
   public void close() {
     unlock();
     strings.close();
-    builder = null; // stale references would keep a native memory slab alive
+    // Drop the references to the last loaded value, which would keep its native memory slab from
+    // being freed.
+    builder = null;
     current.clear();
   }
 

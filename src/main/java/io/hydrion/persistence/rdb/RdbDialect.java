@@ -38,7 +38,10 @@ public enum RdbDialect {
     return this == VALKEY_9_0 || this == VALKEY_9_1;
   }
 
-  /** Whether some lengths in a listpack take a byte more than they need. */
+  /**
+   * Returns whether this RDB dialect encodes certain trailing lengths of listpack elements with an
+   * extra byte, as servers before Redis 8.8 and Valkey 9.1 do.
+   */
   boolean padsListpacks() {
     return this == REDIS || this == VALKEY_9_0;
   }

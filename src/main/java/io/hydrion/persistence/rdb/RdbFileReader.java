@@ -35,7 +35,10 @@ public final class RdbFileReader {
   private final RdbString name = new RdbString();
   private final RdbString text = new RdbString();
 
-  /** Slots that were being moved to the writer of the file: their keys are incomplete. */
+  /**
+   * The hash slots that the server was still importing when it wrote this RDB file. The file may
+   * have only some of their keys.
+   */
   private final BitSet imported = new BitSet();
 
   private String state = "start";
@@ -321,7 +324,9 @@ public final class RdbFileReader {
     state = "read-module-aux";
     long id = in.length();
     long opcode = in.length();
-    in.length(); // skip the "when" field (before or after the keys)
+    // Skip the "when" field, which says whether this module data was saved before or after the
+    // keys.
+    in.length();
     if (opcode != RdbModules.UNSIGNED) {
       throw new RdbFormatException("bad when_opcode");
     }

@@ -16,7 +16,7 @@ import java.util.function.Consumer;
 
 /** Module data in RDB files: an ID, then numbers and strings, each after a marker of its kind. */
 public final class RdbModules {
-  /** The marker of an unsigned number. */
+  /** The type tag that precedes an unsigned integer in RDB module data. */
   static final int UNSIGNED = 2;
 
   private static final int END = 0;

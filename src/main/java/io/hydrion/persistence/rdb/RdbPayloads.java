@@ -187,7 +187,10 @@ public final class RdbPayloads {
     void run() throws IOException;
   }
 
-  /** Encodes a hash without its template, which may be elsewhere in the file. */
+  /**
+   * Re-encodes a hash whose field names are in a shared template as an ordinary RDB hash, because
+   * the template may be elsewhere in the file and so missing from the RESTORE payload.
+   */
   private static final class PlainHash extends IgnoredValue {
     private final RdbOutput fields = new RdbOutput(false);
     private long count;

@@ -247,7 +247,11 @@ public final class RdbReader {
     return n;
   }
 
-  /** Redis stores a number as a double only if its text has a point or an exponent. */
+  /**
+   * Converts an array element stored as a double back to text. Appends ".0" if the text would look
+   * like an integer, because Redis uses this encoding only for text with a decimal point or an
+   * exponent.
+   */
   private static void setDouble(RdbString to, double number) {
     byte[] text = new byte[DoubleText.LENGTH_MAX + 2];
     int n = DoubleText.put(text, 0, number);

@@ -359,7 +359,10 @@ final class RdbStreamReader {
       return used;
     }
 
-    /** Sets which of the stored strings is exposed as index 0. */
+    /**
+     * Sets where the stream entry's fields and values start in the list of parsed strings. The
+     * accessors' indexes are relative to that position.
+     */
     void setFirst(int word) {
       first = word;
     }

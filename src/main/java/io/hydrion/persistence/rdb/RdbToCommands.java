@@ -393,7 +393,10 @@ public final class RdbToCommands {
       }
     }
 
-    /** Writes the rest of the value. */
+    /**
+     * Finishes the current key's value by writing the commands for any elements or stream consumer
+     * that are still buffered.
+     */
     void end() {
       write();
       endConsumer();

@@ -70,7 +70,7 @@ final class StringStorer implements AutoCloseable {
   private void rethrow() {
     switch (failure) {
       case null -> {
-        // There was no error.
+        // Storing the keys has not failed, so there is nothing to rethrow.
       }
       case RuntimeException e -> throw e;
       case Error e -> throw e;

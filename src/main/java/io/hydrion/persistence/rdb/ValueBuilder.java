@@ -68,7 +68,10 @@ public final class ValueBuilder implements ValueSink {
     return this;
   }
 
-  /** Starts another value: the entry has just been looked up in a partition. */
+  /**
+   * Prepares to build the next key's value. The builder's entry must just have been looked up in
+   * the given partition.
+   */
   public void open(Partition partition) {
     this.partition = partition;
     list.open(partition, entry);

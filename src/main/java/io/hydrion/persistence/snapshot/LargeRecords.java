@@ -65,8 +65,8 @@ final class LargeRecords {
   private final AtomicLong stringCopiesLeft;
 
   /**
-   * The remaining byte budget for old versions of collections and tables that the snapshot keeps
-   * alive in databases with eviction.
+   * How many more bytes of old collection and table values the snapshot may keep in memory after
+   * their keys change. Applies only to databases with eviction.
    */
   private final AtomicLong sharedBytesLeft;
 
@@ -82,7 +82,10 @@ final class LargeRecords {
    */
   private volatile boolean mayImage;
 
-  /** The record being read in place; set under the lock of its shard. */
+  /**
+   * The image of the large key that the snapshot is now writing directly from the live value, or
+   * null. Set under the lock of the key's shard.
+   */
   private volatile @Nullable BeforeImage current;
 
   /** Copy-on-write images that still share memory blocks with the live values. */
@@ -112,16 +115,18 @@ final class LargeRecords {
   }
 
   /**
-   * Receives a large record from the snapshot's scan, or from a thread that is about to change it.
-   * The caller holds the shard lock.
+   * Captures a large key for the snapshot, or defers it until the end. Called with the shard lock
+   * held, by the snapshot's scan or by a thread that is about to change the key.
    *
-   * @return false if the record must be passed in again before it changes
+   * @return false if the key is not fully captured yet, so that this method must be called again
+   *     before it changes
    */
   boolean take(int database, Shard shard, Partition partition, Entry of) {
     if (snapshot.isWalker() && !isLast) {
       byte[] key = of.tryCopyKey();
       if (key == null) {
-        // Encode the value now: without a copy of its key, it could not be looked up later.
+        // There is no memory to remember the key's name for later, so write the large value to the
+        // snapshot now instead of deferring it.
         encode(database, of, partition.valueOf(of));
         return true;
       }

@@ -77,10 +77,16 @@ public final class Snapshot {
   private static final int STEP_BUCKETS = 64;
   private static final long WAIT_NANOS = 200_000;
 
-  /** How often to check whether {@link #delayKeys} still asks for the delay. */
+  /**
+   * The maximum time for which the snapshot sleeps before it rereads the per-key delay set by
+   * {@link #delayKeys}.
+   */
   private static final long DELAY_NANOS_MAX = 10_000_000;
 
-  /** The minimum time for which a thread works before it pauses, and the maximum pause. */
+  /**
+   * The minimum time for which a snapshot thread works before it pauses to leave the CPU to other
+   * threads.
+   */
   private static final long WORK_NANOS = 200_000;
 
   private static final long REST_NANOS_MAX = 1_000_000;
@@ -318,8 +324,8 @@ public final class Snapshot {
   }
 
   /**
-   * Delays {@link #write} by this many microseconds per key. The supplier is asked between steps of
-   * the walk, without their locks, and may wait.
+   * Delays {@link #write} by the supplied number of microseconds per key. The supplier is called
+   * between batches of keys, after the scan has released the shard lock, and may block.
    */
   public void delayKeys(LongSupplier micros) {
     keyDelayMicros = micros;
@@ -516,7 +522,7 @@ public final class Snapshot {
     private int stepBuckets;
     private boolean ended;
 
-    /** Whether large records have been skipped. */
+    /** Whether the scan of this shard has deferred any large keys to the end of the snapshot. */
     private boolean hasDeferredKeys;
 
     Part(Shard shard) {

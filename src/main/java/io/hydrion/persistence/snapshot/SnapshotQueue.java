@@ -23,7 +23,10 @@ final class SnapshotQueue {
 
   private static final int LARGE_CHUNK = (1 << 20) - SlabAllocator.ARRAY_HEADER;
 
-  /** The length of a chunk when there is little data, or little memory. */
+  /**
+   * The size of each buffer in the snapshot's write queue when the dataset is small or memory is
+   * scarce.
+   */
   private static final int SMALL_CHUNK = 64 * 1024;
 
   /** The maximum number of bytes in one call of {@link #put}. */

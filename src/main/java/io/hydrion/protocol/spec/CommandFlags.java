@@ -25,7 +25,10 @@ public final class CommandFlags {
   public static final int NO_AUTH = 1 << 14;
   public static final int MAY_REPLICATE = 1 << 15;
 
-  /** Commands that may change a value; PFCOUNT, for example, caches its result in it. */
+  /**
+   * The mask of the flags that mark a command as possibly modifying a value. This covers more than
+   * write commands: PFCOUNT, for example, caches its result in the HyperLogLog.
+   */
   public static final int CHANGES = WRITE | MAY_REPLICATE;
 
   public static final int NO_ASYNC_LOADING = 1 << 16;
@@ -69,7 +72,7 @@ public final class CommandFlags {
    */
   public static final int LONG = 1 << 27;
 
-  /** May be called without keys, although it accepts some. */
+  /** Marks a command whose key arguments are optional. */
   public static final int NO_MANDATORY_KEYS = 1 << 28;
 
   /**

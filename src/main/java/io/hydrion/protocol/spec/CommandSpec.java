@@ -440,7 +440,10 @@ public final class CommandSpec {
     return (flags & (CommandFlags.FAST | CommandFlags.CONSTANT_TIME)) != 0;
   }
 
-  /** Non-zero when the command needs further checks besides those for every command. */
+  /**
+   * Returns non-zero if the command needs special checks before it runs, because it has subcommands
+   * or the PROTECTED or NO_AUTH flag.
+   */
   public int restrictions() {
     return (flags & (CommandFlags.PROTECTED | CommandFlags.NO_AUTH))
         | (subcommands.isEmpty() ? 0 : 1);
@@ -553,7 +556,10 @@ public final class CommandSpec {
       return self();
     }
 
-    /** ACL categories not implied by the flags, if other than the one of the command's group. */
+    /**
+     * Sets the command's ACL categories, replacing the default derived from its group. Categories
+     * implied by the command's flags are added automatically.
+     */
     public B acl(String... names) {
       categories = List.of(names);
       return self();

@@ -22,8 +22,8 @@ public enum CommandTrait {
   // ---- admission and execution
 
   /**
-   * The command can increase memory use without bound, although Redis allows it when memory is
-   * full.
+   * The command can increase memory use without bound although, as in Redis, it lacks the DENYOOM
+   * flag. Examples are RENAME and XREADGROUP.
    */
   GROWS_WITHOUT_DENYOOM,
 
@@ -40,8 +40,9 @@ public enum CommandTrait {
   HEALTH_CHECK,
 
   /**
-   * The command is exempt from rate limits, as administrative commands are, because later commands
-   * in a pipeline or monitoring tools depend on it.
+   * The command is exempt from rate limits, as administrative commands are. Refusing it would
+   * change the meaning of later pipelined commands (SELECT, MULTI) or break monitoring (PING,
+   * INFO).
    */
   NOT_RATE_LIMITED,
 
@@ -59,8 +60,8 @@ public enum CommandTrait {
   QUERY,
 
   /**
-   * The command runs stored code, which may be replaced by long-running code while the command
-   * waits for its locks.
+   * The command runs a stored function, as FCALL does. The function may be replaced while the
+   * command waits for its locks, so whether it is long-running must be checked again afterwards.
    */
   REPLACEABLE_CODE,
 

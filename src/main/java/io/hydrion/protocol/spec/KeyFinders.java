@@ -11,8 +11,8 @@ public final class KeyFinders {
   private KeyFinders() {}
 
   /**
-   * The key that SORT reads, and the one after its last STORE; not the keys derived from BY and
-   * GET.
+   * Reports the source key of SORT and the destination of its last STORE option, but not the keys
+   * derived from BY and GET patterns.
    */
   public static boolean sort(Arguments arguments, KeyFinder.Keys to) {
     int stored = -1;
@@ -32,7 +32,10 @@ public final class KeyFinders {
     return true;
   }
 
-  /** The key of SET, which reads it only with GET or a condition on the old value. */
+  /**
+   * Reports the key of a SET command and its access flags. The key counts as read only with the GET
+   * option or a condition on the old value, such as IFEQ.
+   */
   public static boolean set(Arguments arguments, KeyFinder.Keys to) {
     boolean reads = false;
     for (int i = 3; i < arguments.argc(); i++) {
@@ -47,7 +50,10 @@ public final class KeyFinders {
     return true;
   }
 
-  /** The key of BITFIELD, which writes it unless all operations are GET. */
+  /**
+   * Reports the key of a BITFIELD command and its access flags. The key counts as written unless
+   * all operations are GET.
+   */
   public static boolean bitfield(Arguments arguments, KeyFinder.Keys to) {
     int i = 2;
     while (i + 1 < arguments.argc()
@@ -140,7 +146,10 @@ public final class KeyFinders {
     return keys < 0 || keys > arguments.argc() - 2 ? 0 : (int) keys + 2;
   }
 
-  /** The single key of MIGRATE, or those after KEYS, which requires the single key to be empty. */
+  /**
+   * Reports the keys of a MIGRATE command: either its key argument, or the keys after the KEYS
+   * option, in which case the key argument must be empty.
+   */
   public static boolean migrate(Arguments arguments, KeyFinder.Keys to) {
     int first = 3;
     int end = 4;

@@ -11,7 +11,7 @@ public record ScatterPolicy(Target target, Merge merge) {
 
   /** The nodes to which the command is sent. */
   public enum Target {
-    /** The command is not scattered. */
+    /** The command runs on a single cluster node. */
     ONE_NODE,
 
     /** The command is split by the slots of its keys, and each part goes to its slot's owner. */
@@ -26,7 +26,10 @@ public record ScatterPolicy(Target target, Merge merge) {
     /** The command goes to every primary that has slots. */
     PRIMARIES,
 
-    /** Like {@link #PRIMARIES}, but only if some of the client's writes have been forwarded. */
+    /**
+     * The command goes to every primary, as with {@link #PRIMARIES}, but only if some of the
+     * client's writes have been forwarded to other nodes.
+     */
     PRIMARIES_AFTER_WRITES,
 
     /** The command goes to every node that needs the client's scripts or functions. */

@@ -105,7 +105,8 @@ public final class CallSite extends Site {
    * Adds this call's source position to a propagating error and rethrows it; a tail call adds no
    * position.
    *
-   * @return the call's result, if the exception is really a getfenv or setfenv request
+   * @return the call's result, if the exception is not an error but an {@link EnvironmentRequest},
+   *     which getfenv and setfenv throw to reach their caller
    */
   private Object passed(LuaError e, LuaFunction function, LuaClosure caller) {
     if (e instanceof EnvironmentRequest request) {

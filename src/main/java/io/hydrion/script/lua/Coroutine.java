@@ -22,8 +22,8 @@ public final class Coroutine {
   private Status status = Status.SUSPENDED;
 
   /**
-   * The nesting depth of Java callbacks when the coroutine was resumed. It cannot yield from a
-   * greater depth.
+   * The nesting depth of calls from Java into Lua when the coroutine was resumed. The coroutine
+   * cannot yield at a greater depth, just as C Lua cannot yield across a C call.
    */
   private int nested;
 

@@ -33,7 +33,10 @@ public final class LuaState {
   private static final long CALL = 1L << Integer.SIZE;
   private static final long CALLS_END = 16_385 * CALL;
 
-  /** At this depth and beyond, tail calls are deferred until their caller has returned. */
+  /**
+   * The stack depth in JVM frames beyond which a Lua tail call runs only after its caller has
+   * returned, so that the Java stack stops growing.
+   */
   private static final int DEFERRING_DEPTH = 400;
 
   /** The maximum nesting depth of Java functions and coroutines. */
@@ -323,7 +326,10 @@ public final class LuaState {
     }
   }
 
-  /** Begins a call that needs this many frames; false if they do not fit on this stack. */
+  /**
+   * Adds a Lua call that needs this many JVM frames to the tracked stack depth. Returns false if
+   * that would exceed the current stack's frame limit or Lua's call depth limit.
+   */
   public boolean enter(int frames) {
     if (interrupt != null) {
       takeInterrupt();

@@ -108,7 +108,9 @@ public final class LuaTable {
 
   public @Nullable Object get(int index) {
     @Nullable Object[] a = array;
-    int at = index - 1; // Integer.MIN_VALUE wraps to MAX_VALUE, which fails the bounds check
+    // Overflow is harmless: an index of Integer.MIN_VALUE wraps to MAX_VALUE, which fails the array
+    // bounds check.
+    int at = index - 1;
     return at >= 0 && at < a.length ? a[at] : getHashed(index);
   }
 

@@ -26,8 +26,8 @@ final class MemoryAccount {
   private static final int SMALL = 4 * STEP;
 
   /**
-   * The total memory that all Lua programs are guaranteed, even when other work has used up the
-   * rest.
+   * The number of bytes that all Lua programs together may use even when the server's shared {@code
+   * work-memory} budget is exhausted.
    */
   private static final int WITHIN_MARGIN = 32 * STEP;
 
@@ -53,8 +53,8 @@ final class MemoryAccount {
   private int futileCollections;
 
   /**
-   * The sampled bytes that survived a garbage collection, but are nevertheless assumed to be
-   * garbage.
+   * The bytes that a Lua program is assumed to have freed after an out-of-memory error. Used only
+   * when no garbage collection can be requested to find out.
    */
   private long assumedGarbage;
 
@@ -92,7 +92,9 @@ final class MemoryAccount {
   /** Releases the memory reservation when a Lua program ends. */
   void endRun() {
     if (sampled >= SMALL && !shared.canCollect() && sampled > shared.limit() / 4) {
-      clear(); // this program's garbage must not make the next program run out of memory
+      // Reset the memory estimate, so that this Lua program's uncollected garbage does not count
+      // against the next program's limit.
+      clear();
     }
     futileCollections = 0;
     assumedGarbage = 0;
@@ -158,8 +160,9 @@ final class MemoryAccount {
       review();
     }
     claim(survived + bytes);
-    // Only small allocations may use the guaranteed margin. Large objects bypass the young
-    // generation, so several could be allocated before a garbage collection counts them.
+    // Only small allocations may skip the check of the shared memory budget while Lua's total usage
+    // is low. The usage estimate is updated after garbage collections, and large objects bypass the
+    // young generation, so several could be allocated before they are counted.
     boolean isWithinMargin = bytes < SMALL && shared.claimed() <= WITHIN_MARGIN;
     return survived - assumedGarbage + bytes <= shared.limit()
         && (isWithinMargin

@@ -291,7 +291,10 @@ public final class AclRules {
 
   // ---- formatting as ACL rules
 
-  /** What a selector allows, as rules. */
+  /**
+   * The commands, keys, channels and databases that an ACL selector allows, each in ACL rule
+   * syntax.
+   */
   public record Description(String commands, String keys, String channels, String databases) {
     private static Description of(AclSelector of) {
       return new Description(
@@ -337,7 +340,10 @@ public final class AclRules {
     return rules.toString();
   }
 
-  /** The rules that give these permissions to a new user. */
+  /**
+   * Returns the space-separated ACL rules that recreate this user's flags, passwords and
+   * permissions.
+   */
   @Override
   public String toString() {
     List<String> parts = new ArrayList<>(flags());

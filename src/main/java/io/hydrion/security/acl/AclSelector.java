@@ -366,7 +366,7 @@ final class AclSelector {
         : String.join(" ", channels.stream().map(pattern -> "&" + pattern).toList());
   }
 
-  /** The rules that give these permissions to a new user. */
+  /** Returns the space-separated ACL rules that recreate this selector's permissions. */
   @Override
   public String toString() {
     List<String> parts = new ArrayList<>();

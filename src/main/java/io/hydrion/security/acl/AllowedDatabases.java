@@ -154,7 +154,8 @@ record AllowedDatabases(
   }
 
   private @Nullable Denial checkChannels(CommandSpec command, Arguments arguments) {
-    // Shard channels carry no keyspace notifications, and a pattern names no particular database.
+    // Skip the database permission check for shard channels, which carry no keyspace notifications,
+    // and for channel patterns, which name no particular database.
     if (command.usesShardChannels() || command.channels() == ChannelAccess.SUBSCRIBE_PATTERNS) {
       return null;
     }

@@ -122,7 +122,7 @@ public final class Users {
     settings.rewriteLines(USER, () -> settings.get(ACLFILE).isEmpty() ? lines() : List.of());
   }
 
-  /** The statements that define all users. */
+  /** Returns one configuration line per ACL user, with the user's name and rules. */
   private List<String> lines() {
     return byName.values().stream()
         .map(user -> QuotedWords.join(List.of(user.toString().split(" ", -1))))

@@ -133,7 +133,8 @@ public final class PeerVerifier implements X509TrustManager {
           i == path.size() - 1 || !each.getSigAlgName().startsWith("SHA1"),
           each,
           "is signed with SHA-1");
-      // Once a chain has reached the CA file, OpenSSL looks for issuers only there.
+      // As in OpenSSL, once an issuer in the certificate chain is one of the configured CA
+      // certificates, all issuers above it must be too.
       require(!isBelowKnown || known.contains(each), each, "is missing among the CA certificates");
       isBelowKnown = i > 0 && known.contains(each);
     }

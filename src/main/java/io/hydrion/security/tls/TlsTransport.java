@@ -68,8 +68,8 @@ final class TlsTransport extends ChannelDuplexHandler {
   }
 
   /**
-   * Drops the empty write queue, because it is bound to one event loop, and a replica's connection
-   * moves to another.
+   * Drops the empty write queue when the channel leaves its event loop, as a replica's connection
+   * does. The queue is bound to the old loop and cannot be reused.
    */
   @Override
   public void channelUnregistered(ChannelHandlerContext ctx) {

@@ -55,8 +55,8 @@ final class BodyAdmission {
   }
 
   /**
-   * Moves bytes out of the body's memory reservation once they are allocated, because they then
-   * count as client memory.
+   * Reduces the request body's memory reservation by the bytes just allocated for its buffer. The
+   * buffer is charged as client memory, and must not be counted twice.
    */
   void allocated(long bytes) {
     admission.granted().add(-Math.clamp(bytes, 0, admission.granted().bytes()));
@@ -101,15 +101,18 @@ final class BodyAdmission {
   }
 
   /**
-   * Called when the whole body has arrived. The request keeps its admission permit until the body
-   * has been stored.
+   * Called when the whole request body has arrived. The request keeps its permit to use {@code
+   * work-memory} until {@link #end} is called.
    */
   void arrived() {
     hasArrived = true;
     connection.memory().setArriving(this, false);
   }
 
-  /** Releases the request's memory admission, or cancels its wait for one. */
+  /**
+   * Releases the large request's permit to use {@code work-memory}, or cancels its wait for that
+   * permit.
+   */
   void end() {
     hasEnded = true;
     arrived();

@@ -124,7 +124,9 @@ final class BodyReader implements BodySink {
   private void grow(long capacity) {
     exchange.holdInput(capacity - buffer.array().length);
     exchange.allocated(capacity - buffer.array().length);
-    if (isClosed) { // accounting for the new buffer exceeded a memory limit and closed this client
+    // Charging the larger buffer to the client may have exceeded a memory limit and closed the
+    // client.
+    if (isClosed) {
       throw OutputBuffer.outOfMemory();
     }
     buffer.resize(capacity);

@@ -93,7 +93,9 @@ final class BrowserPolicy {
   void checkHost(HttpServerRequest request) {
     HostAndPort host = request.authority();
     if (host != null && tls.encryptsHttp() && tls.isOwnName(host.host())) {
-      return; // a name in the server's own TLS certificate does not belong to an attacker's page
+      // Accept a host name that is in the server's own TLS certificate, because it cannot be an
+      // attacker's DNS rebinding domain.
+      return;
     }
     // HTTP/1.0 needs no Host, but every browser sends one.
     if (host == null ? request.headers().contains("host") : !isKnownHost(host.host())) {

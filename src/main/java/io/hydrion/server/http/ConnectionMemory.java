@@ -41,9 +41,11 @@ import org.jspecify.annotations.Nullable;
 final class ConnectionMemory extends ChannelInboundHandlerAdapter {
   // Estimated sizes of Netty's and Vert.x's objects, in bytes.
   private static final int CONNECTION_BYTES = 4096;
-  // Includes a partial HTTP/2 frame and the HPACK tables.
+  // The extra memory of an HTTP/2 connection, including a partly received frame and the HPACK
+  // tables.
   private static final int HTTP2_BYTES = 32 * 1024;
-  private static final int TLS_BYTES = 48 * 1024; // includes a partial TLS record
+  // The extra memory of a TLS connection, including a partly received record.
+  private static final int TLS_BYTES = 48 * 1024;
   private static final int REQUEST_BYTES = 3072;
   private static final int HEADER_BYTES = 128;
   private static final int WRITE_BYTES = 256;
@@ -55,14 +57,14 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
   private static final int SETTINGS_BYTES = 16;
 
   /**
-   * The maximum number of unsent bytes that no {@link Exchange} accounts for. Vert.x stops writing
-   * at half this size.
+   * The cap on the bytes in Netty's outbound buffer that are charged to the connection when no
+   * {@link Exchange} has reported them. Vert.x stops writing at half this size.
    */
   private static final int UNSENT_MAX = 128 * 1024;
 
   /**
-   * The reported memory usage may be this many bytes too high, so that ordinary requests need not
-   * update it.
+   * The number of bytes by which a connection's reported memory usage may exceed its actual usage.
+   * This tolerance avoids updating the report for every small request.
    */
   private static final int SLACK_BYTES = 8192;
 
@@ -137,7 +139,8 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
       try {
         socket.close();
       } catch (RejectedExecutionException e) {
-        // The loop has shut down with the server, and this connection with it.
+        // The event loop rejected the task because the server has shut down, which also closed this
+        // connection.
       }
     }
   }
@@ -228,7 +231,8 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     }
     http2 = handler;
     if (decoder != null) {
-      decoder.served(); // release the HTTP/1 request that upgraded to HTTP/2
+      // Stop counting the memory of the HTTP/1 request that upgraded the connection to HTTP/2.
+      decoder.served();
     }
     Http2Faults.connected(handler);
     backlog = new Http2Backlog(handler.decoder(), readers::get);
@@ -315,7 +319,8 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
    * HTTP/1, until {@link #idle}.
    */
   void serving(HttpServerRequest request) {
-    // The router keeps the path and the query, also decoded and in parts.
+    // Count the URI four times, because the router also keeps decoded and split copies of its path
+    // and query.
     long bytes = REQUEST_BYTES + 4L * (request.uri() == null ? 0 : request.uri().length());
     for (Map.Entry<String, String> header : request.headers()) {
       bytes += HEADER_BYTES + header.getKey().length() + header.getValue().length();
@@ -362,7 +367,9 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
 
   /** Updates the memory usage once all of the connection's requests have been answered. */
   void idle(HttpServerRequest last) {
-    if (last.isEnded()) { // Vert.x keeps a request until its whole body has arrived
+    // Stop counting the headers' memory only if the whole body has arrived, because Vert.x retains
+    // the request until then.
+    if (last.isEnded()) {
       inputBytes -= headBytes;
       headBytes = 0;
     }
@@ -438,7 +445,9 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
   void report() {
     ChannelOutboundBuffer unsent = socket.channel().unsafe().outboundBuffer();
     if (unsent == null) {
-      return; // the channel is closed, but its memory is not freed yet
+      // The channel is closed. Keep the last reported memory usage, because its buffers are not
+      // freed yet.
+      return;
     }
     long input =
         inputBytes

@@ -40,7 +40,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Exchange {
 
-  /** Each time that a body has grown by this much, the client's timeout starts again. */
+  /** The number of request body bytes that a client must send to restart its read timeout. */
   private static final int PROGRESS_BYTES = 64 * 1024;
 
   private static final int PIECE_BYTES = 256 * 1024;
@@ -107,7 +107,9 @@ public final class Exchange {
       return;
     }
     isReleased = true;
-    connection.release(session, !isRunning); // a disconnected client's command may still be blocked
+    // Do not reuse the session if its command is still running, as when a client disconnects during
+    // a blocking command.
+    connection.release(session, !isRunning);
   }
 
   /**
@@ -122,7 +124,8 @@ public final class Exchange {
       heldBytes += bytes;
       session.setHeldBytes(heldBytes);
     }
-    // Called outside the lock, because it may close other clients.
+    // Update the client memory accounting outside this object's lock, because the update may close
+    // other clients.
     clientMemory.update(session.session());
   }
 
@@ -293,7 +296,8 @@ public final class Exchange {
     if (hasEnded || expectedBytes < WorkMemory.LARGE_BYTES) {
       return true;
     } else if (!connection.memory().hasLoggedIn()) {
-      // An unauthenticated client must not delay authenticated ones.
+      // Refuse a large request from an unauthenticated client, so that it cannot make authenticated
+      // clients wait for memory.
       throw OutputBuffer.outOfMemory();
     } else if (admission == null) {
       admission = new BodyAdmission(work(), connection, request(), this::awaitProgress);
@@ -326,7 +330,8 @@ public final class Exchange {
    */
   private int window() {
     if (admission != null && !isReceivingBody() && work().waiting() > 0) {
-      // The next message must be admitted separately.
+      // Other requests are waiting for memory. Shrink the flow-control window, so that the client
+      // cannot send much of its next gRPC message before memory is granted for it.
       return admission.hasArrived() ? 0 : DEFAULT_WINDOW_SIZE;
     }
     return Math.clamp(
@@ -404,13 +409,14 @@ public final class Exchange {
           }
           commands.release();
           OutputBuffer replies = new OutputBuffer(result.array(), result.length());
-          // Large replies are charged to the client during conversion. Sending the response
-          // releases the charge early.
+          // Count large RESP replies as the client's memory while they are converted to an HTTP
+          // response. The charge ends when the response is sent or the conversion returns,
+          // whichever comes first.
           int counted = replies.length() > PROGRESS_BYTES ? replies.length() : 0;
           holdInput(counted);
           try (Reservation converted = work().reservation(Part.HTTP)) {
-            // The replies may hold popped elements that would be lost, so reserving memory for
-            // their copy must not fail.
+            // Reserve memory for the converted copy of the replies even if that exceeds the limit.
+            // The commands have already run, so failing now could lose popped elements.
             converted.add(isConverted ? counted : 0);
             then.accept(replies);
           } finally {
@@ -514,7 +520,9 @@ public final class Exchange {
     endAdmission();
     holdInput(-inputBytes);
     if (length > PROGRESS_BYTES) {
-      memory.addOutput(length); // may close the client before Netty copies the bytes
+      // Charge a large response to the client before sending it, so that a client over the memory
+      // limit is closed before Netty copies the bytes.
+      memory.addOutput(length);
       if (!memory.isCutOff()) {
         sender.apply(bytes).onComplete(any -> memory.addOutput(-length));
       }

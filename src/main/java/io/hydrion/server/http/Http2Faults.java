@@ -40,7 +40,9 @@ final class Http2Faults {
   }
 
   static void connected(Http2ConnectionHandler handler) {
-    afterPreface(handler); // an upgrade from HTTP/1 gets here before the HTTP/2 preface
+    // Install the error handler here too, because a connection upgraded from HTTP/1 is set up
+    // before its HTTP/2 preface arrives.
+    afterPreface(handler);
     Http2Connection.Listener vertx = (Http2Connection.Listener) handler;
     handler.connection().removeListener(vertx);
     handler.connection().addListener(new Closings(vertx));

@@ -51,7 +51,8 @@ public final class HttpAuthenticator {
     context.addEndHandler(any -> connection.end(context.request()));
     String query = context.request().query();
     if (query != null) {
-      PathCommand.decode(query, true); // refuses malformed escapes
+      // Decode the query string only to reject malformed percent escapes.
+      PathCommand.decode(query, true);
     }
     if (browsers.answers(context)) {
       return;

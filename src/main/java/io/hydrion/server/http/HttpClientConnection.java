@@ -140,7 +140,8 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     long id = idle.isEmpty() ? 0 : idle.getFirst().session().id();
     memory = new ConnectionMemory(backend, ctx, addresses, id, refusal == null);
     memory.report();
-    // A refused connection counts towards no limit, so it must be closed soon.
+    // Close a refused connection after a short delay. It does not count towards maxclients, so such
+    // connections could otherwise pile up.
     if (refusal != null) {
       ctx.executor().schedule(() -> ctx.close(), LINGER_MILLIS, TimeUnit.MILLISECONDS);
     }
@@ -203,7 +204,8 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     if (event == ChannelInputShutdownEvent.INSTANCE) {
       closeWhenAnswered(ctx, -1);
     } else if (event == ChannelOutputShutdownEvent.INSTANCE && !isRefused) {
-      ctx.close(); // a write has failed
+      // Netty shuts down the output when a socket write fails, so close the whole connection.
+      ctx.close();
     } else if (event instanceof TlsPeer peer) {
       certifiedNames = peer.userNames();
     } else {
@@ -337,7 +339,9 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     begun++;
     hasRequests = true;
     waitingSinceNanos = 0;
-    isEndless |= version == HttpVersion.HTTP_2; // HTTP/2 half-closes streams, not the connection
+    // Treat the end of TCP input as a disconnect for HTTP/2: a client that still wants responses
+    // half-closes its HTTP/2 streams, not the connection.
+    isEndless |= version == HttpVersion.HTTP_2;
   }
 
   /** Records that the response keeps streaming until the client disconnects. */
@@ -385,7 +389,8 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     try {
       requireNonNull(channel).eventLoop().execute(step);
     } catch (RejectedExecutionException e) {
-      // The loop has shut down with the server, and this connection with it.
+      // The event loop rejected the task because the server has shut down, which also closed this
+      // connection.
     }
   }
 
@@ -458,7 +463,9 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     } else {
       session.close();
       if (idle.isEmpty() && busy.isEmpty() && requireNonNull(channel).isActive()) {
-        idle.push(newSession(this)); // the connection still counts towards maxclients
+        // Replace the connection's last session, so that the open connection still counts towards
+        // maxclients.
+        idle.push(newSession(this));
       }
     }
   }

@@ -156,7 +156,8 @@ final class RequestDecoder extends VertxHttpRequestDecoder {
     HttpHeaders all = request.headers();
     String host = all.get(HttpHeaderNames.HOST);
     if (host != null && host.contains("%") && !host.startsWith("[")) {
-      all.set(HttpHeaderNames.HOST, "%"); // an invalid host, which the router rejects
+      // Substitute an invalid Host value that the router rejects without throwing.
+      all.set(HttpHeaderNames.HOST, "%");
       all.remove(HttpHeaderNames.UPGRADE);
     } else if (all.contains(HttpHeaderNames.UPGRADE)
         && (host == null || HostAndPort.parseAuthority(host, -1) == null)) {

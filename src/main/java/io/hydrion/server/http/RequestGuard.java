@@ -94,7 +94,9 @@ public final class RequestGuard {
   /** The first handler of all requests. */
   void begin(RoutingContext context) {
     HttpClientConnection connection = HttpClientConnection.of(context.request());
-    context.put(CONNECTION, connection); // cannot be looked up once the channel has closed
+    // Store the connection in the routing context, because it cannot be looked up once the channel
+    // has closed.
+    context.put(CONNECTION, connection);
     identify(context);
     String name = context.request().getHeader(CLIENT_NAME);
     connection.setName(name != null && VALID_NAME.matcher(name).matches() ? name : "");

@@ -149,8 +149,9 @@ final class Connection extends ChannelInboundHandlerAdapter {
 
   @Override
   public void channelInactive(ChannelHandlerContext ctx) {
-    // Run the remaining commands, unless they come from another node and produce large replies: a
-    // node closes its connection to stop such replies once its client is gone.
+    // Run the commands received before the disconnect. For commands forwarded by another node, stop
+    // once the replies get large: that node disconnects precisely to cancel them when its own
+    // client is gone.
     boolean isNode = session.peer() == Session.Peer.NODE;
     while (unfinished && session.halt() == Session.Halt.NONE && !(isNode && output.isBatchFull())) {
       runBatch(); // process the input received before the disconnect
@@ -261,7 +262,8 @@ final class Connection extends ChannelInboundHandlerAdapter {
    */
   private boolean receive(ByteBuf in, int n) {
     if (input.length() == 0 && session.halt() == Session.Halt.NONE) {
-      // The query buffer is empty, so no commands are left over from an earlier cycle.
+      // No earlier input is waiting in the query buffer, so run the new commands directly from the
+      // event loop's scratch array.
       byte[] scratch = loop.scratch(n);
       in.getBytes(in.readerIndex(), scratch, 0, n);
       int rest = n - run(scratch, 0, n);

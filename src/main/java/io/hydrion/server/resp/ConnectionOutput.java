@@ -69,8 +69,8 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   private static final int BATCH_BYTES = 16 * 1024;
 
   /**
-   * Replies that wait for the end of the current socket read are not counted as client memory up to
-   * this size.
+   * The number of reply bytes that may be buffered, until the flush after the current socket read,
+   * without counting as client memory.
    */
   private static final int UNCOUNTED_MAX = 64 * 1024;
 
@@ -101,7 +101,10 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   /** The append log position that unsent replies wait for, or 0 if none. */
   private long awaited;
 
-  /** How many tasks of {@link #flushAfter} have not ended, and whether a flush waits for them. */
+  /**
+   * The number of unfinished tasks that were passed to {@link #flushAfter} to delay the sending of
+   * replies.
+   */
   private final AtomicInteger awaitedTasks = new AtomicInteger();
 
   private boolean isFlushDeferred;
@@ -218,7 +221,9 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
               : channel.alloc().directBuffer(range.remaining()).writeBytes(range);
       if ((!isShared && done + PIECE_BYTES < valueLength) || isExpecting()) {
         write(piece, channel.voidPromise());
-      } else { // The output limit check and the flush happen with the CRLF that follows the value.
+      } else {
+        // Only enqueue this chunk. The output buffer limit is checked, and the output flushed, when
+        // the bulk string's trailing CRLF is written.
         enqueue(piece, channel.voidPromise());
       }
     }
@@ -363,7 +368,9 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     if (current.isFull()) {
       return null;
     }
-    loop.worker.out().drain(); // earlier replies come first
+    // Pass on the buffered replies of earlier commands first, so that they precede the placeholder
+    // for this reply.
+    loop.worker.out().drain();
     ReplyQueue.Item item = current.reserve(channel.voidPromise());
     return reply -> {
       if (channel.eventLoop().inEventLoop()) {
@@ -431,8 +438,9 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   @Override
   public void flushAfter(CompletionStage<?> task) {
-    // Extending a deferred flush could delay it forever. That cannot happen with another node,
-    // which sends only a limited number of commands before it waits for replies.
+    // If a flush is already waiting for tasks, do not make it wait for this one too, or a busy
+    // client might never get its replies. Connections from other nodes are exempt, because a node
+    // sends only a limited number of commands before it waits for replies.
     boolean mayWait = !isFlushDeferred || session.peer() == Session.Peer.NODE;
     if (mayWait && !task.toCompletableFuture().isDone()) {
       awaitedTasks.incrementAndGet();
@@ -469,7 +477,9 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   @Override
   public void whenDrained(Runnable task) {
     if (channel.isWritable()) {
-      execute(task); // the task runs after the queued messages are written
+      // Schedule the task instead of running it inline, so that the messages already queued are
+      // written first.
+      execute(task);
     } else {
       onDrained = task;
     }
@@ -603,7 +613,9 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
       if (mayWait && batch == null && !isExpecting() && message.bytes().owners() > 1) {
         if (!channel.isWritable() && !messages.isLong()) {
           checkOutput();
-          flush(); // sending only one chunk per loop cycle could not keep up with publishers
+          // Flush now and continue if the socket accepts more. Sending only one chunk per event
+          // loop cycle would make the subscriber fall behind publishers.
+          flush();
           if (channel.isWritable()) {
             continue;
           }
@@ -734,7 +746,8 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     try {
       channel.eventLoop().execute(task);
     } catch (RejectedExecutionException e) {
-      // The loop has shut down with the server, and this connection with it.
+      // The event loop rejected the task because the server has shut down, which also closed this
+      // connection.
     }
   }
 

@@ -110,7 +110,9 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
         login.close();
       }
     } else if (wait != null && hasEndedInput) {
-      client.close(); // the client has given up and does not expect its commands to run later
+      // The client hung up while waiting for a primary, so close it instead of running its commands
+      // later.
+      client.close();
     } else if (group.serves()) {
       serveHere();
     } else if (target == null) {
@@ -192,7 +194,8 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
     primary = channel;
     session.endPendingLogin();
     session.cluster().setRelayTarget(loginNode);
-    // From here on, the replication group closes the connection if the primary changes.
+    // Check that the primary has not changed during the login. If it changes later, the replication
+    // group closes this relayed connection.
     Node current = group.remotePrimary();
     if (current == null || !current.id().equals(loginNode) || !client.isActive()) {
       channel.close();
@@ -207,7 +210,10 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
     }
   }
 
-  /** Netty fails if it is told to read again after the end of the input. */
+  /**
+   * Pauses or resumes reading from the client. Never resumes after the end of the input, because
+   * Netty would fail.
+   */
   private void readClient(boolean reads) {
     client.config().setAutoRead(reads && !hasEndedInput);
   }

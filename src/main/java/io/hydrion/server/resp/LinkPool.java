@@ -193,7 +193,8 @@ final class LinkPool {
     lent++;
     while (batch.credit > 0 && !clients.isEmpty()) {
       Borrower client = clients.remove();
-      // The client's unsent commands may have been dropped by client eviction.
+      // Skip a client with nothing left to forward: its queued commands may have been dropped to
+      // enforce the client memory limit.
       if (!client.unsent.isEmpty()) {
         client.batch = batch;
         batch.borrowers.add(client);

@@ -80,7 +80,10 @@ final class LoopContext {
   private final AppendLogService durability;
   private final Clock clock;
 
-  /** What the worker's statistics were at the end of the last cycle. */
+  /**
+   * The worker's cumulative command execution time, in nanoseconds, at the end of the previous
+   * event loop cycle.
+   */
   private long countedNanos;
 
   private long countedCommands;
@@ -210,7 +213,8 @@ final class LoopContext {
       try {
         loop.execute(() -> forHeld(action));
       } catch (RejectedExecutionException e) {
-        // The loop has shut down with the server, and its connections with it.
+        // The event loop rejected the task because the server has shut down, which also closed the
+        // loop's connections.
       }
     }
   }
@@ -254,7 +258,8 @@ final class LoopContext {
     try {
       eventLoop.execute(this::closeOrdered);
     } catch (RejectedExecutionException e) {
-      // The loop has shut down with the server, and its connections with it.
+      // The event loop rejected the task because the server has shut down, which also closed the
+      // loop's connections.
     }
   }
 

@@ -18,7 +18,10 @@ final class MessageQueue {
   /** A message shared by several subscribers is copied to the socket in chunks of this size. */
   private static final int PIECE_BYTES = 64 * 1024;
 
-  /** At most this many messages wait here for the socket. */
+  /**
+   * The maximum number of messages that may stay in a connection's queue while its socket is not
+   * writable.
+   */
   private static final int WAITING_MAX = 256;
 
   /**
@@ -94,7 +97,10 @@ final class MessageQueue {
     return bytes.get();
   }
 
-  /** The part of {@link #bytes} that the other owners of shared messages are charged for. */
+  /**
+   * Returns the part of {@link #bytes} that is charged to other clients. The size of a message
+   * shared by several subscribers is split evenly among them.
+   */
   long bytesOfOthers() {
     return !hasHadShared
         ? 0

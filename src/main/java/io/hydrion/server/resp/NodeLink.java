@@ -189,7 +189,8 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
       add(commands, count, then);
       planFlush();
     }
-    // Smaller amounts of memory are picked up by the periodic check of all clients.
+    // Report the link's memory usage immediately only if it is large. Otherwise the periodic check
+    // of all clients' memory is soon enough.
     if (heldBytes() > KEPT_MAX) {
       memory.update();
     }
@@ -415,7 +416,8 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   private boolean take(int from, int to) {
     Consumer<byte[]> consumer = pushes;
     if (input[from] == '>' && consumer != null) {
-      // Drop pushes on a closed link, because its replacement may receive the same messages.
+      // Drop push messages once this link to the other node is closed. The link that replaces it
+      // may receive the same messages, which would then be delivered twice.
       OwnedBytes push = isClosed || !accepted.isDone() ? null : copy(from, to, false);
       if (push != null) {
         consumer.accept(push.toBytes());
@@ -469,7 +471,8 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
     synchronized (lock) {
       isClosed = true;
       waiting = new ArrayList<>(expected);
-      // Unsent commands have the last callbacks in the queue.
+      // Count the commands that were already sent. Their callbacks come first in the queue,
+      // followed by those of the unsent commands.
       sent = expected.size() - unsent.size();
       expected.clear();
       unsent.clear();
@@ -481,7 +484,10 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
     }
   }
 
-  /** Gives the channel to another handler. Only the receiver of the last reply may call it. */
+  /**
+   * Replaces this link with another handler in the Netty pipeline, and returns the channel. May be
+   * called only from the callback for the last outstanding reply.
+   */
   Channel detach(ChannelHandler successor) {
     Channel open = Objects.requireNonNull(channel);
     open.pipeline().replace(this, null, successor);

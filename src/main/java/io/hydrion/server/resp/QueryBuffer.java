@@ -208,7 +208,9 @@ final class QueryBuffer {
     }
     isLarge = true;
     session.buffers().hasLargeRequest = true;
-    place.granted().add(-place.granted().bytes()); // the previously granted memory is now in use
+    // Release the request's previous memory reservation, because that memory has been allocated by
+    // now and counts as client memory.
+    place.granted().add(-place.granted().bytes());
     proceed(bytes == 0 ? Decision.REFUSED : place.request(bytes, session.namesBytes()), place);
   }
 
@@ -230,7 +232,8 @@ final class QueryBuffer {
     if (isWaiting) {
       channel.config().setAutoRead(false);
     } else if (awaitsLargeArgument()) {
-      // This memory is about to count as client memory.
+      // Release the memory reservation for the large argument. Its buffer is allocated next and
+      // charged as client memory, so it would otherwise be counted twice.
       place.granted().add(-place.granted().bytes());
       beginArgument(decision == Decision.ADMITTED);
     } else if (decision == Decision.REFUSED) {

@@ -87,7 +87,8 @@ final class ReplyQueue {
     items.add(item);
     count(replies.readableBytes());
     held++;
-    // The previous instance may still be in use elsewhere.
+    // Merge the awaited replica acknowledgements into a new PendingReplies, because the previous
+    // object may still be in use and must not change.
     PendingReplies next = new PendingReplies();
     next.include(pending);
     if (awaited != null) {
@@ -124,7 +125,8 @@ final class ReplyQueue {
         if (!isConfirmed) {
           byte[] errors =
               Heap.tryAllocate(
-                  // For a copy of the replies and a growing output array.
+                  // Replacing the replies with errors needs about four times their size, for a copy
+                  // of them and a growing output array.
                   4L * replies.readableBytes(), () -> why.refuse(ByteBufUtil.getBytes(replies)));
           if (errors == null) {
             return false;
@@ -165,7 +167,8 @@ final class ReplyQueue {
     }
   }
 
-  // only the event loop writes the byte count
+  // The non-atomic update of the volatile byte count is safe, because only the event loop writes
+  // it.
   private void count(long delta) {
     bytes += delta;
   }

@@ -307,7 +307,9 @@ public final class RespServer implements AutoCloseable {
         return;
       }
       if (address.isOptional() && isOpenElsewhere && address.isIpv6()) {
-        return; // this server's IPv4 wildcard socket also accepts IPv6 connections
+        // Ignore the failure to bind the IPv6 address: this server's IPv4 wildcard socket already
+        // accepts IPv6 connections on the port.
+        return;
       }
       LOG.warn(message);
       throw new IOException("Failed listening on port " + wantedPort + " (TCP), aborting.", e);
@@ -369,7 +371,9 @@ public final class RespServer implements AutoCloseable {
             .group(acceptor, loops)
             .channel(type)
             .childOption(ChannelOption.ALLOCATOR, PooledByteBufAllocator.DEFAULT)
-            .childOption(ChannelOption.ALLOW_HALF_CLOSURE, true) // replies are sent before closing
+            // Allow half-closure, so that a client that shuts down its sending side still gets its
+            // replies.
+            .childOption(ChannelOption.ALLOW_HALF_CLOSURE, true)
             .childHandler(
                 new ChannelInitializer<Channel>() {
                   @Override
@@ -397,8 +401,9 @@ public final class RespServer implements AutoCloseable {
             ? SessionAddresses.unix(requireNonNull(unixSocket))
             : SessionAddresses.of(channel);
     LoopContext context = requireNonNull(contexts.get(channel.eventLoop()));
-    // Cluster nodes announce a non-loopback address, so clients and replicas on the same machine
-    // use it too.
+    // In cluster mode, a connection from this machine's own non-loopback address also counts as
+    // local: nodes announce that address, so clients and replicas on the same machine connect
+    // through it.
     boolean isLocal =
         addresses.isLoopback()
             || (settings.get(CLUSTER_ENABLED)

@@ -78,7 +78,7 @@ public final class Arena {
 
   /**
    * The chunks that the current defragmentation pass has chosen but not yet marked as evacuating.
-   * The next field lists the marked ones.
+   * The marked ones are in {@link #evacuating}.
    */
   private final List<ArenaChunk> chosen = new ArrayList<>();
 
@@ -151,7 +151,10 @@ public final class Arena {
     return (address & UNIT_MASK) << SizeClasses.UNIT_SHIFT;
   }
 
-  /** As {@link #chunk} for readers without the lock, whose address may be outdated; may be null. */
+  /**
+   * Returns a block's buffer like {@link #chunk}, for readers without the lock. Their address may
+   * be stale, so the result may be null.
+   */
   public @Nullable ByteBuffer chunkOrNull(int address) {
     ByteBuffer[] all = buffers;
     int index = address >>> CHUNK_SHIFT;
@@ -271,7 +274,8 @@ public final class Arena {
   private void release(ArenaChunk chunk, int address, int size) {
     use(-size);
     if (!chunk.isDedicated()) {
-      // Lets a snapshot save the block before the free lists overwrite it.
+      // Calling chunk() makes a running snapshot copy the block before free list links overwrite
+      // it.
       ByteBuffer buffer = chunk(address);
       if (slabs.isZeroing()) {
         wipe(address, 0, size);
@@ -342,7 +346,7 @@ public final class Arena {
       return addChunk(blockBytes, 0);
     }
     if (blockUnits > units / 64) {
-      units -= units % blockUnits; // more blocks of this size are likely to follow
+      units -= units % blockUnits; // size the chunk for a whole number of equal blocks
     }
     ArenaChunk chunk = addChunk(ArenaChunk.bytesFor(units), units);
     free.add(chunk, 0, units);
@@ -377,7 +381,10 @@ public final class Arena {
     bases[chunk.address >>> CHUNK_SHIFT] = chunk.base;
   }
 
-  /** Whether to keep an empty chunk, because the next allocation would need another. */
+  /**
+   * Whether to keep an empty chunk instead of releasing it, because the arena has so little other
+   * free space that it would soon need a new one.
+   */
   private boolean isSpare(ArenaChunk chunk) {
     int bytes = chunk.span.length();
     return !chunk.isDedicated()
@@ -404,13 +411,13 @@ public final class Arena {
     span.release();
   }
 
-  /** Moves a chunk to a new span; false when there is no memory. */
+  /** Moves a chunk's content to newly allocated memory. Returns false if the allocation fails. */
   private boolean move(ArenaChunk chunk) {
     Span target = slabs.tryAllocate(chunk.span.length());
     if (target != null) {
       reservedBytes += target.length() - chunk.span.length();
       chunk.moveTo(target);
-      publish(chunk); // a snapshot image keeps the old span
+      publish(chunk); // the arena uses the copy; a running snapshot keeps the original memory
     }
     return target != null;
   }
@@ -506,7 +513,8 @@ public final class Arena {
     try {
       fresh = allocate(bytes);
     } catch (NoMemoryException full) {
-      // Reuse this chunk's free space for other chunks' blocks.
+      // There is no memory to move the block to. Stop evacuating its chunk, so that the chunk's
+      // free space can take blocks from other chunks.
       free.setEvacuating(chunkOf(address), false);
       step.kept();
       return address;

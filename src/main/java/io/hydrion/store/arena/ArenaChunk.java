@@ -62,7 +62,10 @@ final class ArenaChunk {
     return units == 0;
   }
 
-  /** Moves the content to another span. Addresses stay the same. */
+  /**
+   * Moves this chunk's content to another memory span. The arena addresses of its blocks stay the
+   * same.
+   */
   void moveTo(Span target) {
     span.copyTo(target);
     span.release();

@@ -30,14 +30,17 @@ public final class ArenaImage {
 
   private final SlabAllocator slabs;
 
-  /** A reference to each chunk: a copy for the indexes below {@link #copied}, else the original. */
+  /**
+   * The memory of each chunk in this snapshot image: a private copy for indexes below {@link
+   * #copied}, and the arena's original for the rest.
+   */
   private final @Nullable Span[] spans;
 
   private final boolean isReadInPlace;
 
   /**
-   * For each page of each chunk not yet copied, its number among the saved pages, or 0 if it has
-   * not been saved.
+   * Locates the copy-on-write copies of pages. Indexed by chunk and page, it holds the number of
+   * the page's saved copy, or 0 if there is none. Used only until the whole chunk has been copied.
    */
   private final int[][] numbers;
 
@@ -70,7 +73,8 @@ public final class ArenaImage {
   }
 
   /**
-   * Saves a range of a chunk that is about to be used and possibly changed.
+   * Copies the pages in a range of a chunk into this snapshot image, before the arena accesses and
+   * possibly changes them.
    *
    * @return false when the image no longer needs the chunk
    */
@@ -86,7 +90,7 @@ public final class ArenaImage {
     for (int page = offset >> PAGE_SHIFT; page <= last; page++) {
       if (numbers[index][page] == 0) {
         if (!savePage(chunk, page << PAGE_SHIFT)) {
-          close(); // copyAll reports the lack of memory
+          close(); // out of memory: abandon the snapshot image, so that copyAll returns false
           return false;
         }
         numbers[index][page] = savedPages;
@@ -114,10 +118,10 @@ public final class ArenaImage {
   }
 
   /**
-   * Copies all chunks.
+   * Copies all of the arena's chunks into this snapshot image.
    *
-   * @param between runs repeatedly meanwhile
-   * @return false when there was no memory for the copies or for saved pages
+   * @param between runs after each chunk is copied
+   * @return false if there was no memory for the chunk copies or for copy-on-write pages
    */
   public boolean copyAll(Runnable between) {
     for (int i = 0; i < spans.length; i++) {
@@ -177,7 +181,7 @@ public final class ArenaImage {
         });
   }
 
-  /** Ends the image, and releases its memory. */
+  /** Closes the snapshot image, and releases its memory. */
   public synchronized void close() {
     isClosed = true;
     notifyAll();

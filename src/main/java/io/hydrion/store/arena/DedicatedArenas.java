@@ -14,7 +14,10 @@ import org.jspecify.annotations.Nullable;
 public final class DedicatedArenas {
   private @Nullable Arena[] arenas = {};
 
-  /** All array positions below this index are in use. */
+  /**
+   * The index at which the search for a free position in the arena array starts. All lower
+   * positions are in use.
+   */
   private int firstUnused;
 
   /** Adds an arena, and returns the number assigned to it. */

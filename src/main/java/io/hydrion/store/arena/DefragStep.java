@@ -10,7 +10,10 @@ public final class DefragStep {
 
   private long left;
 
-  /** How many blocks, and keys, have been moved and left in place. */
+  /**
+   * Defragmentation statistics: hits count the blocks or keys that were moved, and misses those
+   * left in place.
+   */
   public long hits;
 
   public long misses;

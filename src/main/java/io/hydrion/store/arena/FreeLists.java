@@ -40,7 +40,10 @@ final class FreeLists {
     Arrays.fill(nonEmpty, 0);
   }
 
-  /** Whether {@link #take} would succeed. */
+  /**
+   * Whether the free lists have a range large enough for the block, so that {@link #take} would
+   * succeed.
+   */
   boolean has(int units) {
     addPending();
     return smallestClass(units) >= 0;

@@ -59,7 +59,7 @@ final class ArrayBlocks {
   private long bits;
   private int bit;
 
-  // The element at the cursor.
+  // The buffer, offset and length of the array element at the cursor.
   private ByteBuffer bytes = Buffers.EMPTY;
   private int offset;
   private int length;

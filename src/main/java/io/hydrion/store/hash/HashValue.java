@@ -46,7 +46,10 @@ public final class HashValue extends CellMap {
   /** After an expiry sweep, a hash is not swept again for one millisecond per this many fields. */
   private static final int FIELDS_PER_MILLI = 2500;
 
-  /** The largest hash from which all expired fields are removed just to pick a random field. */
+  /**
+   * The maximum hash size, in fields, at which picking a random field removes all expired fields as
+   * soon as it hits an expired one.
+   */
   private static final int SWEPT_AT_ONCE = 4096;
 
   private static final int RANDOM_TRIES = 64;
@@ -147,8 +150,8 @@ public final class HashValue extends CellMap {
       return true;
     }
     if (removesExpired) {
-      partition.beforeChange(keyEntry); // read-only commands have not called beforeChange
-      findCell(a, off, len); // look up again, as a snapshot may have caused the blocks to move
+      partition.beforeChange(keyEntry); // let snapshots capture the hash before it loses a field
+      findCell(a, off, len); // find the field again, as a snapshot may have moved its memory
       reportExpired(bytes(), fieldOffset(), fieldLength());
       removeFound();
       expired++;
@@ -355,7 +358,8 @@ public final class HashValue extends CellMap {
       try {
         partition.setFieldsExpiry(keyEntry, at);
       } catch (NoMemoryException full) {
-        // Keeping the old sweep time is harmless: that sweep will find nothing to expire.
+        // There is no memory to postpone the hash's next check for expired fields. Checking too
+        // early is harmless.
       }
     }
   }
@@ -448,10 +452,13 @@ public final class HashValue extends CellMap {
     }
   }
 
-  /** Removes all expired fields, unless they are only to be hidden. */
+  /**
+   * Removes all expired fields from the hash. Does nothing if {@link #removesExpired} is false, in
+   * which case lookups only treat them as missing.
+   */
   public void sweepAll() {
-    // Two passes may be needed, because the first may only finish a sweep that was already in
-    // progress.
+    // Removing all expired fields may take two sweeps of the hash, because the first may only
+    // finish a partial sweep that began earlier.
     for (int i = 0; i < 2 && removesExpired && mayHaveExpired(); i++) {
       sweep(Integer.MAX_VALUE);
     }

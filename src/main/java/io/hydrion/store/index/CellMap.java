@@ -35,8 +35,8 @@ public abstract class CellMap extends AggregateValue {
 
   private final HashTable table;
 
-  // The cell last found or added. For packed values, positions are offsets in the value, since the
-  // record may move.
+  // The location of the entry (cell) last found or added. In the packed encoding, offsets are
+  // relative to the value's start, since the key's record may move in memory.
   private int cell;
   private int payload;
   private int length;
@@ -237,7 +237,7 @@ public abstract class CellMap extends AggregateValue {
     resize(Encoding.PACKED, keyEntry.valueLength - (behind - cell));
   }
 
-  /** Decides which payloads to keep. */
+  /** Decides which entries of a packed collection to keep, given each entry's bytes. */
   @FunctionalInterface
   public interface Filter {
     boolean keeps(ByteBuffer a, int at, int n);
@@ -329,8 +329,8 @@ public abstract class CellMap extends AggregateValue {
   }
 
   /**
-   * Copies a cell's payload into a hash table. The source may move meanwhile if it is in this
-   * value's record.
+   * Inserts a copy of an entry (cell) into a hash table. If the source bytes are in this value's
+   * record, the insertion may move that record in memory.
    */
   private void copyCell(ByteBuffer a, int at, int n, HashTable into) {
     into.insert(hashOf(a, at, n), n);

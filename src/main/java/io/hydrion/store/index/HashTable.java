@@ -87,7 +87,7 @@ public abstract class HashTable {
   private final int[] directories = new int[LEVELS_MAX];
   private final int[] indices = new int[LEVELS_MAX];
 
-  // The cell last found or added.
+  // The location of the hash table entry (cell) last found or added.
   private long hash;
   private int slot;
   private ByteBuffer payloadChunk = Buffers.EMPTY;
@@ -183,7 +183,10 @@ public abstract class HashTable {
     return cellSize == 0 ? cellBytes((int) (Varint.get(a, at) >>> 1)) : cellSize;
   }
 
-  /** Makes the payload of the cell at this position the current payload. */
+  /**
+   * Decodes the hash table cell at a position, and remembers the buffer, offset and length of its
+   * payload.
+   */
   private void payload(ByteBuffer a, int at) {
     if (cellSize != 0) {
       payloadLength = cellSize;
@@ -205,7 +208,7 @@ public abstract class HashTable {
   }
 
   private void setPayloadChunk(ByteBuffer a) {
-    if (payloadChunk != a) { // storing a reference costs a write barrier
+    if (payloadChunk != a) { // skip redundant reference stores, which cost a GC write barrier
       payloadChunk = a;
     }
   }
@@ -281,7 +284,7 @@ public abstract class HashTable {
       consumed += (head >> 8) - bits;
     }
     page = address;
-    if (chunk != a) { // storing a reference costs a write barrier
+    if (chunk != a) { // skip redundant reference stores, which cost a GC write barrier
       chunk = a;
     }
     base = at;
@@ -377,7 +380,8 @@ public abstract class HashTable {
    * Returns false if there is no such cell for this hash.
    */
   public boolean removeAddress(long ofHash, int block) {
-    // Unlike descend, this does not record the path, which only shrinking needs.
+    // Find the hash's page without recording the directories on the way, as descend() would. They
+    // are needed only if the page is shrunk.
     Arena arena = overflowBlocks.arena();
     int address = root();
     ByteBuffer a = arena.chunk(address);
@@ -399,7 +403,8 @@ public abstract class HashTable {
         if (found < cells && Blocks.getInt(a, data + FIXED_CELL_BYTES * found) == block) {
           removeFixedCell(a, at, data, found, cells - 1);
           addSize(-1);
-          // Shrink only rarely: address cells are tiny compared with the blocks they refer to.
+          // Try to shrink the page only rarely. Its cells are just 4-byte addresses, so shrinking
+          // saves little memory.
           if (cells == 1 || cells == SLOTS_STEP) {
             descend(ofHash);
             shrinkIfSparse();
@@ -857,8 +862,9 @@ public abstract class HashTable {
       freeDirectory(directory);
       return;
     }
-    // Start checking near the merged page. Otherwise, removals in scan order would walk over all
-    // previously merged pages each time.
+    // The directory can be halved only if all pairs of entries are equal. Check the pairs near the
+    // merged page first; otherwise, removals in scan order would recheck all previously merged
+    // pages each time.
     for (int distance = 0; distance < 1 << bits; distance += 2) {
       int i = (indices[level] & -2) ^ distance;
       if (addressAt(directory, i) != addressAt(directory, i + 1)) {

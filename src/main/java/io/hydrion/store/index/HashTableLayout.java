@@ -47,7 +47,10 @@ public final class HashTableLayout {
 
   static final int DIRECTORY_BITS = 10;
 
-  /** The maximum number of hash bits that distinguish pages; cursors have as many. */
+  /**
+   * The maximum number of hash bits used to select a hash table page. Scan cursors have the same
+   * number of bits.
+   */
   static final int DEPTH_MAX = 48;
 
   static final int LEVELS_MAX = (DEPTH_MAX + DIRECTORY_BITS - 1) / DIRECTORY_BITS;

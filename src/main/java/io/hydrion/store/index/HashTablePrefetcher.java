@@ -44,8 +44,8 @@ public final class HashTablePrefetcher {
   }
 
   /**
-   * Reads the first cache lines of the pages for some hashes, and leaves their addresses in {@code
-   * places}.
+   * Prefetches the first cache lines of the hash table page for each given hash, and stores the
+   * pages' addresses in {@code places}.
    */
   static int prefetchPages(Arena arena, int root, long[] hashes, int from, int to, long[] places) {
     ByteBuffer top = arena.chunkOrNull(root);
@@ -66,7 +66,8 @@ public final class HashTablePrefetcher {
       for (int i = from; i < to; i++) {
         isDone &= !prefetchDirectory(arena, hashes[i], places, i);
       }
-      // Check only the first lookup; the others have similar depth.
+      // Stop descending once the batch's first lookup has reached a page, since the other lookups
+      // end at a similar depth.
       isDone = isDone || !isDirectory(arena, (int) places[from]);
     }
     return touch(arena, places, from, to, 0, CACHE_LINE);

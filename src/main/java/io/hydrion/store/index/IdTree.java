@@ -481,7 +481,10 @@ public final class IdTree {
     setCount(node, n);
   }
 
-  /** Frees memory after a node on a level has lost an entry. */
+  /**
+   * Rebalances the tree after the node at the given level has lost an entry, freeing the node if it
+   * is empty or merging it if it is sparse.
+   */
   private void rebalance(int level) {
     int node = nodes[level];
     int n = count(node);
@@ -539,7 +542,8 @@ public final class IdTree {
     int n = count(left);
     int more = count(right);
     copyEntries(right, 0, left, n, more, level);
-    // The right node's first ID was undefined and is needed now, so copy it from the parent.
+    // An inner node's first entry has no valid ID. After the merge, the right node's first entry
+    // needs one, so copy the separator ID from the parent.
     if (level > 0) {
       ByteBuffer from = overflow.chunk(parent);
       int at = entryAt(parent, level + 1, slot + 1);

@@ -52,10 +52,16 @@ final class ListNodes {
   /** The capacity of a small list's node. */
   private static final int CAPACITY_MIN = 512;
 
-  /** When its elements take fewer bytes than this, a node at an end is considered for merging. */
+  /**
+   * A list's head or tail node is considered for merging with its neighbor when its elements take
+   * fewer bytes than this.
+   */
   private static final int SMALL = 256;
 
-  /** A single node above this size shrinks when it is nearly empty. */
+  /**
+   * If a list's only node is larger than this many bytes, it is shrunk when it becomes nearly
+   * empty.
+   */
   private static final int SHRINKS_FROM = 2048;
 
   private final OverflowBlocks overflow;
@@ -83,7 +89,10 @@ final class ListNodes {
     size = fields + 8;
   }
 
-  /** Reads the limits from the settings; to be called before elements are added or removed. */
+  /**
+   * Reads the size limits of list nodes from the settings. Must be called before elements are added
+   * or removed.
+   */
   void limit(Settings settings) {
     bytesMax = bytesMax(settings);
     countMax = countMax(settings);
@@ -386,7 +395,9 @@ final class ListNodes {
   }
 
   /**
-   * Where to put a node's elements so that there is space at one end, and possibly at the other.
+   * Returns the offset at which to place a list node's elements, so that the free space is at the
+   * end being pushed to. If {@code both} is true, up to a quarter of that space is left at the
+   * other end.
    */
   private static int startFor(int capacity, int used, int need, boolean front, boolean both) {
     int free = capacity - HEAD - used;

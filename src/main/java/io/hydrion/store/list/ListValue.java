@@ -31,7 +31,7 @@ public final class ListValue extends AggregateValue {
   /** A linked list that has shrunk to this many bytes is converted back to the packed encoding. */
   private static final int PACKED_AGAIN = 128;
 
-  /** The array for a copied element of up to this size is reused. */
+  /** The maximum size in bytes of the scratch array that is kept for copying list elements. */
   private static final int KEPT_MAX = 64 * 1024;
 
   private final ListNodes nodes;
@@ -42,7 +42,8 @@ public final class ListValue extends AggregateValue {
   /** Scratch space that holds the tail of a packed list while its record is resized. */
   private byte[] tail = Bytes.EMPTY;
 
-  // The current element of a packed value, as offsets in the value, since the record may move.
+  // The location of the current element of a packed list. Offsets are relative to the value's
+  // start, since the key's record may move in memory.
   private int at;
   private int body;
   private int length;
@@ -255,8 +256,8 @@ public final class ListValue extends AggregateValue {
   }
 
   /**
-   * Fills the first node from a copy of the packed elements, because allocations may replace the
-   * record's buffer.
+   * Creates the first linked node from a packed list's elements. They are copied out of the key's
+   * record first, because allocating the node may replace the record's buffer.
    */
   private void beginWithPacked(ListNodes into) {
     if (keyEntry.exists()) {

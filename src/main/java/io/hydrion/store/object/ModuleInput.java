@@ -14,8 +14,8 @@ public interface ModuleInput {
   @FunctionalInterface
   interface Destination {
     /**
-     * @param length the string's length in bytes, checked only against what the remaining input
-     *     could hold if highly compressed
+     * @param length the string's declared length in bytes. It is untrusted: the only check is that
+     *     the remaining input could decompress to that many bytes.
      */
     OutputStream open(long length) throws IOException;
   }

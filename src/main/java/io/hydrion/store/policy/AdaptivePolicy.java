@@ -44,8 +44,8 @@ final class AdaptivePolicy implements EvictionPolicy {
   private static final int USES_PER_NEW_KEY = 16;
 
   /**
-   * The store's size is measured again after about this many new keys, since it may have been
-   * emptied.
+   * The eviction policy re-reads the store's size after about this many new keys, in case the store
+   * has been emptied meanwhile.
    */
   private static final int NEW_KEYS_PER_MEASUREMENT = 1024;
 
@@ -143,8 +143,8 @@ final class AdaptivePolicy implements EvictionPolicy {
     }
     int periods = Math.floorDiv(idle + PERIOD - 1 - Math.floorMod(tick, PERIOD), PERIOD);
     int aged = FrequencySketch.aged(count, periods);
-    // Also consult the sketch, because a key loaded from disk has the access bits from when it was
-    // written there.
+    // Use the frequency sketch's access count if it is higher than the key's own. A key loaded from
+    // disk has the stale count from when it was written to disk.
     return counted(hash, aged < COUNT_MAX ? Math.max(aged, known(hash, tick)) : aged, tick);
   }
 
@@ -152,7 +152,7 @@ final class AdaptivePolicy implements EvictionPolicy {
   public long score(Key key, long now) {
     int idle = idle(key.bits(), clock.get());
     int count = key.bits() & COUNT_MAX;
-    // Most keys that were used once are never used again.
+    // Favor evicting keys that were used only once, since most of them are never used again.
     int weight = count <= 1 ? 1 : 2 * count;
     return idle < GRACE ? idle - GRACE : (long) (32.0 * idle * key.bytes() / weight);
   }

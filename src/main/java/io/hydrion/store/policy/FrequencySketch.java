@@ -71,7 +71,8 @@ final class FrequencySketch {
         replaced = i;
       }
     }
-    // The newest entry comes first, so that the oldest of equal counts is replaced.
+    // Put the new entry first in the sketch word. Ties for the lowest count replace the last entry,
+    // which is then the oldest.
     long next = (long) period << PERIOD_SHIFT | fingerprint(hash) | count;
     for (int i = 1; i < 4; i++) {
       next |= (long) entry(word, i <= replaced ? i - 1 : i, period) << i * ENTRY_BITS;

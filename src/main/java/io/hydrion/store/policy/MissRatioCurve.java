@@ -150,7 +150,8 @@ public final class MissRatioCurve {
       samples.put(hash, sample);
     }
     if (sample != null && bytes > 0) {
-      // Cap the size, so that one huge value cannot empty all simulated caches.
+      // Cap the sampled key's recorded size, so that one huge value cannot empty all simulated
+      // caches.
       sample.bytes = Math.clamp(capacity(0), 1, bytes);
       sample.expireAt = expireAt;
       link(sample, 0);
@@ -187,7 +188,7 @@ public final class MissRatioCurve {
       inSmaller += segments[i].bytes;
     }
     if (samples.size() < Math.min(before, SAMPLES_MAX / 8) && shift > SHIFT_MIN) {
-      resample(shift - 1); // values have grown and few samples fit, so sample more keys
+      resample(shift - 1); // too few samples fit in the simulated caches: double the sampling rate
     }
   }
 

@@ -205,7 +205,7 @@ public final class SetValue extends CellMap {
     return integers(record(), keyEntry.valueOffset, keyEntry.valueLength);
   }
 
-  /** The number of members of a value that consists of integers. */
+  /** The number of members of a set that is encoded as a sorted integer array. */
   private static int integers(ByteBuffer a, int at, int n) {
     return (n - INTEGERS_HEAD) / Buffers.get(a, at);
   }

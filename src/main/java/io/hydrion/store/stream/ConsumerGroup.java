@@ -331,8 +331,8 @@ public final class ConsumerGroup {
   }
 
   /**
-   * Finds the entry delivered longest ago, starting with entries that have no consumer. {@link
-   * #waitingMs} and related methods refer to it until the next change.
+   * Finds the group's pending entry that was delivered longest ago, starting with entries that have
+   * no consumer. {@link #waitingMs} and related methods refer to it until the next change.
    */
   public boolean firstWaiting() {
     if (!hasTimes()) {
@@ -359,7 +359,10 @@ public final class ConsumerGroup {
     return Buffers.getLong(times.bytes(), times.value() + 8);
   }
 
-  /** When the entry was last delivered, in ms since the epoch; 0: it has no consumer. */
+  /**
+   * When the selected pending entry was last delivered, in ms since the epoch, or 0 if it has no
+   * consumer.
+   */
   public long waitingSince() {
     return times.ms();
   }

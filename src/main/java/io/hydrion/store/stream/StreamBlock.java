@@ -101,7 +101,10 @@ final class StreamBlock {
     return sum;
   }
 
-  /** Whether an entry with this payload needs another block, by the configured limits. */
+  /**
+   * Whether a stream entry with this payload size must start a new block, because the current block
+   * would exceed the configured limits.
+   */
   static boolean isFull(ByteBuffer a, int at, long payload, long bytesMax, long entriesMax) {
     int live = liveCount(a, at);
     int deleted = deletedCount(a, at);

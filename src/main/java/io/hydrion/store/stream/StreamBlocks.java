@@ -358,7 +358,7 @@ public final class StreamBlocks {
         i = StreamBlock.behind(a, i)) {
       if ((Buffers.get(a, i) & StreamBlock.GONE) == 0
           && trimming.allows(entryMs(a, at, i), entrySeq(a, at, i))) {
-        a = overflow.chunk(block); // reload the buffer, as the callback may have changed the PELs
+        a = overflow.chunk(block); // the trim callback may have replaced the block's buffer
         markDeleted(block, i);
         deleted++;
         left--;

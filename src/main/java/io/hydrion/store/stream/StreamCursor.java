@@ -37,7 +37,10 @@ public final class StreamCursor {
   private int start;
   private int end;
 
-  /** The block most recently entered. It stays set after the iteration ends. */
+  /**
+   * The address of the stream block that the cursor last moved into. It stays set after the
+   * iteration ends.
+   */
   private int entered;
 
   // The position saved by mark(): a block, an entry's offset in it, and the entry's ID.
@@ -46,7 +49,7 @@ public final class StreamCursor {
   private long markMs;
   private long markSeq;
 
-  // The current entry.
+  // The position and ID of the stream entry at the cursor.
   private int entry;
   private long ms;
   private long seq;
@@ -156,7 +159,10 @@ public final class StreamCursor {
     markSeq = seq;
   }
 
-  /** Moves back, so that the next entry is the marked one, which must still exist. */
+  /**
+   * Rewinds the cursor, so that the next stream entry is the one saved by {@link #mark}. That entry
+   * must still exist.
+   */
   public void rewind() {
     if (entered == markBlock) {
       enter(markBlock);

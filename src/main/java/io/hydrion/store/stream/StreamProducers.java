@@ -149,7 +149,7 @@ public final class StreamProducers {
     return exists() ? producers().size() : 0;
   }
 
-  /** How many of a producer's entries are newer than a time. */
+  /** Counts a producer's idempotent IDs whose stream entries have a timestamp after {@code ms}. */
   public long idCountAfter(int rank, long ms) {
     long count = 0;
     queue.at(producers().get(rank), QUEUE);

@@ -126,7 +126,7 @@ public final class StreamValue extends AggregateValue {
     return StreamBlocks.compare(ms, seq, otherMs, otherSeq);
   }
 
-  /** The idempotent IDs of the stream, which must exist. */
+  /** Returns the stream's producers and their idempotent IDs. The stream must exist. */
   public StreamProducers producers() {
     return producers;
   }

@@ -153,7 +153,7 @@ public final class DiskTier {
             if (limit == 1) {
               throw e;
             }
-            limit = 1; // read one by one to get the intact entries before the damage
+            limit = 1; // retry one entry at a time, to read those before the corrupt one
             continue;
           }
           for (Map.Entry<byte[], byte[]> entry : batch) {
@@ -188,7 +188,9 @@ public final class DiskTier {
   /** Takes a point-in-time snapshot of the disk tier. No thread may write during this call. */
   public View snapshot() {
     try {
-      // Copy before the snapshot: a retry deletes a key, then its tombstone.
+      // Copy the tombstones (keys whose deletion failed) before taking the engine's snapshot.
+      // Otherwise a concurrent retry could delete a key and its tombstone in between, leaving the
+      // key visible in the snapshot.
       Set<ByteKey> hidden = Set.copyOf(tombstones);
       return new View(engine.snapshot(), hidden, true);
     } catch (IOException e) {
@@ -243,7 +245,8 @@ public final class DiskTier {
     Bytes.putInt(value, length, checksum(key, value, length));
     try {
       if (!tombstones.isEmpty()) {
-        // Remove the tombstone, so that a retried deletion does not delete the new value.
+        // Cancel any pending retry of a failed deletion of this key, which would delete the new
+        // value.
         synchronized (tombstones) {
           tombstones.remove(new ByteKey(key));
         }
@@ -311,7 +314,8 @@ public final class DiskTier {
             "Less than {} bytes are free for {}. Full stores refuse writes.", reserve, directory);
       }
     } catch (IOException e) {
-      // A full disk will still show up as a failed write.
+      // Failing to read the free disk space is harmless: a full disk is still detected when a write
+      // fails.
       LOG.debug("Cannot tell the free space of {}", directory, e);
     }
   }
@@ -357,7 +361,8 @@ public final class DiskTier {
    */
   public void overlay(StorageEngine empty) {
     StorageEngine both = new OverlayEngine(empty, engine);
-    // Switch reads first, before writes can reach the new engine.
+    // Switch reads to the overlay engine before writes, so that no read misses a value written to
+    // it.
     current = new View(both.current(), tombstones, false);
     engine = both;
     TierException failure =

@@ -45,7 +45,7 @@ final class OverlayEngine implements StorageEngine {
       for (byte[] next = from;
           !Reader.isFull(found, limit) && Arrays.compareUnsigned(next, end) < 0; ) {
         NavigableMap<byte[], byte[]> merged = new TreeMap<>(Arrays::compareUnsigned);
-        byte[] until = end; // both layers have been read up to here
+        byte[] until = end; // the key up to which both storage engines have been scanned
         for (Reader layer : List.of(below, above)) {
           List<Map.Entry<byte[], byte[]>> batch = layer.scan(next, until, limit);
           batch.forEach(entry -> merged.put(entry.getKey(), entry.getValue()));

@@ -32,7 +32,7 @@ public final class ValueDraft implements AggregateValue.Owner, AutoCloseable {
   public ValueDraft(Settings limits, Keyspace keyspace) {
     long seed = keyspace.seed();
     this.limits = limits;
-    // A private shard with a single slot.
+    // Build the value in a private single-slot shard outside the keyspace.
     alone = new Shard(0, Slots.COUNT, 1, seed, keyspace.types(), keyspace.slabs());
     alone.lock();
     partition = alone.partitionForWrite(0);

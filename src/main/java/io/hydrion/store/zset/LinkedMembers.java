@@ -196,7 +196,7 @@ final class LinkedMembers {
       tree.insert(address);
     } catch (NoMemoryException full) {
       ScoredMember.put(bytes(), offset(), old, a, off, len);
-      tree.insert(address); // cannot fail, since removing the entry just freed its space
+      tree.insert(address); // restores the old score; the removal freed space, so this cannot fail
       throw full;
     }
   }
@@ -233,8 +233,8 @@ final class LinkedMembers {
     if (ahead == 0) {
       prefetch(rank == size - 1);
     }
-    // The prefetched hash may belong to an earlier member at this address. The removal then finds
-    // nothing, and the hash is recomputed.
+    // Try to remove the member from the hash table using its prefetched hash. That hash may belong
+    // to an earlier member at the same address, so recompute it if nothing is found.
     if (nextBlocks[ahead] != block || !table.removeAddress(nextHashes[ahead], block)) {
       boolean found = table.removeAddress(hash(a, member, length), block);
       assert found;
@@ -335,7 +335,7 @@ final class LinkedMembers {
     }
   }
 
-  /** The members in order, starting with the first. */
+  /** Returns an iterator over the sorted set's members and scores, in ascending order. */
   ScoredSource source() {
     return new ScoredSource() {
       private boolean isWalking;

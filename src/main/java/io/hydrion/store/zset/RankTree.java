@@ -50,7 +50,7 @@ final class RankTree {
   private final OverflowBlocks overflow;
   private final int rootField;
 
-  // The search target.
+  // The target of the current tree search: a score, a member, or both.
   private Target target = Target.MEMBER;
   private boolean inclusive;
   private long prefix;
@@ -60,14 +60,14 @@ final class RankTree {
   private int textLength;
   private int blockAddress;
 
-  // The last path: the nodes from the top to the leaf, and the position in each.
+  // The path of the last tree search: the nodes from the top to the leaf, and the position in each.
   private final int[] path = new int[LEVELS_MAX];
   private final int[] places = new int[LEVELS_MAX];
 
   private final int[] spares = new int[LEVELS_MAX + 1];
   private int spareCount;
 
-  // The current entry.
+  // The tree's cursor: the current leaf, and the index of the current entry in it.
   private int leaf;
   private int place;
 
@@ -109,7 +109,7 @@ final class RankTree {
     textLength = len;
   }
 
-  /** Whether an entry precedes the target. */
+  /** Whether a tree entry sorts before the score or member being searched for. */
   private boolean isBefore(long entry) {
     long upper = entry >>> 32;
     if (upper != prefix && target != Target.TEXT) {
@@ -165,7 +165,10 @@ final class RankTree {
     return low;
   }
 
-  /** Descends to the position of the target. The tree must not be empty. */
+  /**
+   * Descends the tree to the position of the score or member being searched for. The tree must not
+   * be empty.
+   */
   private void descend() {
     int address = top();
     int height = height();
@@ -512,7 +515,7 @@ final class RankTree {
     addChild(height() - 1, node, right, appends);
   }
 
-  /** Moves everything after a position to an empty node. */
+  /** Moves a tree node's entries from the given index onward into an empty node. */
   private static void move(ByteBuffer a, int at, int from, ByteBuffer b, int bt) {
     int n = RankNode.count(a, at) - from;
     RankNode.copy(a, at, from, b, bt, 0, n);
@@ -654,8 +657,8 @@ final class RankTree {
     if (i == 0 && !isFirst) { // Update the leaf's separator key. The leftmost leaf has none.
       renewSeparator(a, at, count);
     }
-    // The first leaf is rebalanced only when empty, because a queue workload would soon drain it
-    // again.
+    // The tree's leftmost leaf is rebalanced only when empty, because repeatedly popping the lowest
+    // member would soon drain a refilled leaf again.
     if (count < (isFirst ? 1 : LEAF_MIN)) {
 
       rebalance(height);
@@ -759,10 +762,11 @@ final class RankTree {
   // ---- defragmentation
 
   /**
-   * Relocates the leaf with a rank, the nodes above it, and its members from that rank on.
+   * Defragments the leaf that contains the given rank, its ancestor nodes, and the leaf's members
+   * from that rank on.
    *
    * @param members relocates the block of a member, and returns its address
-   * @return the number of those members
+   * @return the number of members passed to {@code members}
    */
   int relocateLeaf(long rank, DefragCursor cursor, IntUnaryOperator members) {
     seek(rank);

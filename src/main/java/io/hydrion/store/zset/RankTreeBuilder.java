@@ -22,7 +22,10 @@ final class RankTreeBuilder {
   private final OverflowBlocks overflow;
   private final int levels;
 
-  /** By level, starting with the leaves: the total number of nodes, and how many are complete. */
+  /**
+   * The planned number of nodes on each tree level, starting with the leaves. {@link #done} counts
+   * the completed ones.
+   */
   private final long[] nodes = new long[RankTree.LEVELS_MAX];
 
   private final long[] children = new long[RankTree.LEVELS_MAX];

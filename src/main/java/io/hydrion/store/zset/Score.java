@@ -36,7 +36,7 @@ final class Score {
         : Long.SIZE + 8 - Long.numberOfLeadingZeros(whole ^ whole >> 63) >>> 3;
   }
 
-  /** The size of the output of {@link #put}. */
+  /** The number of bytes that {@link #put} writes for a score. */
   static int size(double score) {
     long whole = (long) score;
     if (isWhole(score, whole)) {
@@ -48,7 +48,7 @@ final class Score {
     return (int) Double.doubleToRawLongBits(score) == 0 ? 1 + UPPER_BYTES : BYTES_MAX;
   }
 
-  /** The size of the score at a position. */
+  /** The size in bytes of the encoded score at a buffer position. */
   static int sizeAt(ByteBuffer a, int at) {
     int tag = Blocks.get(a, at) & 0xff;
     return tag < TAGS ? 1 : tag == UPPER ? 1 + UPPER_BYTES : tag - TAGS + 1;

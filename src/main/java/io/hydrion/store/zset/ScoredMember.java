@@ -8,7 +8,7 @@ import java.nio.ByteBuffer;
 final class ScoredMember {
   private ScoredMember() {}
 
-  /** The size of the output of {@link #put}. */
+  /** The number of bytes that {@link #put} writes for a member and its score. */
   static long bytes(double score, int length) {
     return Score.size(score) + Varint.size(length) + (long) length;
   }

@@ -79,8 +79,8 @@ public final class BitField {
       return increment < 0 && increment < -value ? -1 : 0;
     }
     long min = -max - 1;
-    // These subtractions may wrap around for an out-of-range value. Redis's BITFIELD reply depends
-    // on that.
+    // The distances from the value to the field's maximum and minimum may overflow if the value is
+    // out of range. That is intended, so that BITFIELD replies as in Redis.
     long headroom = max - value;
     long headroomBelow = min - value;
     boolean narrow = bits != 64;

@@ -62,7 +62,7 @@ public final class Lcs {
     }
   }
 
-  /** The length of the subsequence. */
+  /** The length of the longest common subsequence. */
   public int length() {
     long[] row = firstRow();
     for (int r = 0; r < rows; r++) {
@@ -72,7 +72,7 @@ public final class Lcs {
   }
 
   /**
-   * Finds the subsequence itself.
+   * Finds the longest common subsequence.
    *
    * @return its runs, last one first: for each its start in the first string, its start in the
    *     second, and its length
@@ -107,7 +107,10 @@ public final class Lcs {
     return runs;
   }
 
-  /** Traces back through a block of rows, last row first, and returns the resulting column. */
+  /**
+   * Traces the longest common subsequence back through a block of rows of the LCS table, last row
+   * first. Returns the column reached.
+   */
   private int walk(long[] table, int base, int top, int from) {
     int r = top;
     int c = from;
@@ -161,7 +164,9 @@ public final class Lcs {
     return row;
   }
 
-  /** Computes the next row from the previous one; both may be the same array. */
+  /**
+   * Computes the next row of the LCS table from the previous row. Both may be in the same array.
+   */
   private void advance(long[] from, int fromAt, long[] to, int toAt, int r) {
     long[] bits = occurrences[Buffers.get(rowBytes, rowOffset + r) & 0xff];
     if (bits == null) {

@@ -85,7 +85,8 @@ public final class Addresses {
    */
   public static @Nullable InetAddress ip(String text) {
     int colon = text.lastIndexOf(':');
-    // A client without a socket; avoids loading Netty at startup.
+    // The address of a client without a socket starts with "?". Skip parsing it, to avoid loading
+    // Netty at startup.
     return colon < 0 || text.startsWith("?")
         ? null
         : NetUtil.createInetAddressFromIpAddressString(withoutScope(text.substring(0, colon)));

@@ -101,7 +101,10 @@ record CipherFrame(long position, long offset, int length, long synced) {
     to.position(at + size(length));
   }
 
-  /** Decrypts this frame, which is at an index; returns whether it is authentic. */
+  /**
+   * Decrypts this frame from the given index of a byte array. Returns false if it fails
+   * authentication.
+   */
   boolean open(Cipher cipher, SecretKey key, byte[] bytes, int at, byte[] plain) {
     for (int i = at + HEAD + length + TAG; i < at + size(length); i++) {
       // Zeros are accepted as padding, since a write that was torn within the padding lost no data.

@@ -79,10 +79,11 @@ public interface Disk {
     }
 
     /**
-     * Writes bytes of which only the first {@code kept} stay: the next write overwrites the others.
-     * Syncing overwritten bytes costs less, since the file's size does not change.
+     * Writes {@code len} bytes, but advances the file position by only {@code kept}, so that the
+     * next write overwrites the rest. Overwriting makes a later sync cheaper, since the file's size
+     * does not change.
      *
-     * @param kept how many bytes stay; {@link #size} counts only these
+     * @param kept the number of leading bytes that are permanent; {@link #size} counts only these
      */
     void write(byte[] a, int off, int len, int kept) throws IOException;
 

@@ -25,13 +25,16 @@ import org.jspecify.annotations.Nullable;
  * {@link EncryptionException}.
  */
 public final class EncryptedDisk implements Disk {
-  /** What {@link #migrate} appends to the name of a file for its unfinished copy. */
+  /**
+   * The file name suffix of the temporary copy that {@link #migrate} writes while re-encrypting a
+   * file.
+   */
   public static final String COPY_SUFFIX = ".encrypting";
 
   /** The number of encrypted frames read or written at a time during sequential I/O. */
   private static final int BATCH = 16;
 
-  /** How many frames are read at a time when searching. */
+  /** The number of encrypted frames read at a time when seeking within a file. */
   private static final int PROBE = 3;
 
   private final Disk disk;
@@ -133,9 +136,9 @@ public final class EncryptedDisk implements Disk {
         out.write(buffer, 0, n);
       }
       out.sync();
-      out.writeEmptyFrame(); // records the sync, so corruption is not mistaken for a torn write
+      out.writeEmptyFrame(); // marks the data as synced, so damage cannot pass for a torn write
       if (in.isTorn()) {
-        out.out.write(new byte[1], 0, 1); // keep the torn tail, for the file's reader to judge
+        out.out.write(new byte[1], 0, 1); // a stray byte makes the copy end in a torn write too
       }
       out.sync();
     } catch (IOException e) {
@@ -350,7 +353,7 @@ public final class EncryptedDisk implements Disk {
       }
       advance(last == null ? HEADER : last.next(), newSize);
       hasTail = true;
-      disk.truncate(file, position); // truncate in one step, as the removed frames may be synced
+      disk.truncate(file, position); // truncate and fsync at once, as synced frames may be cut off
       cutTail();
       if (last != null && last.end() > newSize) {
         writeEmptyFrame();

@@ -49,7 +49,8 @@ public class FileDisk implements Disk {
     try {
       deleteTree(directory);
     } catch (IOException e) {
-      directory.toFile().deleteOnExit(); // a file in the directory is still open elsewhere
+      // Retry at exit, as a file in the directory may still be open.
+      directory.toFile().deleteOnExit();
     }
   }
 

@@ -117,7 +117,8 @@ final class FrameReader {
   void seekEnd() throws IOException {
     seekLast();
     long synced = frame.synced();
-    // Only unsynced data can have gaps, so start at a frame shortly before the synced position.
+    // A crash can leave missing frames only in the unsynced part of the file, so start verifying
+    // frames shortly before the last synced position.
     if (synced - SIZE_MAX <= HEADER || !enterFirstFrom(synced - SIZE_MAX)) {
       rewind();
     }
@@ -125,7 +126,7 @@ final class FrameReader {
     requireEnd(synced);
   }
 
-  /** Forgets what was read, since the file may have grown or been truncated. */
+  /** Discards the buffered file data, since the file may have grown or been truncated. */
   void refresh() {
     window.limit(0);
     isWindowLast = false;
@@ -139,8 +140,8 @@ final class FrameReader {
     if (frame.offset() > offset || !enter(head(frame.position()))) {
       rewind();
     }
-    // A frame is longer on disk than its plaintext, so jumping ahead by the plaintext distance
-    // never overshoots.
+    // Skip ahead in the file by the remaining number of plaintext bytes. This never passes the
+    // wanted offset, because an encrypted frame is longer than its plaintext.
     while (offset - end > 2 * SIZE_MAX) {
       if (!enterFirstFrom((frame.next() + offset - end - SIZE_MAX) & -BLOCK)) {
         break;
@@ -152,7 +153,7 @@ final class FrameReader {
         ahead = head(ahead.next())) {
       before = ahead;
     }
-    enter(before); // on failure, the loop below finds the first bad frame
+    enter(before); // skip ahead; if that frame is corrupt, advance one frame at a time instead
     while (end <= offset) {
       if (!next()) {
         return false;

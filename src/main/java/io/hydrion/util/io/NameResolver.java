@@ -116,7 +116,7 @@ public final class NameResolver {
   private static CompletableFuture<List<InetAddress>> parse(String address) {
     try {
       return CompletableFuture.completedFuture(List.of(InetAddress.getAllByName(address)));
-    } catch (UnknownHostException e) { // the scope of an IPv6 address names no interface
+    } catch (UnknownHostException e) { // the IPv6 address has an unknown %interface suffix
       return CompletableFuture.failedFuture(e);
     }
   }
@@ -186,7 +186,7 @@ public final class NameResolver {
               String host, Promise<T> promise, Function<List<InetAddress>, T> choice) {
             resolveOrLastKnown(host)
                 .orTimeout(timeoutMillis, MILLISECONDS)
-                .whenCompleteAsync( // an event loop that has shut down rejects this callback
+                .whenCompleteAsync( // the DNS result is dropped if the event loop has shut down
                     (found, failure) -> {
                       if (failure == null) {
                         promise.trySuccess(choice.apply(found));

@@ -18,13 +18,19 @@ public final class OsErrors {
     return file == null ? text(e) : file + ": " + text(e);
   }
 
-  /** The innermost message of a failure, to which Netty and other nodes add prefixes. */
+  /**
+   * Returns the part of an exception's message after the last ": ", which strips the prefixes that
+   * Netty and other nodes add.
+   */
   public static String reason(Throwable e) {
     String message = String.valueOf(e.getMessage());
     return message.substring(message.lastIndexOf(": ") + 1).trim();
   }
 
-  /** The message of a failure, without the names of classes that wrapping it has added. */
+  /**
+   * Returns an exception's message without the class names that were added when exceptions were
+   * wrapped.
+   */
   public static String withoutClasses(Throwable e) {
     return String.valueOf(e.getMessage())
         .replace(TimeoutException.class.getName(), "timed out")

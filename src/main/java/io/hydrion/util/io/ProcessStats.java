@@ -85,7 +85,7 @@ public final class ProcessStats {
     try {
       return Files.readString(task.resolve("comm")).startsWith(prefix);
     } catch (IOException e) {
-      return false; // the thread has ended
+      return false; // the thread has exited, so its /proc entry is gone
     }
   }
 

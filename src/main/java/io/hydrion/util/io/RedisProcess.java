@@ -51,7 +51,7 @@ public record RedisProcess(long pid, List<String> words) {
       String name = read(pid, "comm").strip();
       // Redis may have been started through the dynamic loader (ld.so).
       if (isProgram(name) || name.startsWith("ld-")) {
-        String line = read(pid, "cmdline"); // empty once the process has ended
+        String line = read(pid, "cmdline"); // a process that has exited has an empty cmdline
         if (isProgram(name)
             ? !line.isEmpty()
             : split(line).stream().anyMatch(RedisProcess::isProgram)) {

@@ -16,9 +16,9 @@ import java.util.concurrent.atomic.AtomicLong;
  */
 public final class ReservedPorts implements AutoCloseable {
   /*
-   * The kernel may give an ephemeral port to any other socket as soon as it is closed, so these ports
-   * are from below that range. A UDP socket with the same number keeps other instances, in any
-   * process, from choosing the port.
+   * Reserved ports lie below the ephemeral port range, in which the kernel may give a closed port
+   * to any other socket. A TCP port is reserved by holding the UDP port with the same number, which
+   * keeps other instances of this class, in any process, from choosing it.
    */
   private static final int FIRST_PORT = 10_000;
   private static final int PORTS = 2_000;
@@ -57,7 +57,7 @@ public final class ReservedPorts implements AutoCloseable {
   private DatagramSocket claim(int port) throws IOException {
     DatagramSocket claim = new DatagramSocket(port, host);
     try (ServerSocket probe = new ServerSocket()) {
-      probe.setReuseAddress(false); // with SO_REUSEADDR, macOS would miss a wildcard listener
+      probe.setReuseAddress(false); // else macOS lets the bind succeed despite a wildcard listener
       probe.bind(new InetSocketAddress(host, port));
       return claim;
     } catch (IOException e) {

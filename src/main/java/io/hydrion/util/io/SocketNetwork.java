@@ -90,8 +90,9 @@ public final class SocketNetwork implements Network {
     private final boolean isEncrypted;
 
     /**
-     * The link closes only the raw {@code socket}, never the TLS socket {@code data}, whose close
-     * would wait for a stuck write.
+     * Creates a connection that reads and writes through {@code data}, which may be a TLS socket.
+     * Closing it closes only the underlying {@code socket}, because closing a TLS socket would wait
+     * for a blocked write.
      */
     SocketLink(Socket socket, Socket data, int timeoutMillis) throws IOException {
       this.socket = socket;

@@ -15,9 +15,10 @@ import java.util.Arrays;
  */
 public final class DecimalText {
   /*
-   * The digits are size * 10^power, rounded. With a power from 0 to 18, the product of the 53-bit
-   * mantissa and the power of ten fits into two words, and the bits shifted out determine the
-   * rounding. That covers almost every number that a script prints; the others use BigDecimal.
+   * The digits to print are the number times 10^power, rounded to an integer. With a power from 0
+   * to 18, the product of the 53-bit mantissa and the power of ten fits into two words, and the
+   * bits shifted out determine the rounding. That covers almost every number that a script prints;
+   * the others use BigDecimal.
    */
 
   private static final int FRACTION_BITS = 52;
@@ -121,7 +122,7 @@ public final class DecimalText {
       return 0;
     }
     if (count <= LONG_DIGITS) {
-      // The true decimal exponent may be one higher.
+      // Estimate the decimal exponent from the binary exponent. The estimate may be one too low.
       int exponent = (int) Math.floor(Math.getExponent(size) * LOG10_2);
       long digits = scaled(size, count - 1 - exponent);
       if (digits >= POWERS[count]) {
@@ -160,7 +161,7 @@ public final class DecimalText {
       return rounded(digits, Long.compare(rest, divisor >> 1), whole != size);
     }
     if (shift == BIAS) {
-      return 0; // the input is zero or subnormal
+      return 0; // zero and subnormal doubles round to 0, even after scaling
     }
     long mantissa = (bits & ((1L << FRACTION_BITS) - 1)) | (1L << FRACTION_BITS);
     long high = Math.multiplyHigh(mantissa, POWERS[power]);
@@ -218,7 +219,7 @@ public final class DecimalText {
     return Bytes.putDecimal(a, at, size);
   }
 
-  @SuppressWarnings("deprecation") // the digits of a number are ASCII
+  @SuppressWarnings("deprecation") // the deprecated String.getBytes is safe for ASCII digits
   private static int put(byte[] a, int at, String digits) {
     digits.getBytes(0, digits.length(), a, at);
     return at + digits.length();

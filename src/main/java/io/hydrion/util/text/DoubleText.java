@@ -68,7 +68,7 @@ public final class DoubleText {
     for (int i = 0; i < SCALES.length; i++) {
       int power = SCALE_FIRST + i * SCALE_STEP;
       BigInteger size = BigInteger.TEN.pow(Math.abs(power));
-      BigInteger scale = // 65 bits, the last of which is for rounding
+      BigInteger scale = // the top 64 bits of 10^power, plus one bit for rounding
           power < 0
               ? BigInteger.ONE.shiftLeft(size.bitLength() + 64).divide(size)
               : size.shiftLeft(65 - size.bitLength());
@@ -314,7 +314,10 @@ public final class DoubleText {
     return layOut(a, at, closest(digits, rest, one, farther, wider), scaled + power);
   }
 
-  /** Decrements the last digit as long as the number gets closer and stays within the bounds. */
+  /**
+   * Grisu2's rounding step: decrements the last decimal digit while that brings the result closer
+   * to the exact double and keeps it within the double's rounding interval.
+   */
   private static long closest(long digits, long rest, long unit, long distance, long width) {
     long nearest = digits;
     long left = rest;
@@ -330,7 +333,7 @@ public final class DoubleText {
 
   /** Writes digits times a power of ten, with an exponent if there would be many zeros. */
   private static int layOut(byte[] a, int from, long digits, int power) {
-    // 1233 / 4096 approximates log10(2).
+    // Estimate the number of decimal digits from the bit length: 1233 / 4096 approximates log10(2).
     int count = (Long.SIZE - Long.numberOfLeadingZeros(digits)) * 1233 >>> 12;
     count += digits >= LONG_POWERS[count] ? 1 : 0;
     int exponent = power + count - 1;

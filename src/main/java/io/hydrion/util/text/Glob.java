@@ -15,10 +15,16 @@ public final class Glob {
    * long names that could still take seconds, so the number of steps is limited.
    */
 
-  /** A match that needs more stars than this fails, as in Redis; the last one is not counted. */
+  /**
+   * A glob pattern with more {@code *} wildcards than this does not match, as in Redis. Consecutive
+   * stars count as one, and a trailing star is not counted.
+   */
   private static final int STARS_MAX = 1000;
 
-  /** A match that takes more steps than this fails: about ten milliseconds. */
+  /**
+   * The work limit for one glob match, roughly in pattern bytes examined, which takes about ten
+   * milliseconds. Beyond it, the text is reported as not matching.
+   */
   private static final long STEPS_MAX = 10_000_000;
 
   private Glob() {}

@@ -127,7 +127,10 @@ public record LongDouble(boolean negative, long mantissa, int exponent, boolean 
     return value.finite && value.mantissa != 0 ? value : null;
   }
 
-  /** The exponent, clamped if it is far too large; MIN_VALUE when there is none. */
+  /**
+   * Parses a number's exponent, clamping it if it is far too large. Returns {@link
+   * Integer#MIN_VALUE} if it is empty or invalid.
+   */
   private static int parseExponent(byte[] a, int from, int end) {
     int at = from;
     boolean negative = at < end && a[at] == '-';
@@ -167,10 +170,10 @@ public record LongDouble(boolean negative, long mantissa, int exponent, boolean 
   }
 
   /**
-   * The number nearest to bits · 2^exponent.
+   * Rounds bits · 2^exponent to the nearest long double.
    *
-   * @param more whether the value is slightly larger, by less than one unit of the last bit; then
-   *     there are at least two more bits than in a mantissa
+   * @param more whether non-zero low-order bits were already truncated from {@code bits}, which
+   *     must then be at least two bits longer than a mantissa
    */
   private static LongDouble round(boolean negative, BigInteger bits, int exponent, boolean more) {
     int drop = Math.max(bits.bitLength() - MANTISSA_BITS, EXPONENT_MIN - exponent);
@@ -204,7 +207,7 @@ public record LongDouble(boolean negative, long mantissa, int exponent, boolean 
     return round(sum.signum() < 0, sum.abs(), scale, false);
   }
 
-  /** The number with the other sign. */
+  /** Returns this number negated. */
   public LongDouble negated() {
     return new LongDouble(!negative, mantissa, exponent, finite);
   }

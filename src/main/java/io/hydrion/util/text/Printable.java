@@ -16,7 +16,10 @@ public final class Printable {
 
   private Printable() {}
 
-  /** A text as one line, with a question mark for each control character. */
+  /**
+   * A text as one line, with a question mark for each line separator and control character except
+   * tab.
+   */
   public static String line(String text) {
     return CONTROLS.matcher(text).replaceAll("?");
   }
@@ -31,7 +34,7 @@ public final class Printable {
     return DIRECTORY.matcher(message).replaceAll("");
   }
 
-  /** The part of a text that C sees: all before its first zero byte. */
+  /** Truncates a text at its first zero byte, as C string functions would. */
   public static String upToZero(String text) {
     int zero = text.indexOf('\0');
     return zero < 0 ? text : text.substring(0, zero);

@@ -15,7 +15,7 @@ public final class Spelling {
   /** A question to append to an error, such as {@code . Did you mean 'port'?}; or nothing. */
   public static String suggestion(String word, Collection<String> names) {
     if (word.length() <= 2) {
-      return ""; // such a short word is one edit away from too many names
+      return ""; // suggest nothing: a very short word is one edit away from too many names
     }
     String typed = Bytes.lower(word);
     int fewest = Math.clamp(typed.length() / LETTERS_PER_EDIT, 1, EDITS_MAX) + 1;

@@ -108,7 +108,8 @@ final class SimdKernels extends DistanceKernels {
     IntVector both = IntVector.zero(INTS);
     IntVector upper = both;
     int at = from;
-    // Each iteration covers the bytes from at + 1 to at + STEP.
+    // Each iteration multiplies the bytes at indexes at + 1 to at + STEP. The dot product is
+    // corrected for this one-byte shift after the loop.
     for (; at <= to - STEP; at += STEP) {
       ShortVector x0 = ByteVector.fromArray(BYTES, a, at).reinterpretAsShorts();
       ShortVector y0 = ByteVector.fromArray(BYTES, b, at).reinterpretAsShorts();
@@ -121,7 +122,8 @@ final class SimdKernels extends DistanceKernels {
       upper = upper.add(pairs.lanewise(LSHR, 16));
     }
     int sum = both.sub(upper.lanewise(LSHL, 16)).add(upper).reduceLanes(VectorOperators.ADD);
-    // In bounds: the array continues past the vector's components.
+    // The SIMD loop is shifted by one byte, so add the first byte's product and subtract the extra
+    // last one. Index at is in bounds, because the arrays extend past the vectors' components.
     sum += a[from] * b[from] - a[at] * b[at];
     return sum - (at - from) / 2 * BIAS + super.dotOfBytes(a, b, at, to);
   }

@@ -87,7 +87,7 @@ class BackupTest extends Deployments {
     call(server, "EVENT.APPEND d again");
   }
 
-  /** All that {@link #fill} has written, apart from positions. */
+  /** Reads back everything that {@link #fill} has written, except the positions of events. */
   private static List<String> content(Hydrion server) {
     Stream<String> events =
         STREAMS.stream()
@@ -132,7 +132,7 @@ class BackupTest extends Deployments {
   void server_comesBackWithEverything() throws Exception {
     Hydrion source = server();
     fill(source);
-    call(source, "DISK.PURGE"); // leaves gaps between positions
+    call(source, "DISK.PURGE"); // leaves gaps between event positions
     byte[] typed = dump(ContentTypes.payload(Bytes.of("{}"), 0, 2, Bytes.of("application/json")));
     try (Jedis client = new Jedis("127.0.0.1", source.port(), 60_000)) {
       client.select(3);
@@ -166,9 +166,9 @@ class BackupTest extends Deployments {
   void cluster_comesBackOnMoreNodesOrOne() throws Exception {
     List<Hydrion> source = cluster(2);
     fill(source.getFirst());
-    move("b", source.getFirst(), source.getLast()); // leaves a copy of the stream
+    move("b", source.getFirst(), source.getLast()); // the old node keeps a copy of the event stream
     call(source.getFirst(), "DISK.PURGE");
-    move("b", source.getLast(), source.getFirst()); // follows a reset
+    move("b", source.getLast(), source.getFirst()); // moving back resets the stale event stream
     call(source.getFirst(), "EVENT.APPEND b back");
     assertSucceeds(backup(source.getLast().port()));
     assertThat(output()).contains("7 keys, 14 events and 2 users");
@@ -244,7 +244,7 @@ class BackupTest extends Deployments {
     assertThat(call(target, "HEXISTS hash f")).isEqualTo("0");
   }
 
-  // ---- while the backup runs
+  // ---- changes while a backup is running
 
   @Test
   @Integration
@@ -264,7 +264,9 @@ class BackupTest extends Deployments {
     assertThat(call(target, "GET a")).isEqualTo("1");
   }
 
-  /** A backup pauses the cluster's own moves, but not one that an operator makes key by key. */
+  /**
+   * A backup pauses automatic slot migrations, but not one that an operator performs key by key.
+   */
   @Test
   @Integration
   void slotThatMovesBetweenTwoSnapshots_isNotLost() throws Exception {
@@ -306,7 +308,8 @@ class BackupTest extends Deployments {
     Runnable failOver =
         () -> {
           old.close();
-          direct(replica.port(), "CLUSTER FAILOVER FORCE"); // unless it was handed over
+          // In case the shutdown did not fail over.
+          direct(replica.port(), "CLUSTER FAILOVER FORCE");
           soon().until(() -> direct(replica.port(), "SET b 2").equals("OK"));
         };
     backUp(intercepted(old.port(), "PSYNC", 1, failOver));
@@ -394,7 +397,7 @@ class BackupTest extends Deployments {
     assertThat(output()).contains("is intact").doesNotContain("Attempt");
   }
 
-  // ---- what a restore refuses
+  // ---- cases in which a restore is refused
 
   @Test
   void damagedOrPartialBackup_changesNothing() throws Exception {
@@ -428,7 +431,7 @@ class BackupTest extends Deployments {
       assertFails(restore(target.port()), edit.get(2));
     }
     Files.writeString(manifest, text);
-    assertSucceeds(restore(target.port())); // so it was still empty
+    assertSucceeds(restore(target.port())); // proves that the target was still empty
   }
 
   @Test
@@ -511,7 +514,7 @@ class BackupTest extends Deployments {
       source.client().set("key" + i, "x".repeat(1000));
     }
     call(source, "CONFIG SET maxmemory 0");
-    call(source, "SETRANGE last 200000 x"); // the last write may go beyond the limit
+    call(source, "SETRANGE last 200000 x"); // the last write may exceed maxmemory
     assertSucceeds(backup(source.port()));
     Hydrion target = server("maxmemory", "4mb", "maxmemory-policy", policy);
     assertSucceeds(restore(target.port()));
@@ -521,7 +524,7 @@ class BackupTest extends Deployments {
     if (policy.equals("noeviction")) {
       assertThat(call(target, "DBSIZE")).asLong().isEqualTo(keys);
       await().untilAsserted(() -> assertThat(direct(target.port(), "SET k v")).contains("OOM"));
-    } else { // the margin ends with the tool's connection
+    } else { // the extra memory for a restore is withdrawn when the tool disconnects
       await()
           .untilAsserted(
               () -> assertThat(call(target, "DBSIZE")).asLong().isBetween(keys * 9 / 10, keys - 1));
@@ -552,7 +555,7 @@ class BackupTest extends Deployments {
     assertThat(direct(server.port(), "EVENT.RESTORE nonsense")).startsWith("NOPERM");
   }
 
-  // ---- secrets
+  // ---- passwords and other secrets
 
   @Test
   void usersOfTheTarget_areReplacedOnlyOnRequest() throws Exception {

@@ -44,7 +44,9 @@ import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.util.SafeEncoder;
 
-/** For tests that run the tools on servers and clusters of their own. */
+/**
+ * The base class for tests that start servers or clusters and run the backup tools against them.
+ */
 abstract class Deployments {
   static final String LIBRARY =
       "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
@@ -90,7 +92,7 @@ abstract class Deployments {
     return node;
   }
 
-  /** Primaries with equal ranges of slots. */
+  /** Starts a cluster of primaries with equally sized slot ranges. */
   List<Hydrion> cluster(LocalQuorum quorum, int size) throws IOException {
     List<Hydrion> nodes = new ArrayList<>();
     for (int i = 0; i < size; i++) {
@@ -126,7 +128,10 @@ abstract class Deployments {
     return await().atMost(PATIENCE).pollInterval(Duration.ofMillis(10));
   }
 
-  /** The reply as text; in a cluster, that of the key's node. */
+  /**
+   * Runs a command and returns its reply as text. In a cluster, the node that owns the key runs the
+   * command.
+   */
   static String call(Hydrion server, String command) {
     return String.valueOf(SafeEncoder.encodeObject(server.client().call(command.split(" "))));
   }
@@ -150,7 +155,7 @@ abstract class Deployments {
     }
   }
 
-  /** All that {@link #fillStores} has written. */
+  /** Reads back everything that {@link #fillStores} has written. */
   static List<String> storesOf(Hydrion server) {
     List<String> content = new ArrayList<>(List.of(call(server, "STORE.LIST")));
     for (String store : List.of("default", "brief", "cold")) {
@@ -163,7 +168,10 @@ abstract class Deployments {
     return content;
   }
 
-  /** The reply or the error of just this server. */
+  /**
+   * Runs a command on the given server without following redirects, and returns the reply or error
+   * as text.
+   */
   static String direct(int port, String command) {
     try (Jedis client = new Jedis("127.0.0.1", port, 60_000)) {
       return TwoNodes.call(client, command);
@@ -209,7 +217,10 @@ abstract class Deployments {
     return new Deployment(new SocketNetwork(), "127.0.0.1", port, null, null);
   }
 
-  /** Runs an action before the nth write to any of its nodes that contains a text. */
+  /**
+   * Returns a deployment that runs an action just before the nth socket write, to any node, that
+   * contains the given text.
+   */
   static Deployment intercepted(int port, String text, int nth, Runnable action) {
     AtomicInteger seen = new AtomicInteger();
     Network network =
@@ -223,7 +234,10 @@ abstract class Deployments {
     return new Deployment(network, "127.0.0.1", port, null, null);
   }
 
-  /** Shows each write, with its port, to a filter that says whether it arrives. */
+  /**
+   * Returns a network that passes each write and its destination port to a filter, which decides
+   * whether the write is delivered.
+   */
   static Network intercepting(BiPredicate<Integer, String> filter) {
     return (host, port, timeout) -> {
       Network.Link link = new SocketNetwork().connect(host, port, timeout);

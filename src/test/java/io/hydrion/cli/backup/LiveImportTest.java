@@ -24,7 +24,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import redis.clients.jedis.Jedis;
 
-/** Imports from real servers where they are installed, and else only from Hydrion. */
+/**
+ * Tests live imports from Hydrion, and also from real Redis-compatible servers if they are
+ * installed.
+ */
 class LiveImportTest extends Deployments {
   private record Running(LiveImport tool, FutureTask<Boolean> result) {
     void finish() throws Exception {
@@ -38,7 +41,10 @@ class LiveImportTest extends Deployments {
     }
   }
 
-  /** Starts an import, and waits until it follows. */
+  /**
+   * Starts a live import, and waits until it has copied the data and is following the source's
+   * changes.
+   */
   private Running follow(Deployment source, Hydrion target) {
     LiveImport tool = new LiveImport(source, deployment(target.port()), progress());
     started.add(tool);
@@ -56,7 +62,8 @@ class LiveImportTest extends Deployments {
   private int real(Program program, boolean isCluster) throws Exception {
     int port = TestPorts.free();
     String arguments = "--port %d --bind 127.0.0.1 --repl-diskless-sync-delay 0".formatted(port);
-    arguments += " --repl-ping-replica-period 3600 --repl-timeout 7200"; // a PING moves offsets
+    // PINGs would change the replication offset.
+    arguments += " --repl-ping-replica-period 3600 --repl-timeout 7200";
     arguments += " --enable-debug-command yes";
     if (isCluster) {
       arguments += " --cluster-enabled yes --cluster-port " + TestPorts.free();
@@ -251,7 +258,7 @@ class LiveImportTest extends Deployments {
 
   @Test
   void keysExpire_onlyWhenTheSourceSaysSo() throws Exception {
-    Hydrion source = server("import-mode", "yes"); // to it, as to a slow clock, they have not
+    Hydrion source = server("import-mode", "yes"); // keeps expired keys, as if its clock were slow
     call(source, "CLIENT IMPORT-SOURCE ON");
     call(source, "SET a 1 PXAT 1000");
     Hydrion target = server();
@@ -386,7 +393,8 @@ class LiveImportTest extends Deployments {
   void sentinel_leadsToThePrimary_withOrWithoutAPasswordOfItsOwn() throws Exception {
     int primary = real(Program.REDIS_SERVER, false);
     run(primary, "SET a 1", "COPY a b DB 4", "CONFIG SET requirepass data");
-    // Without auth-pass, they publish nothing, and so never meet.
+    // Without auth-pass, the Sentinels cannot publish on the primary, so they never discover each
+    // other.
     String shop = "sentinel monitor shop 127.0.0.1 " + primary + " 2\n";
     int open = sentinel(shop);
     int guarded = sentinel(shop + "sentinel monitor other 127.0.0.1 1 2\nrequirepass watch\n");
@@ -422,7 +430,8 @@ class LiveImportTest extends Deployments {
     soon().until(() -> direct(next, "GET a").equals("1"));
     run(
         old,
-        "ACL SETUSER default -publish"); // Sentinel's own messages would let the streams diverge
+        // Sentinel's messages would make the replication streams diverge.
+        "ACL SETUSER default -publish");
     int sentinel = sentinel("sentinel monitor shop 127.0.0.1 " + old + " 1\n");
     Hydrion target = server();
     Running running = follow(deployment(sentinel), target);

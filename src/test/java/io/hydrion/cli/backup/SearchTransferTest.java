@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Test;
 
-/** Indexes in backups and imports. */
+/** Tests that backups and imports carry over search indexes. */
 class SearchTransferTest extends Deployments {
   private static void run(Hydrion server, String... commands) {
     for (String command : commands) {

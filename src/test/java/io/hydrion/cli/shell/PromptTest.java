@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** {@code hydrion cli} on a terminal. */
+/** Tests {@code hydrion cli} on an interactive terminal. */
 @Timeout(120)
 class PromptTest {
   @TempDir Path directory;
@@ -116,7 +116,7 @@ class PromptTest {
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(history)))
         .isEqualTo("rw-------");
     open();
-    type("\020\020\n", replies, "(integer) 2"); // Ctrl-P
+    type("\020\020\n", replies, "(integer) 2"); // Ctrl-P recalls the previous command
     leave();
   }
 

@@ -38,7 +38,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** {@code hydrion cli} without a terminal. */
+/** Tests {@code hydrion cli} without a terminal. */
 @Timeout(120)
 class ShellToolTest {
   private static final Duration PATIENCE = Duration.ofSeconds(60);
@@ -106,7 +106,10 @@ class ShellToolTest {
     return err.toString(UTF_8);
   }
 
-  /** Starts a server that answers each request, given as its words; null closes the connection. */
+  /**
+   * Starts a fake server that maps the text of each command to a reply with the given function. A
+   * null reply closes the connection.
+   */
   private int impostor(UnaryOperator<String> replies) throws IOException {
     ServerSocket listener = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
     impostors.add(listener);
@@ -118,7 +121,7 @@ class ShellToolTest {
                 try (Socket client = listener.accept()) {
                   answer(client, replies);
                 } catch (IOException e) {
-                  // The client or the test has ended.
+                  // The client has disconnected, or the test has ended.
                 }
               }
             });

@@ -37,7 +37,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Nodes with real sockets and files, but without data. */
+/** Tests cluster agents with real sockets and files, but without any keys. */
 @Integration
 class ClusterAgentTest {
   private static final Duration PATIENCE = Duration.ofSeconds(60);
@@ -105,7 +105,7 @@ class ClusterAgentTest {
     settings.values().forEach(own -> own.update(CLUSTER_SEEDS, seeds));
   }
 
-  /** All six have joined, and the first of them has learnt it. */
+  /** Waits until the first node's topology contains all six nodes. */
   private void awaitSix() {
     await().atMost(PATIENCE).until(() -> nodes.get(0).topology().nodes().size() == 6);
   }
@@ -172,7 +172,7 @@ class ClusterAgentTest {
     closeAll();
     nodes.clear();
     settings.clear();
-    startSix(); // the same directories, other ports
+    startSix(); // restart with the same directories but new ports
 
     awaitServed();
     awaitSix();
@@ -200,7 +200,8 @@ class ClusterAgentTest {
     String successor = clusterOf("survivor");
     assertThat(successor).isNotEqualTo(old);
     String leader = "127.0.0.1:" + survivor.port();
-    for (String name : names) { // each hears of the successor, and nothing after that
+    // Each node learns of the recovered cluster, and is then cut off from its leader.
+    for (String name : names) {
       start(name, "", 1500)
           .reachOnly(address -> !address.equals(leader) || clusterOf(name).equals(old));
     }
@@ -233,13 +234,13 @@ class ClusterAgentTest {
     await().atMost(PATIENCE).until(node::isInGracePeriod);
 
     offset = 0;
-    time.advanceMillis(4000 + 1999); // the timeout, and two seconds
+    time.advanceMillis(4000 + 1999); // just under the node timeout plus two seconds
     assertThat(node.isInGracePeriod()).isTrue();
     time.advanceMillis(1);
     assertThat(node.isInGracePeriod()).isFalse();
   }
 
-  /** The cluster that a node has saved as its own. */
+  /** Returns the cluster ID that a node has saved on disk. */
   private String clusterOf(String name) {
     try {
       return NodeIdentity.loadOrCreate(

@@ -47,7 +47,7 @@ class ClusterVersionsTest {
     return new NodeInfo("127.0.0.1", port, port, 0, 0, "", "", 1, false, versions, null);
   }
 
-  /** Node a founds the cluster, and is the seed of the others. */
+  /** Starts a node. Node "a" creates the cluster and is the seed of the others. */
   private ClusterAgent start(String name, ClusterVersions versions) throws IOException {
     if (!ports.containsKey(name)) {
       ports.put(name, TestPorts.free());
@@ -112,7 +112,7 @@ class ClusterVersionsTest {
     for (ClusterAgent node : List.of(start("b", NEW), start("c", NEW))) {
       await().atMost(PATIENCE).until(() -> node.health().voters().size() == 3);
     }
-    restart("b", OLD); // there is still a way back
+    restart("b", OLD); // a downgrade is still possible
     restart("a", NEW);
     assertThat(nodes.get("b").topology().version()).isOne();
 

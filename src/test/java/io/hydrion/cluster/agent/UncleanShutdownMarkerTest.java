@@ -44,7 +44,7 @@ class UncleanShutdownMarkerTest {
     UncleanShutdownMarker marker = start(true, "first");
     marker.update(durability);
     marker.close(saves);
-    marker.update(durability); // a timer that runs late
+    marker.update(durability); // simulates a timer that fires late
 
     disk = disk.afterKill();
     Path directory = Path.of("cluster").toAbsolutePath();

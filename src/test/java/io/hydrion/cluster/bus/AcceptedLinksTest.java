@@ -66,7 +66,7 @@ class AcceptedLinksTest {
     }
   }
 
-  /** Passes the handshake, and exchanges names. */
+  /** Connects to the cluster bus, completes the handshake and exchanges node names. */
   private static Socket join(ClusterBus bus, List<Socket> sockets) throws Exception {
     Socket socket = new Socket(InetAddress.getLoopbackAddress(), bus.port());
     sockets.add(socket);

@@ -42,13 +42,14 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Whatever comes over the bus to the leader of a cluster: an answer or a refusal, but no fault. An
- * input is the kind of a message and its body. The node connects to the addresses in them, so fuzz
- * it where it has no network but loopback.
+ * Fuzzes the cluster leader's bus port: any message must be answered or refused without an internal
+ * error. Each input is a message kind and a body. The node connects to addresses found in the
+ * inputs, so fuzz it only with networking restricted to loopback.
  */
 @Tag("fuzz")
 class BusFuzzTest {
-  // In place of a kind: the rest is sent as it is, after the handshake or instead of it.
+  // Pseudo message kinds, for which the rest of the input is sent as raw bytes, either after the
+  // handshake or instead of it.
   private static final int FRAMES = -1;
   private static final int STRANGER = -2;
 
@@ -106,18 +107,20 @@ class BusFuzzTest {
     seeds.add(message(Kind.RAFT, "\1" + voteRequest(own)));
     ClusterJsonTest.CHANGES.forEach(change -> seeds.add(json(Kind.PROPOSE, change)));
     String move = "\0".repeat(8);
-    seeds.add(message(Kind.NODE, "\1" + move + "a".repeat(40) + "\1")); // slot 0 is to come
-    seeds.add(message(Kind.NODE, "\7" + move + OTHER)); // it has a newer topology
-    seeds.add(message(Kind.NODE, "\11" + move + "\4s")); // the versions of a stream
-    seeds.add(message(Kind.NODE, "\11" + move + "\3" + move + "\0\0\0\1\0" + move)); // all events
+    // Announces the migration of slot 0.
+    seeds.add(message(Kind.NODE, "\1" + move + "a".repeat(40) + "\1"));
+    seeds.add(message(Kind.NODE, "\7" + move + OTHER)); // announces a newer topology
+    seeds.add(message(Kind.NODE, "\11" + move + "\4s")); // requests an event stream's versions
+    // Requests all events.
+    seeds.add(message(Kind.NODE, "\11" + move + "\3" + move + "\0\0\0\1\0" + move));
 
-    // What has once been a fault.
+    // Inputs that have triggered bugs in the past.
     seeds.add(Bytes.concat(new byte[] {FRAMES}, Bytes.of("\177\0\0\0")));
     seeds.add(Bytes.concat(new byte[] {FRAMES}, Bytes.of("\0\0\0\1\7")));
     seeds.add(message(Kind.GOSSIP, ""));
     seeds.add(message(Kind.GOSSIP, "\377"));
-    seeds.add(
-        message(Kind.GOSSIP, "\0\254\355\0\5\167\6\77\0\0\0\0\0\160")); // a map of 2^30 entries
+    // A serialized map that claims 2^30 entries.
+    seeds.add(message(Kind.GOSSIP, "\0\254\355\0\5\167\6\77\0\0\0\0\0\160"));
     seeds.add(message(Kind.NODE, "\11" + move + "\2"));
     for (String qualifier :
         List.of("membership/sync", "fdetector/ping", "gossip/req", "metadata/req")) {

@@ -130,7 +130,10 @@ class ClusterBusTest {
     }
   }
 
-  /** As from a host that has relayed the handshake of a node. */
+  /**
+   * Simulates an attacker who has relayed a real node's handshake, but cannot authenticate later
+   * frames.
+   */
   @ParameterizedTest
   @ValueSource(strings = {"untagged", "changed", "repeated"})
   void frameWithoutItsTag_endsTheConnection(String how) throws Exception {
@@ -281,7 +284,7 @@ class ClusterBusTest {
         .hasCauseInstanceOf(IOException.class);
   }
 
-  /** A certificate that is its own authority. */
+  /** Creates a TLS configuration with a self-signed certificate. */
   private Tls tls(String name) throws Exception {
     Config.Builder config = Config.builder();
     new Certificates(directory).directives(name).forEach(config::set);

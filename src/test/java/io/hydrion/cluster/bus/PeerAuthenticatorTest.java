@@ -13,7 +13,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The port for nodes is no way around what protects the port for clients. */
+/** Tests that the cluster bus port cannot be used to bypass the protections of the client port. */
 class PeerAuthenticatorTest {
   private static Config.Builder node() {
     return Config.builder()

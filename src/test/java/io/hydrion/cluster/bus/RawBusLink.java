@@ -8,11 +8,11 @@ import io.netty.channel.embedded.EmbeddedChannel;
 import java.io.IOException;
 import java.net.Socket;
 
-/** The connecting end of a connection to the bus, for tests that write its bytes themselves. */
+/** The client side of a cluster bus connection, for tests that write raw bytes. */
 final class RawBusLink {
   private final EmbeddedChannel tags;
 
-  /** Passes the handshake. */
+  /** Performs the cluster bus handshake on the socket. */
   RawBusLink(Socket socket, String secret) throws IOException {
     byte[] theirs = socket.getInputStream().readNBytes(32);
     byte[] ours = new byte[32];
@@ -23,7 +23,9 @@ final class RawBusLink {
     tags = new EmbeddedChannel(BusHandshake.authenticator(secret, false, theirs, ours));
   }
 
-  /** The next frame, given with its length, as it has to be sent. */
+  /**
+   * Adds the authentication tag to the next length-prefixed frame, and returns the bytes to send.
+   */
   byte[] tagged(byte[] frame) {
     tags.writeOutbound(Unpooled.buffer().writeBytes(frame));
     ByteBuf tagged = tags.readOutbound();

@@ -21,7 +21,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What the leader decides when nodes come and go, one lease after the other. */
+/**
+ * Tests the cluster leader's decisions as nodes join and fail. Time is simulated in lease periods.
+ */
 class ControllerTest {
   private static final long LEASE = 1_000_000_000;
 
@@ -42,7 +44,7 @@ class ControllerTest {
   private final Set<String> restarted = new HashSet<>();
   private final Set<String> suspect = new HashSet<>();
 
-  /** The nodes whose files may lack writes that they have acknowledged in sync. */
+  /** The nodes whose files may lack writes that they acknowledged under synchronous replication. */
   private final Set<String> lossy = new HashSet<>();
 
   private boolean acceptsLoss;
@@ -61,7 +63,10 @@ class ControllerTest {
     }
   }
 
-  /** Lets all nodes report, and does what is decided, for some leases. */
+  /**
+   * Simulates the given number of lease periods, in which all nodes send heartbeats and the
+   * controller's decisions are applied.
+   */
   private void run(int leases) throws Exception {
     for (int i = 0; i < 4 * leases; i++) {
       step();
@@ -198,7 +203,10 @@ class ControllerTest {
     return topology.replicas(topology.owner(0).id()).getFirst();
   }
 
-  /** With a lease it would stop waiting for the replica, which could then take over with less. */
+  /**
+   * If the primary got a lease, it would stop waiting for the lost replica, which could then be
+   * promoted without all acknowledged writes.
+   */
   @Test
   void primaryThatLosesAReplica_getsNoLease_whileThatMayStillBecomeInSync() throws Exception {
     Set<String> replica = Set.of(startPair().id());
@@ -242,7 +250,7 @@ class ControllerTest {
     assertThat(controller.voters(topology, voters, "node2", now)).contains("node3");
   }
 
-  /** So it is at the end of a rolling restart. */
+  /** At the end of a rolling restart, all Raft voters have only just started. */
   @Test
   void ofVotersThatHaveAllJustStarted_theEarliestIsTheNextLeader() throws Exception {
     start(0, 3);
@@ -255,7 +263,7 @@ class ControllerTest {
     }
   }
 
-  /** Its last report may be older than the writes that the primary has lost. */
+  /** The replica's last report may predate the writes that the restarted primary has lost. */
   @Test
   void primaryThatRestartsAtOnce_isNotComparedWithAnOldReportOfItsReplica() throws Exception {
     Node replica = startPair();
@@ -315,7 +323,10 @@ class ControllerTest {
     assertThat(topology.node(old.id())).isNotNull();
   }
 
-  /** {@code ClusterInSyncTest} shows that a primary reports only the new one of the two ids. */
+  /**
+   * A wiped replica returns with a new node ID. {@code ClusterInSyncTest} shows that its primary
+   * reports only the new ID as in sync.
+   */
   @Test
   void wipedReplica_isNotInSyncForItsSuccessorAtItsAddress_soNoPrimaryWaitsForIt()
       throws Exception {
@@ -342,7 +353,7 @@ class ControllerTest {
     assertThat(topology.node(replica.id()).isPrimary()).isFalse();
   }
 
-  /** Lets a replica take over with offset 100 from a primary that stays away, and ends it too. */
+  /** Kills a primary, lets its replica take over at offset 100, and then kills that replica too. */
   private Node promoteAndKill() throws Exception {
     Node replica = startPair();
     alive.remove(replica.primary());
@@ -353,7 +364,10 @@ class ControllerTest {
     return replica;
   }
 
-  /** The successor had 100 when it took over. Whatever its predecessor has beyond that is lost. */
+  /**
+   * The new primary was at offset 100 when it took over. Any writes that the old primary has beyond
+   * that offset are lost.
+   */
   @ParameterizedTest
   @CsvSource({
     "0, false, 110, true, true, false",
@@ -432,7 +446,7 @@ class ControllerTest {
       boolean hasReplicaRestarted) throws Exception {
     Node replica = startPair();
     String primary = replica.primary();
-    acceptsLoss = true; // it is for asynchronous mode only
+    acceptsLoss = true; // accepting data loss applies only to asynchronous replication
     if (hasReplicaRestarted) {
       restart(replica.id(), 100, true);
     } else {
@@ -509,7 +523,7 @@ class ControllerTest {
     run(5);
     alive.remove(topology.owner(0).id());
     following.remove(topology.owner(0).id());
-    controller = new Controller(RULES, 5 * LEASE, now); // so that the failover takes long
+    controller = new Controller(RULES, 5 * LEASE, now); // a longer lease delays the failover
     start(4, 5);
     run(10);
     assertThat(primaries()).isEqualTo(2);
@@ -552,7 +566,7 @@ class ControllerTest {
   @Test
   void offsetsOfAnEarlierStream_doNotCountOnceThePrimaryHasBegunAnother() throws Exception {
     Node successor = promoteAndKill();
-    restart(successor.id(), 0, true); // from its append log
+    restart(successor.id(), 0, true); // a node that loads its append log has keys but offset 0
     run(2);
     alive.clear();
     restart(successor.id(), 20, true);
@@ -627,8 +641,8 @@ class ControllerTest {
     start(0, 1);
     run(5);
     wipe(topology.owner(0));
-    infos.put(
-        "new", new NodeInfo("node0", 1, 1, 0, 2, "", "", 1, true)); // all nodes here claim data
+    // In this test, every node reports that it has data.
+    infos.put("new", new NodeInfo("node0", 1, 1, 0, 2, "", "", 1, true));
     run(15);
     assertThat(topology.node("node0")).isNotNull();
   }
@@ -698,7 +712,7 @@ class ControllerTest {
     assertThat(controller.problems(topology, now)).isEmpty();
   }
 
-  /** An offset of 0 with keys is that of an append log after a crash. */
+  /** A node that has loaded its append log after a crash has keys but a replication offset of 0. */
   @ParameterizedTest
   @CsvSource({
     "90, true, 0, false, false",

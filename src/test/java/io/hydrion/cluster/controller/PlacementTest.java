@@ -86,10 +86,13 @@ class PlacementTest {
     Collection<Node> rest =
         topology.nodes().stream().filter(node -> !node.id().equals("node0")).toList();
     assertThat(moved(Placement.slots(topology, rest)))
-        .isZero(); // only those of the one that leaves
+        .isZero(); // only the slots of the leaving node move
   }
 
-  /** Lets each node give away what it has too much of, until nobody has. */
+  /**
+   * Moves surplus slots between nodes until the cluster is balanced, and returns how many were
+   * moved.
+   */
   private int balance() throws Exception {
     int moved = 0;
     for (boolean isEven = false; !isEven; ) {
@@ -121,7 +124,7 @@ class PlacementTest {
     assertThat(topology.slots("node4").cardinality()).isBetween(3276, 3277);
 
     apply(new TopologyChange.Assign(topology.slots("node0"), "node0", true));
-    join("node0", "", 0); // it leaves, with all that has been assigned to it
+    join("node0", "", 0); // a leaving node gives up even its manually assigned slots
     assertThat(balance()).isBetween(3276, 3277);
     assertThat(topology.hasSlots("node0")).isFalse();
   }

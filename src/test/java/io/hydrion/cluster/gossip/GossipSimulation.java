@@ -25,14 +25,15 @@ public final class GossipSimulation {
   private static final int FRAME_BYTES = 13;
   private static final long PATIENCE_MILLIS = 120_000;
 
-  /** Longer than any rumor lasts. */
+  /** A time longer than any gossip message keeps circulating. */
   private static final long RUMOR_MILLIS = 6000;
 
   /**
-   * The cost of an event.
+   * The gossip cost of a membership change.
    *
-   * @param millis until all nodes know
-   * @param bytesPerSecond what a node sends on average, until the rumors have ended
+   * @param millis the time until all nodes know of the change
+   * @param bytesPerSecond the average rate at which a node sends until gossip about the change has
+   *     ended
    */
   record Cost(long millis, long bytesPerSecond) {}
 
@@ -44,7 +45,10 @@ public final class GossipSimulation {
   private long latencyMillis;
   private long bytes;
 
-  /** Sets up a cluster. To save time, each node gets the whole list, and no rumors of the joins. */
+  /**
+   * Sets up a simulated cluster. To save time, each node gets the full member list instead of
+   * learning of the joins by gossip.
+   */
   GossipSimulation(int size) {
     for (int i = 0; i < size; i++) {
       start(card(i));
@@ -118,7 +122,7 @@ public final class GossipSimulation {
         node -> node == joining ? node.others().size() == size : node.find(metadata.id()) != null);
   }
 
-  /** Silences the newest node. */
+  /** Simulates a crash of the newest node, and measures the cost until all others have noticed. */
   Cost crash() {
     MemberMetadata metadata = card(nodes.size() - 1);
     nodes.remove(metadata.address());
@@ -139,7 +143,7 @@ public final class GossipSimulation {
     return new Cost(took, bytes * 1000 / (took + RUMOR_MILLIS) / nodes.size());
   }
 
-  /** Prints a row of a table for each number of nodes. */
+  /** Prints one table row of gossip costs for each cluster size given as an argument. */
   public static void main(String[] sizes) {
     Configurator.setRootLevel(Level.ERROR);
     for (String size : sizes) {

@@ -17,7 +17,10 @@ class FailoverWaitTest {
           clock,
           () -> epoch);
 
-  /** For how many milliseconds a new command waits, if something happens after each attempt. */
+  /**
+   * Returns how many milliseconds a new command waits for a failover, running {@code meanwhile}
+   * after each attempt.
+   */
   private long waitedMillis(Runnable meanwhile) {
     FailoverWait.Wait wait = failover.begin(InternalSession.SESSION);
     long millis = 0;

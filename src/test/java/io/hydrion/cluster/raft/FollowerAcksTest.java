@@ -29,7 +29,10 @@ class FollowerAcksTest {
                     }));
   }
 
-  /** The case "distance" of src/test/operations/hosts shows what this does to real Raft. */
+  /**
+   * Heartbeats must not overtake Raft log entries. The case "distance" in src/test/operations/hosts
+   * shows the effect on a real Raft group.
+   */
   @Test
   void heartbeats_neverGoAheadOfEntries() {
     addVoter("idle", 0, false);

@@ -41,7 +41,10 @@ class HeartbeatsTest {
     other.close();
   }
 
-  /** The leader has lost its directory, and is this node now. Another node remembers it. */
+  /**
+   * The former leader has lost its data directory and restarted as a new node, while another node
+   * still remembers it as the leader.
+   */
   @Test
   void rumorOfALeaderThatIsGone_diesOut() throws Exception {
     own.listen(List.of("127.0.0.1"), 0);

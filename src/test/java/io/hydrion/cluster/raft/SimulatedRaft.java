@@ -48,10 +48,11 @@ import org.apache.ratis.statemachine.TransactionContext;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Stands in for the Ratis server of a {@link Voter}, with Raft's promises instead of its protocol.
- * A term has one leader, which a majority has elected. All voters share one log, to which only the
- * newest leader appends, once a majority has the entry. Heartbeats and entries cross the simulated
- * network; an election takes no time. A voter never forgets its term, even on a stale disk.
+ * Stands in for the Ratis server of a {@link Voter}, and models Raft's guarantees rather than its
+ * protocol. A term has one leader, which a majority has elected. All voters share one log, to which
+ * only the newest leader appends, once a majority has the entry. Heartbeats and entries cross the
+ * simulated network; an election takes no time. A voter never forgets its term, even on a stale
+ * disk.
  */
 public final class SimulatedRaft {
   private static final Map<UUID, Group> GROUPS = new HashMap<>();
@@ -68,7 +69,7 @@ public final class SimulatedRaft {
     }
   }
 
-  /** A command for the state machine, or else the next voters. */
+  /** A Raft log entry, which holds either a state machine command or a new set of voters. */
   private static final class Entry {
     final Message command;
     final @Nullable Set<String> voters;
@@ -100,7 +101,10 @@ public final class SimulatedRaft {
   private long heardNanos;
   private boolean isClosed;
 
-  /** The latest entry from a leader, and its index. If it is elected, this voter commits it. */
+  /**
+   * The latest Raft log entry received from a leader, and its index. This voter commits the entry
+   * if it becomes the leader.
+   */
   private @Nullable Entry accepted;
 
   private int acceptedIndex;
@@ -148,12 +152,12 @@ public final class SimulatedRaft {
     }
   }
 
-  /** Forgets the logs of the last run. */
+  /** Discards the Raft logs of the previous simulation run. */
   public static void reset() {
     GROUPS.clear();
   }
 
-  // ---- what Voter calls
+  // ---- replacements for the methods that Voter calls
 
   @Replaces(RaftServer.Builder.class)
   public static RaftServer build(RaftServer.Builder builder) throws IOException {
@@ -258,7 +262,7 @@ public final class SimulatedRaft {
     return entry.result;
   }
 
-  // ---- the model, on the loop
+  // ---- the Raft model, which runs on the event loop
 
   private boolean leads() {
     return id.equals(leader) && !isClosed;
@@ -274,7 +278,10 @@ public final class SimulatedRaft {
     return of.stream().filter(agrees).count() > of.size() / 2;
   }
 
-  /** Such a voter answers heartbeats, but saves neither an entry nor a term. */
+  /**
+   * Returns whether this voter's disk is frozen. It then answers heartbeats, but cannot persist
+   * entries or terms.
+   */
   private boolean isFrozen() {
     return process.host().isDiskFrozen();
   }
@@ -322,7 +329,7 @@ public final class SimulatedRaft {
     }
   }
 
-  /** Runs on the candidate's thread. */
+  /** Votes in the given Raft term. Runs on the candidate's thread. */
   private void vote(long next) {
     term = next;
     leader = null;
@@ -349,7 +356,10 @@ public final class SimulatedRaft {
         .send(() -> to.loop.execute(task));
   }
 
-  /** Stands in for what sends the leader's messages to one voter. */
+  /**
+   * Returns a fake {@code LogAppender}, the Ratis object that sends the leader's messages to one
+   * voter.
+   */
   private LogAppender senderTo(String voter) {
     return proxy(
         LogAppender.class,
@@ -428,7 +438,10 @@ public final class SimulatedRaft {
     }
   }
 
-  /** Applies so many entries of the log, and returns the reply to the last one. */
+  /**
+   * Applies the Raft log until {@code count} entries have been applied, and returns the reply to
+   * the last one.
+   */
   private Message apply(int count) {
     Message reply = Message.EMPTY;
     for (; applied < count; applied++) {

@@ -12,7 +12,7 @@ import org.apache.ratis.statemachine.TransactionContext;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.junit.jupiter.api.Test;
 
-/** What a voter does with entries of its log that it cannot read. */
+/** Tests how a voter handles Raft log entries that it cannot parse. */
 class TopologyStateMachineTest {
   private final TopologyStateMachine machine =
       new TopologyStateMachine(

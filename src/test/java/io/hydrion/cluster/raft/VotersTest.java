@@ -97,7 +97,10 @@ class VotersTest {
     assertThat(node.voter().isAlive()).isTrue();
   }
 
-  /** A successor that lacks the last entry of the log loses its election. */
+  /**
+   * A leader must not hand over during a change, because a successor that lacks the last Raft log
+   * entry would lose the election.
+   */
   @Test
   void leader_handsOver_onlyWhenNoChangeIsUnderWay() throws Exception {
     Voters first = node("a");
@@ -122,7 +125,8 @@ class VotersTest {
               clock,
               loop);
 
-      // One task, so that the leader cannot learn the outcome of the join meanwhile.
+      // Start the join and stop the leader in a single task, so that the leader cannot learn the
+      // join's outcome in between.
       Callable<CompletableFuture<Void>> stopDuringJoin =
           () -> {
             leader.onHeartbeat(
@@ -164,9 +168,11 @@ class VotersTest {
               leader.transferLeadership("b");
               return !candidate.hasSavedTerm();
             });
-    Files.write(files("b").resolve("raft-meta"), new byte[0]); // as Ratis leaves it on a full disk
+    // On a full disk, Ratis leaves this file empty.
+    Files.write(files("b").resolve("raft-meta"), new byte[0]);
     checkUntil(() -> second.problem() != null);
-    // Its restart has failed, and a late ballot must not take the log of the closed voter.
+    // The voter has failed to restart. A late request to become a voter must not discard its Raft
+    // log.
     assertThat(second.problem()).contains("raft-meta.tmp");
     assertThatThrownBy(() -> first.remoteVoters(leader).begin("b").join())
         .isInstanceOf(CompletionException.class);
@@ -190,7 +196,7 @@ class VotersTest {
     leader.propose(share("late", "kept")).join();
     second.close();
     first.close();
-    long voted = 1000; // in a term of which its log has no entry
+    long voted = 1000; // a term for which the voter's Raft log has no entry
     Voters voter = restart("b");
     assertThat(askForVote("b", voted, "a")).isTrue();
     voter.close();
@@ -244,7 +250,10 @@ class VotersTest {
     return node;
   }
 
-  /** Asks as a candidate with a long log. */
+  /**
+   * Requests a Raft vote on behalf of a candidate with a long log, and returns whether it was
+   * granted.
+   */
   private boolean askForVote(String voter, long term, String candidate) throws IOException {
     byte[] request =
         RequestVoteRequestProto.newBuilder()
@@ -273,7 +282,7 @@ class VotersTest {
     await().atMost(PATIENCE).until(old::isLeader);
     old.propose(share("early", "kept")).join();
 
-    // The next segment cannot be created, at whichever index it begins.
+    // Prevent the creation of the next Raft log segment, whatever its start index.
     List<Path> obstacles = new ArrayList<>();
     for (int i = 1; i < 100; i++) {
       obstacles.add(
@@ -296,7 +305,10 @@ class VotersTest {
     assertThat(node.problem()).isNull();
   }
 
-  /** Ratis closes a log that it cannot write, and its own threads may then die of that. */
+  /**
+   * Returns an Awaitility wait that ignores uncaught exceptions, because Ratis's threads may die
+   * after it closes a log that it cannot write.
+   */
   private static ConditionFactory awaitAmidDiskErrors() {
     return await().atMost(PATIENCE).dontCatchUncaughtExceptions();
   }
@@ -331,7 +343,7 @@ class VotersTest {
     first.start(CLUSTER.toString(), Voter.Start.FOUND);
     Voter leader = requireNonNull(first.voter());
     await().atMost(PATIENCE).until(leader::isLeader);
-    // Enough for a snapshot that replaces a segment of the log.
+    // Propose enough entries to trigger a snapshot that replaces a Raft log segment.
     for (int i = 0; i < 1100; i++) {
       leader.propose(share("early", "hidden" + i + "x".repeat(2000))).join();
     }

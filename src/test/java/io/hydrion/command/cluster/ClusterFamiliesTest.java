@@ -35,7 +35,7 @@ class ClusterFamiliesTest {
   private static Nodes theirs;
   private static Nodes ours;
 
-  /** A cluster of two, with a connection to each node. */
+  /** A two-node cluster, with a connection to each node. */
   private static final class Nodes {
     final List<Integer> ports;
     final List<String> ids = new ArrayList<>();
@@ -58,7 +58,10 @@ class ClusterFamiliesTest {
       sockets = List.of(new RawSocket(ports.get(0)), new RawSocket(ports.get(1)));
     }
 
-    /** The reply of a node, with names in place of what differs between the clusters. */
+    /**
+     * Runs a command on a node and returns the reply, with placeholders for cluster-specific values
+     * such as node IDs and ports.
+     */
     String call(int node, String line) throws IOException {
       String command =
           line.replace("ID0", ids.get(0))
@@ -345,13 +348,16 @@ class ClusterFamiliesTest {
     return text.replace("\r\n:PORT0", "\r\nPORT0").replace(":" + nodes.ports.get(1), "PORT1");
   }
 
-  /** The lines of all shards, since their order is open, and offsets vary. */
+  /**
+   * Returns the lines of CLUSTER SHARDS, sorted and without replication offsets, since both the
+   * order and the offsets vary.
+   */
   private static List<String> shards(Nodes nodes) throws IOException {
     String reply = nodes.call(0, "CLUSTER SHARDS").replaceAll("offset\r\n:\\d+", "offset");
     return reply.lines().sorted().toList();
   }
 
-  /** The lines of all nodes without times and epochs. */
+  /** Returns the lines of CLUSTER NODES without timestamps and epochs. */
   private static List<String> nodes(Nodes nodes) throws IOException {
     return nodes
         .call(0, "CLUSTER NODES")

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Users in files, and what a change of users does to their connections. */
+/** Tests ACL files, and how changing a user affects that user's connections. */
 @Timeout(60)
 class AclTest {
   private static final String OK = "+OK\r\n";
@@ -111,7 +111,7 @@ class AclTest {
     assertThat(admin.call("ACL", "LOAD")).isEqualTo(OK);
     assertThat(alice.call("GET", "a")).startsWith("-NOPERM");
     assertThat(alice.call("GET", "b")).isEqualTo("$-1\r\n");
-    assertThat(carol.rest()).isEmpty(); // the user is gone
+    assertThat(carol.rest()).isEmpty(); // disconnected because the user was deleted
 
     assertThat(admin.call("ACL", "SETUSER", "alice", "resetkeys")).isEqualTo(OK);
     assertThat(admin.call("ACL", "SAVE")).isEqualTo(OK);

@@ -3,10 +3,7 @@ package io.hydrion.command.connection;
 import io.hydrion.testing.CommandTest;
 import org.junit.jupiter.api.Test;
 
-/**
- * PING, ECHO, HELLO, CLIENT, RESET and publishing: what is answered to whom does it right, and
- * wrong.
- */
+/** Tests the replies to valid and invalid uses of PING, ECHO, HELLO, CLIENT, RESET and PUBLISH. */
 class ConnectionBasicsTest extends CommandTest {
   @Test
   void connection_answersAsRedis() {

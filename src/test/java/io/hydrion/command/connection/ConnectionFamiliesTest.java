@@ -9,11 +9,11 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** Connections, CLIENT, publish and subscribe, and transactions on one server. */
+/** Tests connection commands, CLIENT, Pub/Sub and transactions on a single server. */
 class ConnectionFamiliesTest extends CommandTest {
   private static final List<Object> NONE = List.of();
 
-  /** A field of a client's line. */
+  /** Returns a field of the CLIENT INFO reply. */
   private String field(String name) {
     for (String pair : String.valueOf(run("CLIENT", "INFO")).strip().split(" ")) {
       if (pair.startsWith(name + "=")) {
@@ -94,7 +94,8 @@ class ConnectionFamiliesTest extends CommandTest {
         "SKIPME",
         "yes");
     check("-ERR maxage should be greater than 0", "CLIENT", "KILL", "MAXAGE", "0", "ID", "1");
-    check(topology.wire ? 2L : 1L, "CLIENT", "KILL", "MAXAGE", "10"); // with the idle one here
+    // Over a socket, an idle extra client is killed too.
+    check(topology.wire ? 2L : 1L, "CLIENT", "KILL", "MAXAGE", "10");
     assertThat(run(young, "PING")).isEqualTo("PONG");
     old.close();
   }
@@ -141,13 +142,13 @@ class ConnectionFamiliesTest extends CommandTest {
     clock.advanceMillis(100);
     check("OK", "SELECT", "1");
     check("OK", "WATCH", "k");
-    check("OK", "SWAPDB", "0", "1"); // brings an expired key where none was
+    check("OK", "SWAPDB", "0", "1"); // swaps in an expired key where no key existed
     check("OK", "MULTI");
     check(NONE, "EXEC");
     check("OK", "WATCH", "k");
     check("OK", "SELECT", "0");
     check("OK", "SET", "k", "alive");
-    check("OK", "SWAPDB", "0", "1"); // replaces the expired one
+    check("OK", "SWAPDB", "0", "1"); // replaces the expired key with a live one
     check("OK", "MULTI");
     assertThat(run("EXEC")).isNull();
   }

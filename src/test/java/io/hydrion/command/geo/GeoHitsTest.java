@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
-/** Beside a sorted list. */
+/** Checks {@code GeoHits} against a sorted list as the reference model. */
 class GeoHitsTest {
   private record Hit(String member, double score, double distance) {}
 

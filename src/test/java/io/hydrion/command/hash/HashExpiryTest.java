@@ -12,7 +12,10 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Fields of hashes that expire, as since Redis 7.4; no server of 7.0 has them to compare with. */
+/**
+ * Tests hash field expiration, which Redis added in 7.4. It cannot be compared against a Redis 7.0
+ * server.
+ */
 class HashExpiryTest extends CommandTest {
   private static final String NO_FIELDS =
       "-ERR Mandatory argument FIELDS is missing or not at the right position";

@@ -7,7 +7,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class HotKeysTest extends CommandTest {
-  /** A field of HOTKEYS GET. */
+  /** Returns a field of the HOTKEYS GET reply. */
   private Object report(String name) {
     List<?> fields = (List<?>) ((List<?>) run("HOTKEYS", "GET")).getFirst();
     int at = fields.indexOf(name);
@@ -17,9 +17,9 @@ class HotKeysTest extends CommandTest {
   @Test
   void bytes_areThoseOfRequestsAndReplies_dividedAmongTheKeys() {
     check("OK", "HOTKEYS", "START", "METRICS", "1", "NET");
-    run("SET", "a", "v"); // 27 bytes and 5
-    run("GET", "a"); // 20 and 7
-    run("MSET", "b", "1", "c", "2"); // 42 and 5
+    run("SET", "a", "v"); // 27 request bytes, 5 reply bytes
+    run("GET", "a"); // 20 request bytes, 7 reply bytes
+    run("MSET", "b", "1", "c", "2"); // 42 request bytes, 5 reply bytes
     run("PING");
     assertThat(report("by-net-bytes")).isEqualTo(List.of("a", 59L, "b", 23L, "c", 23L));
     assertThat(report("total-net-bytes")).isEqualTo(106L);

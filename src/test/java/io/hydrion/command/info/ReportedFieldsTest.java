@@ -18,7 +18,9 @@ import redis.clients.jedis.Pipeline;
 import redis.clients.jedis.Protocol;
 import redis.clients.jedis.util.SafeEncoder;
 
-/** What the server reports about itself has all fields that Redis has, in its order. */
+/**
+ * Tests that the server's reports, such as INFO, contain all of Redis's fields in the same order.
+ */
 @Integration
 class ReportedFieldsTest {
   private static SideBySide servers;
@@ -50,7 +52,7 @@ class ReportedFieldsTest {
             .info(section)
             .lines()
             .map(line -> line.replaceFirst(":.*", ""))
-            .filter(name -> !name.contains("|")) // Redis lists commands in no order
+            .filter(name -> !name.contains("|")) // Redis lists commands in arbitrary order
             .toList());
   }
 
@@ -77,7 +79,7 @@ class ReportedFieldsTest {
     }
   }
 
-  /** The words that redis-cli shows while a command is typed, by command. */
+  /** Returns, for each command, the syntax hints that redis-cli shows while it is typed. */
   private static Map<String, List<String>> hints(Jedis client) {
     Map<String, List<String>> hints = new HashMap<>();
     List<?> docs = (List<?>) client.sendCommand(Protocol.Command.COMMAND, "DOCS");
@@ -91,7 +93,7 @@ class ReportedFieldsTest {
 
   private static void addWords(Object map, List<String> to) {
     List<?> fields = (List<?>) map;
-    boolean isToken = false; // then only the token is shown
+    boolean isToken = false; // for a pure-token argument, redis-cli shows only the token
     for (int i = 0; i < fields.size(); i += 2) {
       String name = SafeEncoder.encode((byte[]) fields.get(i));
       if (name.equals("type")) {

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 
 /** INFO.WARNINGS names a problem while it lasts. */
 class WarningsTest extends StoreServers {
-  /** Severity and id of each warning. The tests' JVM may be large. */
+  /** Returns the severity and ID of each warning in INFO.WARNINGS. */
   private static List<String> warnings(HydrionClient client) {
     return ((List<?>) requireNonNull(run(client, "INFO.WARNINGS")))
         .stream().map(each -> (List<?>) each).map(each -> each.get(3) + " " + each.get(1)).toList();

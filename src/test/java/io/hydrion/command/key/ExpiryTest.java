@@ -20,13 +20,19 @@ import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
-/** A million keys that are due at once go in small steps, with the lock given back in between. */
+/**
+ * Tests that a million keys that expire at the same time are deleted in small steps, with the shard
+ * lock released in between.
+ */
 @Integration
 class ExpiryTest {
   private static final int KEYS = 1_000_000;
   private static final int KEYS_PER_STEP = 64;
 
-  /** Keys that share a bucket with the last one of a step. */
+  /**
+   * How far an expiry step may exceed its key limit, since it also deletes the keys in the same
+   * bucket as its last key.
+   */
   private static final int SLACK = 64;
 
   private static final long SEED = 42;

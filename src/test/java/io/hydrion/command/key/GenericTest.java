@@ -4,8 +4,8 @@ import io.hydrion.testing.CommandTest;
 import org.junit.jupiter.api.Test;
 
 /**
- * Keys of any type: names, expiry, copies, databases: what is answered to whom does it right, and
- * wrong.
+ * Tests the replies to valid and invalid uses of the generic key commands: renaming, expiry,
+ * copying and databases.
  */
 class GenericTest extends CommandTest {
   @Test

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** KEYS.TREE on one server. */
+/** Tests the KEYS.TREE command on a single server. */
 class KeyTreeTest extends StoreServers {
   private Hydrion server;
   private HydrionClient client;
@@ -190,7 +190,8 @@ class KeyTreeTest extends StoreServers {
       run(client, "SET k:" + i + " " + "x".repeat(3000));
     }
     clock.advanceMillis(30_000);
-    // Under the locks of ALTER, or the sum could miss a value that is just moving to the disk.
+    // Run STORE.INFO under the locks of STORE.ALTER. Otherwise its total could miss a value that is
+    // being moved to disk.
     run(client, "MULTI");
     run(client, "STORE.ALTER s MAXMEMORY 100mb");
     run(client, "STORE.INFO s");

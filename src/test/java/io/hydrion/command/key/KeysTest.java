@@ -24,7 +24,7 @@ class KeysTest extends CommandTest {
     }
   }
 
-  /** One call of SCAN: the next cursor, and the keys are added to {@code seen}. */
+  /** Calls SCAN once, adds the keys to {@code seen}, and returns the next cursor. */
   private String scan(String cursor, List<String> seen, String... options) {
     List<String> command = new ArrayList<>(List.of("SCAN", cursor));
     command.addAll(List.of(options));

@@ -70,7 +70,10 @@ class MigrateTest {
     return fromHydrion ? redis : hydrion;
   }
 
-  /** What MIGRATE to the other server answers; the words follow the port. */
+  /**
+   * Runs MIGRATE to the other server and returns the reply. {@code words} are the arguments after
+   * the port.
+   */
   private String migrate(boolean fromHydrion, String... words) throws IOException {
     String[] all = new String[3 + words.length];
     all[0] = "MIGRATE";
@@ -80,7 +83,7 @@ class MigrateTest {
     return source(fromHydrion).call(all);
   }
 
-  /** Keys of all types, small and large. */
+  /** Creates small and large keys of all types, and returns their names. */
   private static List<String> fill(RawSocket to) throws IOException {
     to.call("SET", "int", "-12");
     to.call("SET", "text", "\0\u00ff\r\n");
@@ -272,7 +275,9 @@ class MigrateTest {
     assertThat(hydrion.call("GET", "k")).isEqualTo("$1\r\nv\r\n");
   }
 
-  /** Counters that others count up while they move: not one count may be lost. */
+  /**
+   * Other clients increment counters while they are being migrated, and no increment may be lost.
+   */
   @Test
   void changesWhileMoving_areNotLost() throws Exception {
     int counters = 100;

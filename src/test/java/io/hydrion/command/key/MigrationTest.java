@@ -25,7 +25,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** MIGRATE where the other server, the network or somebody else does what is not hoped for. */
+/** Tests MIGRATE when the target server or the network fails, or another client interferes. */
 class MigrationTest {
   private static final String READING = "-IOERR error or timeout reading to target instance";
   private static final String WRITING = "-IOERR error or timeout writing to target instance";
@@ -61,7 +61,7 @@ class MigrationTest {
     return client.awaitReply();
   }
 
-  /** The first words of what the target has been sent. */
+  /** Returns the commands sent to the target server, with their payloads abbreviated. */
   private List<String> sent() {
     List<String> sent = new ArrayList<>();
     for (List<String> words : network.commands) {
@@ -207,7 +207,8 @@ class MigrationTest {
     assertThat(sent())
         .containsExactly(
             "RESTORE k 0 payload", "RESTORE k 0 payload REPLACE", "RESTORE k 0 payload REPLACE");
-    assertThat(network.commands.getLast().get(3)).startsWith("\0\u00c0\2"); // an integer: 2
+    // The RDB encoding of the integer 2.
+    assertThat(network.commands.getLast().get(3)).startsWith("\0\u00c0\2");
     assertThat(other.call("EXISTS", "k")).isEqualTo(0L);
   }
 
@@ -370,7 +371,10 @@ class MigrationTest {
     assertThat(other.call("EXISTS", "k")).isEqualTo(0L);
   }
 
-  /** As in a FAILOVER, after which the new primary would still have the key. */
+  /**
+   * MIGRATE must not delete its key while writes are paused, as during a FAILOVER, because the new
+   * primary would still have the key.
+   */
   @Test
   void deletion_waitsForAPause_andIsRefusedOnAReplica() throws Exception {
     CountDownLatch asked = new CountDownLatch(1);

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/** DUMP and RESTORE of every type, and of payloads that are not what DUMP would write. */
+/** Tests DUMP and RESTORE for every type, and RESTORE with payloads that DUMP would not produce. */
 class RestoreTest {
   private static final int FOOT = 10;
   private static final List<String> TYPES =

@@ -14,24 +14,27 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** A network with one server, which answers as a test says, on the thread that reads the answer. */
+/**
+ * A fake network with one server whose replies the test scripts. Each reply is computed on the
+ * thread that reads it.
+ */
 final class ScriptedNetwork implements Network {
-  /** An answer that does not come in time. */
+  /** A scripted reply that makes the read time out. */
   static final String SILENCE = "(silence)";
 
-  /** The server closes the connection. */
+  /** A scripted reply that makes the fake server close the connection. */
   static final String END = "(end)";
 
-  /** What has been sent, by connection and command. */
+  /** The commands that the fake server has received. */
   final List<List<String>> commands = new ArrayList<>();
 
-  /** What the server answers to a command. */
+  /** Computes the fake server's reply to a command. */
   Function<List<String>, String> script = words -> "+OK\r\n";
 
-  /** After so many bytes the connection breaks. */
+  /** The number of bytes after which the connection breaks. */
   int bytesMax = Integer.MAX_VALUE;
 
-  /** What connecting ends in. */
+  /** The exception that connection attempts throw, or null if they succeed. */
   @Nullable IOException refusal;
 
   final AtomicInteger open = new AtomicInteger();
@@ -81,7 +84,7 @@ final class ScriptedNetwork implements Network {
     @Override
     public void setReadTimeout(int millis) {}
 
-    /** The answer to the next command. */
+    /** Parses the next command sent to the fake server and returns the scripted reply. */
     private String next() {
       byte[] rest = Bytes.copy(sent.toByteArray(), taken, sent.size() - taken);
       List<String> words = new ArrayList<>();

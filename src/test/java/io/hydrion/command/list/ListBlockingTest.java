@@ -10,7 +10,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Clients that wait for elements of lists. */
+/** Tests the blocking list commands. */
 class ListBlockingTest {
   private static final String WRONG_TYPE =
       "-WRONGTYPE Operation against a key holding the wrong kind of value";
@@ -49,7 +49,7 @@ class ListBlockingTest {
     assertThat(pusher.call("LRANGE", "d", "0", "-1")).isEqualTo(List.of("2"));
   }
 
-  /** So many keys that they lie in all shards. */
+  /** Blocks on enough keys to cover all shards. */
   @Test
   void keysInAllShards_serveOneWaiter() {
     String[] command = new String[66];

@@ -16,7 +16,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Scripts of several clients at once: each runs as if it were alone. */
+/** Tests that concurrent scripts of several clients are isolated from each other. */
 class ConcurrentScriptsTest {
   private static final int CLIENTS = 4;
   private static final int CALLS = 300;

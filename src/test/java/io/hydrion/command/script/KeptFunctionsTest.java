@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Functions and the work of scripts outlive the server. */
+/** Tests that functions and the writes made by scripts survive a restart. */
 class KeptFunctionsTest {
   private static final String LIBRARY =
       "#!lua name=lib\nredis.register_function('f', function(keys) return 'from ' .. keys[1] end)";

@@ -17,9 +17,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * What others get to see of a script that runs and runs, on the one thread that serves them all.
- */
+/** Tests how a long-running script affects other clients on the same I/O thread. */
 class SlowScriptsTest {
   private static final int WAIT_MILLIS = 20_000;
   private static final String ENDLESS = "while true do end";
@@ -50,7 +48,7 @@ class SlowScriptsTest {
     server.close();
   }
 
-  /** Lets the time pass after which others are refused. */
+  /** Advances the clock until the running script makes the server reply BUSY to other clients. */
   private void awaitBusy() {
     await()
         .atMost(Duration.ofMillis(WAIT_MILLIS))
@@ -128,7 +126,10 @@ class SlowScriptsTest {
     assertThat(slow.reply(WAIT_MILLIS)).startsWith("*2\r\n-ERR").endsWith("+OK\r\n");
   }
 
-  /** The time stands still in a script until the server is busy, as in Redis. */
+  /**
+   * As in Redis, the clock is frozen for a script until it has run long enough to make the server
+   * reply BUSY.
+   */
   @Test
   void script_thatWaitsForATime_ends() throws IOException {
     String now = "local function now() return tonumber(redis.call('time')[1]) end ";

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** COMMAND, CONFIG, INFO, LATENCY, MEMORY, SLOWLOG and DEBUG on one server. */
+/** Tests COMMAND, CONFIG, INFO, LATENCY, MEMORY, SLOWLOG and DEBUG on a single server. */
 class ServerFamiliesTest extends CommandTest {
   private String info(String field, String... sections) {
     String[] command = new String[sections.length + 1];
@@ -211,7 +211,7 @@ class ServerFamiliesTest extends CommandTest {
     check("OK", "DEBUG", "POPULATE", "1000", "key", "100");
     check("OK", "CONFIG", "SET", "maxmemory-policy", "allkeys-random");
     check("OK", "CONFIG", "SET", "maxmemory", "1");
-    await() // another thread evicts
+    await() // eviction runs on a background thread
         .atMost(Duration.ofSeconds(20))
         .untilAsserted(() -> assertThat(info("evicted_keys", "stats")).isEqualTo("1000"));
   }

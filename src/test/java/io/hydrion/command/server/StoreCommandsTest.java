@@ -21,7 +21,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Named stores in memory: their commands, limits, lifetimes, files and replicas. */
+/** Tests in-memory named stores: their commands, limits, TTLs, persistence and replication. */
 class StoreCommandsTest extends StoreServers {
   private static final String KB = "x".repeat(1000);
 
@@ -167,7 +167,10 @@ class StoreCommandsTest extends StoreServers {
     assertThat(number(server, "default", "keys")).isBetween(2000L, 3500L);
   }
 
-  /** Of four groups of keys, the one that the policy likes least loses most. */
+  /**
+   * Creates four groups of keys, and checks that each eviction policy evicts mainly from the group
+   * that it should.
+   */
   @ParameterizedTest
   @CsvSource(
       delimiter = '|',

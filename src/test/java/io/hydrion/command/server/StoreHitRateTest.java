@@ -18,7 +18,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** {@code allkeys-adaptive}, and the estimated hit rates of STORE.INFO, in a server. */
+/**
+ * Tests the {@code allkeys-adaptive} policy and the estimated hit rates of STORE.INFO on a running
+ * server.
+ */
 class StoreHitRateTest extends StoreServers {
   private static final String KB = "x".repeat(1000);
 
@@ -119,7 +122,10 @@ class StoreHitRateTest extends StoreServers {
     assertThat(estimate(server, "s", "2")).isCloseTo(withTwice, within(0.08));
   }
 
-  /** Half of the keys have been evicted when they end, and a larger store would lose them too. */
+  /**
+   * Half of the keys have already been evicted when they are deleted or expire. A larger store
+   * would lose them too, so they must not raise the estimated hit rate.
+   */
   @ParameterizedTest
   @CsvSource({"ECHO, 0.4, 0.7", "DEL, 0, 0.01", "FLUSHDB, 0, 0.01", "expiry, 0, 0.01"})
   @Integration

@@ -16,7 +16,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** A hostile user who may do everything but administration, in the store {@code own} only. */
+/**
+ * Tests tenant isolation with a hostile user who may run all non-administrative commands, but only
+ * in the store {@code own}.
+ */
 class StoreTenantsTest extends StoreServers {
   private static final String DENIED = "-NOPERM No permissions to access database";
   private static final String KB = "x".repeat(1000);
@@ -190,7 +193,8 @@ class StoreTenantsTest extends StoreServers {
     assertThat(run(tenant, "INFO everything"))
         .asString()
         .contains("db16:keys=1", "db16_distrib")
-        .doesNotContain("\ndb0", "\ndb17"); // random IDs have such letters too
+        // Match at line starts, since random IDs may contain "db0".
+        .doesNotContain("\ndb0", "\ndb17");
     assertThat(run(tenant, "MEMORY STATS")).asString().contains("db.16").doesNotContain("db.17");
     try (WireClient client = connect();
         WireClient neighbour = new WireClient(server.port())) {

@@ -64,7 +64,10 @@ class SetsTest extends CommandTest {
     return Long.parseLong(stats.group(1)) + Long.parseLong(stats.group(2));
   }
 
-  /** Sets of all encodings and sizes, some alike, joined in every way. */
+  /**
+   * Applies all set operations to sets of all encodings and sizes, some of them alike, and compares
+   * the results with Java sets.
+   */
   @Test
   @Integration
   void algebra_agreesWithJava() {
@@ -241,7 +244,8 @@ class SetsTest extends CommandTest {
       double d = drawn.getOrDefault("m" + i, 0) - each;
       chi += d * d / each;
     }
-    // Chi-squared has mean n and variance 2 n: six deviations are never reached by chance.
+    // The chi-squared statistic has mean n and variance 2n, so it will not exceed six standard
+    // deviations by chance.
     assertThat(chi).isLessThan(size + 6 * Math.sqrt(2.0 * size) + 20);
   }
 

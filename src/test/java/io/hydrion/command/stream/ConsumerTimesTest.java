@@ -10,7 +10,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** When a consumer was last active, which RDB has only since its version 11. */
+/** Tests a stream consumer's last-active time, which RDB files store only since version 11. */
 class ConsumerTimesTest extends CommandTest {
   @TempDir Path directory;
 

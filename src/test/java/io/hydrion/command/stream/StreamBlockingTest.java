@@ -9,7 +9,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Clients that wait for entries of streams, and commands of streams that Redis 7.0 lacks. */
+/** Tests blocking reads of streams, and the stream commands that Redis 7.0 lacks. */
 class StreamBlockingTest {
   private final ManualClock clock = new ManualClock();
   private final Engine engine = TestClient.newEngine(clock);

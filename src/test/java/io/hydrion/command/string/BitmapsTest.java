@@ -4,8 +4,8 @@ import io.hydrion.testing.CommandTest;
 import org.junit.jupiter.api.Test;
 
 /**
- * SETBIT, BITCOUNT, BITOP, BITFIELD and their kin: what is answered to whom does it right, and
- * wrong.
+ * Tests the replies to valid and invalid uses of SETBIT, BITCOUNT, BITOP, BITFIELD and related
+ * commands.
  */
 class BitmapsTest extends CommandTest {
   @Test

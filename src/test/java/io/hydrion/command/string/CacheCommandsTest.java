@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * A content type is part of its key: it has no key of its own, and goes wherever the value goes.
+ * Tests that a cached value's content type is stored in the same key, and so moves with the value.
  */
 class CacheCommandsTest {
   private static final int KEYS = 40;

@@ -3,7 +3,7 @@ package io.hydrion.command.string;
 import io.hydrion.testing.CommandTest;
 import org.junit.jupiter.api.Test;
 
-/** GET, SET and their kin: what is answered to whom does it right, and wrong. */
+/** Tests the replies to valid and invalid uses of GET, SET and related commands. */
 class StringsTest extends CommandTest {
   @Test
   void set_andGet_answersAsRedis() {

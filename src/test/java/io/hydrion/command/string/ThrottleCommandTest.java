@@ -5,7 +5,10 @@ import io.hydrion.testing.CommandTest;
 import org.junit.jupiter.api.Test;
 
 class ThrottleCommandTest extends CommandTest {
-  /** Five tokens, of which one returns every ten seconds. */
+  /**
+   * Calls CL.THROTTLE on a bucket of five tokens that regains one every ten seconds, and checks the
+   * reply.
+   */
   private void take(long quantity, long limited, long remaining, long retry, long reset) {
     check(
         list(limited, 5L, remaining, retry, reset),

@@ -32,7 +32,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class KeyListenersTest extends CommandTest {
-  /** Knows all keys only from the stream, as an index would. */
+  /**
+   * A listener that mirrors the keyspace using only key change notifications, as a search index
+   * would.
+   */
   private static final class Mirror implements KeyListener {
     final Map<String, String> keys = new ConcurrentHashMap<>();
     final List<String> seen = new CopyOnWriteArrayList<>();

@@ -24,7 +24,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** What is evicted, and for how long one call does so. */
+/** Tests which keys are evicted, and the time limit of one eviction call. */
 class EvictionTest {
   private final ManualClock clock = new ManualClock();
   private final Engine engine =
@@ -94,7 +94,7 @@ class EvictionTest {
   void idleTime_isThatOfTheEviction() {
     client.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory-samples", "64");
     client.call("SET", "old", "x".repeat(1000));
-    clock.advanceMillis(100_000); // the worker's own clock still shows the beginning
+    clock.advanceMillis(100_000); // the evicting worker's cached time is now stale
     client.call("SET", "new", "x".repeat(1000));
     limitToOneByteLess();
     assertThat(EngineParts.eviction(engine).evictToLimit(worker)).isTrue();
@@ -198,7 +198,7 @@ class EvictionTest {
     }
     client.call("CONFIG", "SET", "lfu-log-factor", "5");
     assertThat(stores.serverPolicy()).isSameAs(policy);
-    fill(client, "scan", 4000); // twice what fits
+    fill(client, "scan", 4000); // twice as many keys as fit in memory
     assertThat((List<?>) client.call("KEYS", "hot*")).hasSizeGreaterThan(80);
     assertThat((Long) client.call("DBSIZE")).isBetween(1000L, 2100L);
     assertThat(stores.overhead()).as("the sketch counts").isGreaterThan(4000);

@@ -22,7 +22,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Many threads write, read and delete while all of them evict . */
+/** Tests many threads that write, read and delete keys, all of which also trigger eviction. */
 @Nightly
 class EvictionThreadsTest {
   private static final int THREADS = 4;
@@ -75,7 +75,10 @@ class EvictionThreadsTest {
     }
   }
 
-  /** Every value begins with its key, so that one that belongs to another is noticed. */
+  /**
+   * Runs random operations. Every value starts with its key, so that reading another key's value is
+   * detected.
+   */
   private static void work(DirectAccess access, SplittableRandom random) {
     for (int i = 0; i < WRITES; i++) {
       byte[] key = Bytes.of("key:" + random.nextInt(4000));

@@ -10,7 +10,7 @@ class ErrorStatsTest {
   @Test
   void codes_areCounted() {
     errors.count("ERR syntax error");
-    errors.count("ONEWORD"); // as in Redis, that is no code
+    errors.count("ONEWORD"); // as in Redis, a one-word error counts as ERR
     errors.count("NOSCRIPT No matching script");
     assertThat(errors.byCode()).hasToString("{ERR=2, NOSCRIPT=1}");
     assertThat(errors.total()).isEqualTo(3);

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a client sends cannot add lines or fields to a report, a metric, a log or a file. */
+/** Tests that client input cannot inject lines or fields into reports, metrics, logs or files. */
 @Timeout(60)
 class ForgedOutputTest {
   @TempDir Path directory;
@@ -158,7 +158,10 @@ class ForgedOutputTest {
     }
   }
 
-  /** An application that embeds the server has a layout of its own. */
+  /**
+   * A script's log message must itself be a single line, because an embedding application uses its
+   * own log layout.
+   */
   @Test
   void messageOfAScript_isOneLine() {
     try (Hydrion server = Hydrion.start();

@@ -34,7 +34,10 @@ class HeavyHittersTest {
     assertThat(keys.top(2)).extracting(HeavyHitters.Hitter::sum).containsExactly(7L, 7L);
   }
 
-  /** A hundred times as many keys as fit; each heavy one has one in 200 of all weights. */
+  /**
+   * Uses 100 times as many keys as the sketch can track. Each heavy key has 1/200 of the total
+   * weight.
+   */
   @Test
   @Integration
   void top_amongManyKeys_hasTheHeavyOnes() {

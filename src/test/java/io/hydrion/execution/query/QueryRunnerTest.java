@@ -111,7 +111,10 @@ class QueryRunnerTest extends CommandTest {
     awaitUntil(() -> budget().work().reservedBytes() == 0);
   }
 
-  /** The server has one event loop, which has to go on serving. */
+  /**
+   * The server has a single event loop, which must keep serving other clients while the queries
+   * run.
+   */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void queriesOfATransactionOrScript_shareAHardLimit(boolean isScript) throws IOException {

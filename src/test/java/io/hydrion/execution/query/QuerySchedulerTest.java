@@ -14,7 +14,10 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
 class QuerySchedulerTest {
-  /** Time is counted in the slices of the long queries, so a busy machine does not add to it. */
+  /**
+   * The test measures time by counting the long queries' time slices, so a busy machine does not
+   * affect the result.
+   */
   @Test
   @Integration
   void longQueriesOnAllCarriers_letOtherVirtualThreadsStart() throws InterruptedException {
@@ -42,7 +45,8 @@ class QuerySchedulerTest {
       }
       begun.await();
       for (int i = 0; i < 100; i++) {
-        // Each platform thread may use another of the JVM's queues.
+        // Submit from many platform threads, since each may use a different queue of the virtual
+        // thread scheduler.
         Thread.ofPlatform()
             .start(() -> CompletableFuture.runAsync(() -> {}, threads).join())
             .join();

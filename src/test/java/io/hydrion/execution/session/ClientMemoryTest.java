@@ -39,7 +39,7 @@ class ClientMemoryTest {
     engine.close();
   }
 
-  /** A client whose replies are as large as it is told. */
+  /** A fake client with a configurable amount of pending output. */
   private final class Client implements ClientOutput {
     final Session session =
         new Session(
@@ -84,7 +84,7 @@ class ClientMemoryTest {
     assertThat(settings.set("maxmemory-clients", value)).isNull();
   }
 
-  /** Makes all clients together fit into this many bytes. */
+  /** Limits the total memory of all clients to the given number of bytes. */
   private void limitWork(long bytes) {
     engine.context().budget().setLimits(1, bytes);
   }
@@ -160,7 +160,7 @@ class ClientMemoryTest {
 
     pass(2 * ClientMemory.STALL_MILLIS);
     waiting.forEach(Runnable::run);
-    clock.advanceMillis(ClientMemory.STALL_MILLIS); // the checks have waited too
+    clock.advanceMillis(ClientMemory.STALL_MILLIS); // the periodic stall checks were delayed too
     pass(0);
 
     assertThat(client.closed).isFalse();

@@ -11,7 +11,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
-/** RocksDB, with the faults that a test turns on. It is found as a plug-in would be. */
+/**
+ * A RocksDB storage engine with injectable faults. It is discovered in the same way as a plug-in.
+ */
 public final class FaultyEngine implements StorageEngine {
   /** The engines that have been opened, by directory. */
   static final Map<Path, FaultyEngine> OPENED = new ConcurrentHashMap<>();
@@ -19,7 +21,7 @@ public final class FaultyEngine implements StorageEngine {
   /** The names of the threads that have read single entries. */
   final Set<String> readers = ConcurrentHashMap.newKeySet();
 
-  /** Runs once, between a read and its return. */
+  /** A one-shot hook that runs after the engine has read an entry and before it returns it. */
   final AtomicReference<@Nullable Runnable> afterRead = new AtomicReference<>();
 
   volatile boolean failsWrites;
@@ -32,7 +34,7 @@ public final class FaultyEngine implements StorageEngine {
     this.engine = engine;
   }
 
-  /** Provides the engine {@code faulty}. */
+  /** Registers the fault-injecting storage engine under the name {@code faulty}. */
   public static final class Provider implements StorageEngine.Provider {
     @Override
     public String name() {

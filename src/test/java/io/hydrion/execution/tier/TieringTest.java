@@ -46,7 +46,7 @@ import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Stores whose data is larger than their memory. */
+/** Tests stores whose data exceeds their memory limit and spills to disk. */
 @ParameterizedClass
 @ValueSource(strings = {"hybrid", "disk"})
 class TieringTest extends StoreServers {
@@ -84,7 +84,7 @@ class TieringTest extends StoreServers {
     IntStream.range(from, KEYS).forEach(i -> check(client, "GET key-" + i, value(i)));
   }
 
-  /** The number of a key whose value is on disk, among those of {@link #fill}. */
+  /** Returns the index of a key written by {@link #fill} whose value is currently on disk. */
   private int coldKey(Hydrion server, HydrionClient client) {
     for (int i = 0; ; i++) {
       if (engine.equals("disk")
@@ -132,7 +132,7 @@ class TieringTest extends StoreServers {
     Set<Object> seen = new HashSet<>();
     SplittableRandom random = new SplittableRandom(seed);
     Object cursor = "0";
-    do { // keys come and go between memory and disk meanwhile
+    do { // keys move between memory and disk during the scan
       List<?> reply = (List<?>) requireNonNull(run(client, "SCAN " + cursor + " COUNT 20"));
       assertThat((List<?>) reply.get(1)).hasSizeLessThan(100);
       seen.addAll((List<?>) reply.get(1));
@@ -154,7 +154,7 @@ class TieringTest extends StoreServers {
     assertThat(number(server, "s", "used_disk")).isZero();
   }
 
-  /** One server keeps all values on disk after each command; the other is the model. */
+  /** Compares a server that moves all values to disk after each command with a normal server. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   @Integration
@@ -347,7 +347,8 @@ class TieringTest extends StoreServers {
 
     Hydrion third = startWith(options, "appendonly yes");
     IntStream.range(0, 2).forEach(i -> check(in(third, "s"), "SET one-more v", "OK"));
-    assertThat(number(third, "s", "evicted_keys")).isLessThan(60); // its memory holds 300
+    // Far fewer than the 300 keys that fit in memory.
+    assertThat(number(third, "s", "evicted_keys")).isLessThan(60);
     fill(third, "");
     await().atMost(PATIENCE).until(() -> number(third, "s", "used_disk") <= 1 << 20);
   }
@@ -407,7 +408,7 @@ class TieringTest extends StoreServers {
       }
       assertThat(number(server, "s", "expires")).isEqualTo(KEYS - 1);
     }
-    check(in(server, "s"), "MOVE key-1 0", 1L); // a log cannot be replayed without that key
+    check(in(server, "s"), "MOVE key-1 0", 1L); // replaying this MOVE requires the key to exist
     server.close();
     Hydrion last = startWith("", files);
     check(last.client(), "GET key-1", value(1));
@@ -544,7 +545,7 @@ class TieringTest extends StoreServers {
     Hydrion server = startWith("", directives);
     HydrionClient client = fill(server, "");
     DiskTier tier = TestServers.engine(server).context().keyspace().stores().openTier().disk();
-    tier.compact(); // into files of which nothing is cached
+    tier.compact(); // compaction writes new files, which are not cached yet
     if (isDeleted) {
       FileDisk.deleteTree(directory.resolve("a/tier"));
     } else {
@@ -625,7 +626,7 @@ class TieringTest extends StoreServers {
     Hydrion server = startWith("", "tier-memory 4mb");
     HydrionClient client = fill(server, " EX 100");
     check(client, "DISK.PURGE", "OK");
-    damageLargestFile(1); // among records; a shard's deadlines follow them
+    damageLargestFile(1); // damages the records, not the expiry times stored after them
     clock.advanceMillis(101_000);
     await().atMost(PATIENCE).until(() -> (Long) run(client, "DBSIZE") <= 10);
   }
@@ -655,7 +656,7 @@ class TieringTest extends StoreServers {
         .atMost(PATIENCE)
         .until(
             () -> {
-              clock.advanceMillis(100); // it pauses before it connects again
+              clock.advanceMillis(100); // the replica waits before it reconnects
               return ("" + run(replica.client(), "INFO")).contains("master_link_status:up");
             });
     awaitSync(primary, replica);

@@ -40,7 +40,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.csc.CacheConfig;
 
-/** Client-side caching on a single server with several I/O threads. */
+/** Tests client-side caching on a single server with several I/O threads. */
 class TrackingTest {
   private static final Duration PATIENCE = Duration.ofSeconds(60);
 
@@ -233,7 +233,10 @@ class TrackingTest {
     assertThat(client.takeInvalidated()).hasSize(1);
   }
 
-  /** Clients look into their sockets, without waiting, before they use a cached value. */
+  /**
+   * Invalidations must be sent before the write is acknowledged, because clients only poll their
+   * socket, without blocking, before they use a cached value.
+   */
   @Test
   void write_isAcknowledgedOnlyAfterItsInvalidationsHaveLeft() throws IOException {
     CachingClient client = client("");
@@ -248,7 +251,8 @@ class TrackingTest {
     try {
       writer.send("SET k 1".split(" "));
       await().atMost(PATIENCE).until(() -> CommandTest.run(server.client(), "GET", "k") != null);
-      for (int round = 0; round < 2; round++) { // the loop would have sent the reply by then
+      // Two event loop cycles would be enough to send the reply.
+      for (int round = 0; round < 2; round++) {
         CompletableFuture.runAsync(() -> {}, writing.output()::execute).join();
       }
       assertThat(writer.hasInput()).isFalse();

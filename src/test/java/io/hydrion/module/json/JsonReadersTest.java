@@ -16,7 +16,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Text and CBOR become canonical text, or are refused. */
+/** Tests that JSON and CBOR input is either converted to canonical JSON text or rejected. */
 class JsonReadersTest {
   private static String text(byte[] input) {
     return shown(JsonTextReader.read(input, 0, input.length, Budget.NONE));

@@ -12,7 +12,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Each sketch errs only as much, and in the direction, that its theory says. */
+/**
+ * Tests that each probabilistic sketch stays within its theoretical error bounds, and errs only in
+ * the permitted direction.
+ */
 class ErrorRatesTest {
   private static final int ITEMS = 50_000;
 
@@ -28,7 +31,7 @@ class ErrorRatesTest {
         / (double) (to - from);
   }
 
-  /** Item i comes with a probability of about 1 / i. */
+  /** Draws a random item number, where item i has a probability roughly proportional to 1 / i. */
   private int skewed() {
     return (int) Math.pow(ITEMS, random.nextDouble());
   }
@@ -58,8 +61,8 @@ class ErrorRatesTest {
 
   @Test
   void countMin_neverCountsTooFew_andSeldomFarTooMany() {
-    CountMinValue sketch =
-        CountMinValue.create(2000, 7, any); // 0.1 % too many for 1 % of the items
+    // At most 1 % of items are overcounted by 0.1 % of the total.
+    CountMinValue sketch = CountMinValue.create(2000, 7, any);
     int[] counts = new int[ITEMS];
     IntStream.generate(this::skewed)
         .limit(200_000)
@@ -95,7 +98,10 @@ class ErrorRatesTest {
     }
   }
 
-  /** Emptying a bucket of 20 takes the sum of 0.9^-c for c = 1 to 20 occurrences: 72.25. */
+  /**
+   * With a decay of 0.9, displacing a Top-K count of 20 takes 72.25 occurrences on average: the sum
+   * of 0.9^-c for c = 1 to 20.
+   */
   @ParameterizedTest
   @ValueSource(ints = {1, 5, 200})
   void topK_decaysAtItsRate_whateverTheIncrement(int increment) {

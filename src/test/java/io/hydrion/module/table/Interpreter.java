@@ -47,17 +47,20 @@ import java.util.Map;
 import java.util.regex.Pattern;
 
 /**
- * The meaning of plans, a row at a time, as plainly as it can be said. A value is a Long, a Double,
- * a String with a character for each byte, or null.
+ * A simple reference interpreter that evaluates query plans one row at a time. A value is a Long, a
+ * Double, a String with one character per byte, or null.
  */
 public final class Interpreter {
-  /** More rows are too many for a test. */
+  /** The maximum number of rows that the reference interpreter handles. */
   static final int ROWS_MAX = 130_000;
 
-  /** Each row of a partition is compared with all others. */
+  /**
+   * The maximum size of a window partition, which is small because each row is compared with all
+   * others.
+   */
   private static final int PARTITION_MAX = 500;
 
-  /** A value that its type can't hold, or too many rows. */
+  /** Thrown when a value overflows its type or a plan produces too many rows. */
   public static final class Refused extends RuntimeException {
     private static final long serialVersionUID = 1;
 

@@ -28,9 +28,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 
-/** Random plans over some tables, whose outcome does not depend on the order of rows. */
+/** Generates random query plans whose results do not depend on the order of rows. */
 public final class RandomPlans {
-  /** RandomSqlTest compares the other aggregates with DuckDB. */
+  /**
+   * The aggregate functions used in random plans. RandomSqlTest compares the remaining ones with
+   * DuckDB.
+   */
   private static final List<AggregateCall.Kind> KINDS =
       List.of(
           AggregateCall.Kind.COUNT,
@@ -149,7 +152,7 @@ public final class RandomPlans {
     return new Window(input, partition, order(input), calls, names);
   }
 
-  /** An order by all columns, so that it is certain which rows come first. */
+  /** Returns sort keys over all columns, so that the row order is deterministic. */
   private List<SortKey> order(Plan input) {
     List<SortKey> keys = new ArrayList<>();
     for (Expression column : input.columns()) {
@@ -201,7 +204,7 @@ public final class RandomPlans {
     };
   }
 
-  /** A column of a kind, or a constant when there is none. */
+  /** Picks a random column of the given type, or a constant if there is no such column. */
   private Expression ofKind(Plan input, Kind kind) {
     List<Expression> found = input.columns().stream().filter(c -> c.type().kind() == kind).toList();
     Type type = kind == Kind.DECIMAL ? Type.decimal(9, 2) : new Type(kind, 0, 0);

@@ -6,7 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 
-/** Tables of random rows, and the same rows as the interpreter takes them. */
+/** Generates tables of random rows, together with the same rows for the reference interpreter. */
 public final class RandomTables {
   public static final List<Type> TYPES =
       List.of(
@@ -44,7 +44,7 @@ public final class RandomTables {
     return fill(table, new ArrayList<>(), n);
   }
 
-  /** Appends rows to a table and to what the interpreter sees. */
+  /** Appends the same random rows to a table and to the reference interpreter's row list. */
   public Table fill(Table table, List<List<Object>> model, int n) {
     Schema schema = table.schema();
     Rows rows = new Rows(schema);
@@ -66,7 +66,10 @@ public final class RandomTables {
     return table.with(rows);
   }
 
-  /** A number whose distribution is one of several: constant, few, skewed, runs, many. */
+  /**
+   * Draws a number from the selected distribution: constant, few distinct values, skewed, runs, or
+   * many distinct values.
+   */
   private int shape(int shape, int row) {
     return switch (shape) {
       case 0 -> 7;
@@ -77,12 +80,12 @@ public final class RandomTables {
     };
   }
 
-  /** A value of a type, as it is stored, for a number. */
+  /** Maps a number to a value of the given type, in its stored representation. */
   static Object value(Type type, int n) {
     return switch (type.kind()) {
       case BOOL -> (long) (n & 1);
       case I32, I64, DECIMAL -> (long) n;
-      // Quarters, so that sums are exact in any order.
+      // Use multiples of 0.25, so that floating-point sums are exact in any order.
       case F32, F64 -> n / 4.0;
       case DATE -> 9000L + n;
       case TIMESTAMP -> (9000L + n) * 86_400_000_000L + (n & 3) * 3_600_000_000L;

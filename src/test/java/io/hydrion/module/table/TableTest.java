@@ -114,8 +114,8 @@ public class TableTest {
         model.forEach(row -> row.set(0, row.get(0).equals(key) ? (Object) (key + 1) : row.get(0)));
       }
       default ->
-          table.with(
-              new Rows(SCHEMA).add(key, null)); // a successor that is abandoned must leave no trace
+          // An abandoned new version must not affect the table.
+          table.with(new Rows(SCHEMA).add(key, null));
     }
     return table;
   }
@@ -173,7 +173,7 @@ public class TableTest {
     assertThat(all(first)).isEqualTo(before);
   }
 
-  /** The next version, with this schema and these indexes. */
+  /** Returns a new version of the table with the given schema and indexes. */
   public static Table define(Table table, Schema schema, String... indexed) {
     Table.Successor next = table.next();
     next.define(
@@ -182,7 +182,10 @@ public class TableTest {
     return next.finish();
   }
 
-  /** The next version, in which some rows are updated or, without values, deleted. */
+  /**
+   * Returns a new version of the table in which the matching rows are updated, or deleted if {@code
+   * values} is null.
+   */
   public static Table change(
       Table table, Expression condition, @Nullable Map<String, Expression> values) {
     TableUpdates.Change change = TableUpdates.preview(table, condition, values, Query.unlimited());
@@ -191,7 +194,7 @@ public class TableTest {
     return next.finish().with(change.inserted());
   }
 
-  /** The rows that a reader passes on. */
+  /** Collects all rows that a reader produces. */
   public static List<List<Object>> all(Schema schema, Consumer<Consumer<Rows>> reader) {
     List<List<Object>> all = new ArrayList<>();
     reader.accept(rows -> all.addAll(all(Table.empty(schema).with(rows))));

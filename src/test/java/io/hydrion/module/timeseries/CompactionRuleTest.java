@@ -16,7 +16,10 @@ class CompactionRuleTest {
 
   private final SplittableRandom random = new SplittableRandom(TestSeed.get());
 
-  /** A source with one rule, which counts the chunks that it reads. */
+  /**
+   * A source and a destination time series linked by one compaction rule. Counts how much of the
+   * source is read.
+   */
   private static final class Pair implements TimeSeries.Destinations {
     final TimeSeries source;
     final TimeSeries destination = new TimeSeries(SeriesOptions.DEFAULT, Labels.NONE);
@@ -70,7 +73,8 @@ class CompactionRuleTest {
     assertThat(pair.destination.last()).isEqualTo(new Sample(0, BUCKET));
     assertThat(pair.rule.latest(pair.source)).isEqualTo(new Sample(BUCKET, BUCKET));
     assertThat(pair.samplesRead)
-        .isLessThan(5 * 1000 * SampleChunk.COUNT_MAX); // a bucket has 20 chunks
+        // Each time bucket spans 20 chunks of samples.
+        .isLessThan(5 * 1000 * SampleChunk.COUNT_MAX);
   }
 
   @ParameterizedTest

@@ -16,11 +16,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The invariants of the graph and its table, under any changes. */
+/** Tests that the HNSW graph and its table keep their invariants under arbitrary changes. */
 class HnswTest {
   private final Random random = new Random(TestSeed.get());
 
-  /** With few values for each component, there are many ties, copies and zero vectors. */
+  /**
+   * Using few distinct values per vector component produces many ties, duplicates and zero vectors.
+   */
   @ParameterizedTest
   @CsvSource({"2, 12, 100, L2", "2, 2, 3, COSINE", "4, 3, 3, IP", "16, 1, 1, L2", "4, 30, 2, L2"})
   void randomChanges_keepTheInvariants_andOpenViewsAsTheyWere(

@@ -108,7 +108,10 @@ class VectorIndexTest {
     return all.subList(0, Math.min(k, all.size()));
   }
 
-  /** The share of the ten nearest that a narrow walk finds; a tie counts. */
+  /**
+   * Returns the fraction of the ten true nearest neighbors that a search with a small EF finds. A
+   * tie counts as a hit.
+   */
   private double recall(int queries, @Nullable LabelFilter filter) {
     double sum = 0;
     for (int i = 0; i < queries; i++) {
@@ -123,7 +126,7 @@ class VectorIndexTest {
     return sum / queries;
   }
 
-  /** A wide EF makes every query exact. */
+  /** A large EF (HNSW search width) makes every query exact. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void randomOperations_agreeWithANaiveScan(boolean isFlat) {

@@ -35,7 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** A real Redis opens our directory, and we open its. */
+/** Tests that a real Redis can load our AOF directory, and vice versa. */
 @Integration
 class AofRedisTest {
   private static final SnapshotWriter EMPTY =
@@ -105,7 +105,7 @@ class AofRedisTest {
     }
   }
 
-  /** Leaves the log as a server does that is killed. */
+  /** Writes commands and leaves the AOF unclosed, as a killed server would. */
   private void writeUntilKilled(int from, int to) throws IOException {
     AofDirectory directory = ours(true);
     directory.load(new Commands(), LoadOptions.DEFAULT);
@@ -139,7 +139,7 @@ class AofRedisTest {
     }
   }
 
-  /** Runs Redis's tool, which must find nothing wrong. */
+  /** Runs redis-check-aof and asserts that it finds no errors. */
   private void checkByRedis(String... options) throws Exception {
     List<String> command = new ArrayList<>(List.of(options));
     command.add("appendonlydir/appendonly.aof.manifest");
@@ -214,7 +214,8 @@ class AofRedisTest {
     Commands found = read();
     boolean isRdb = preamble.equals("yes");
     assertThat(found.keys).isEqualTo(isRdb ? 50 : 0);
-    assertThat(found.commands).anyMatch(c -> c.endsWith("SET a 1 SET b 2 ")); // after SELECT
+    // The record starts with a SELECT.
+    assertThat(found.commands).anyMatch(c -> c.endsWith("SET a 1 SET b 2 "));
     assertThat(found.commands.stream().filter(c -> c.startsWith("SET k"))).hasSize(isRdb ? 0 : 50);
     write(true, false, 1000, 1010);
     try (RealRedis redis = redis()) {
@@ -259,7 +260,9 @@ class AofRedisTest {
     }
   }
 
-  /** Redis's tool cuts our log where it says the time, and nothing of it is torn then. */
+  /**
+   * When redis-check-aof truncates our AOF at a timestamp annotation, no partial record may remain.
+   */
   @ParameterizedTest
   @CsvSource({"true,1", "true,2", "true,9", "false,1", "false,2", "false,9"})
   void cutToTimestamp_isWhole(boolean hasSums, int seconds) throws Exception {
@@ -269,7 +272,7 @@ class AofRedisTest {
     try (AppendLog log = new AppendLog(directory, clock, FsyncPolicy.NO, 4096)) {
       log.resume(EMPTY);
       log.timestamps(true);
-      for (int i = 0; i < 30; i++) { // ten records a second, of which some are long
+      for (int i = 0; i < 30; i++) { // write ten records per second, some of them long
         clock.nanos = 1_000_000_000L + i * 100_000_000L;
         byte[] set = LogModel.command("SET", "k" + i, "v".repeat(i % 10 < 2 ? 5000 : 5));
         log.append(set, 0, set.length);

@@ -19,7 +19,7 @@ import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-/** A library that reads Redis's files reads ours. */
+/** Tests that the redis-replicator library can read our AOF files. */
 class AofReplicatorTest {
   @Test
   void commandsWithSumsTimesAndPadding_areRead() throws Exception {

@@ -106,7 +106,7 @@ class AppendLogTest {
         .isEqualTo(log.writtenPosition());
   }
 
-  // ---- policies
+  // ---- fsync policies
 
   @ParameterizedTest
   @EnumSource
@@ -169,7 +169,7 @@ class AppendLogTest {
     assertThat(found(false).records).hasSize(3);
   }
 
-  // ---- failures
+  // ---- disk failures
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
@@ -248,7 +248,10 @@ class AppendLogTest {
     assertThat(found(isWal).count()).isEqualTo(4);
   }
 
-  /** Each call of a scene fails once: nothing is acknowledged afterwards that is not durable. */
+  /**
+   * Makes each disk operation of a scenario fail once, and checks that only durable writes are
+   * acknowledged afterwards.
+   */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void everyCallFailingOnce_nothingIsAcknowledged(boolean isWal) throws IOException {
@@ -330,9 +333,9 @@ class AppendLogTest {
     assertThatThrownBy(() -> log.cut().install(true)).isInstanceOf(IOException.class);
   }
 
-  // ---- threads
+  // ---- concurrency
 
-  /** Several appenders on a real disk, with syncs and rewrites meanwhile. */
+  /** Several threads append to a log on a real disk, concurrently with fsyncs and rewrites. */
   @ParameterizedTest
   @ValueSource(strings = {"wal ALWAYS", "wal EVERYSEC", "aof ALWAYS", "aof EVERYSEC", "aof NO"})
   @Integration
@@ -367,7 +370,7 @@ class AppendLogTest {
                 done.countDown();
               });
     }
-    // A rewrite without a snapshot of the data: cuts only.
+    // Simulate rewrites by only switching to a new log file, without writing a snapshot.
     for (int i = 0; i < 3; i++) {
       TimeUnit.MILLISECONDS.sleep(20);
       log.cut();
@@ -416,7 +419,7 @@ class AppendLogTest {
     };
   }
 
-  /** A disk whose syncs take as long as the test likes. */
+  /** Uses a disk whose fsync blocks until the test releases it. */
   @Test
   void slowSync_writersWaitAfterTwoSeconds() throws Exception {
     AppendLog log = open(false, FsyncPolicy.EVERYSEC);

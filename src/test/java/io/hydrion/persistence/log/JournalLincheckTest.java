@@ -12,13 +12,13 @@ import org.jetbrains.lincheck.datastructures.StressOptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Staged and appended records form one stream, in the order of their calls. */
+/** Tests that staged and directly appended journal records form a single sequence in call order. */
 @Tag("lincheck")
 @Nightly
 @Param(name = "value", gen = IntGen.class, conf = "1:9")
 @Param(name = "commits", gen = BooleanGen.class)
 public class JournalLincheckTest {
-  /** So small that it wraps and fills up all the time. */
+  /** A journal whose ring buffer is so small that it constantly wraps around and fills up. */
   private final Journal journal = new Journal(32);
 
   private volatile String stream = "";
@@ -60,7 +60,10 @@ public class JournalLincheckTest {
     return journal.offset();
   }
 
-  /** The same without the ring. */
+  /**
+   * The sequential specification, which appends records directly instead of staging them in the
+   * ring buffer.
+   */
   public static class Unstaged extends JournalLincheckTest {
     @Override
     public void stage(int value, boolean commits) {

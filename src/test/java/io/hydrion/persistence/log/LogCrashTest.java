@@ -15,7 +15,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What was reported to survive does, and what is found is a prefix, wherever a crash comes. */
+/**
+ * Tests that after a crash at any point, the append log holds a prefix of the records that includes
+ * all those reported as durable.
+ */
 class LogCrashTest {
   private final int runCount = TestEffort.times(300);
   private final int faultCount = TestEffort.times(5);
@@ -77,7 +80,10 @@ class LogCrashTest {
     return run(seed, isWal, false, faults);
   }
 
-  /** Three lives of a server; returns what call failed last, if one did. */
+  /**
+   * Starts and crashes a simulated server three times. Returns the disk operation that failed last,
+   * if any.
+   */
   private static String run(
       long seed, boolean isWal, boolean isEncrypted, Consumer<SimulatedDisk> faults) {
     Random random = new Random(seed);
@@ -104,7 +110,7 @@ class LogCrashTest {
         } catch (PowerCut e) {
           state += ", cut";
         } catch (IOException e) {
-          // The start failed: what was to be there still is.
+          // The startup failed. All records that were durable before must still be there.
           if (model.disk.lastFailed().isEmpty()
               || e instanceof LogDamageException
               || e instanceof EncryptionException) {
@@ -114,7 +120,7 @@ class LogCrashTest {
         }
         failed += model.disk.lastFailed();
         state += " " + failed;
-        // A start that did not come to its end has not made anything durable.
+        // A startup that did not complete has not made any more records durable.
         boolean isNew = model.log != null;
         atLeast =
             isKill

@@ -25,12 +25,17 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A log that was cut or damaged gives a prefix or a complaint, never wrong data. */
+/**
+ * Tests that loading a truncated or damaged append log yields a prefix of its records or an error,
+ * never wrong data.
+ */
 @Integration
 class LogDamageTest {
   private static final int RECORDS = 40;
 
-  /** How much behind a record is looked at, which has the mark of a sync. */
+  /**
+   * How many bytes are read from a damaged record onward, enough to include the next sync marker.
+   */
   private static final int REST = 4096;
 
   private static final int READ = 512;
@@ -39,15 +44,16 @@ class LogDamageTest {
 
   private final List<byte[]> records = new ArrayList<>();
 
-  /** A log of some files, closed in good order. */
+  /** Writes an append log of several files and closes it cleanly. */
   private SimulatedDisk written(boolean isWal, boolean hasSums) throws IOException {
     return written(isWal, hasSums, false);
   }
 
   /**
-   * A log of some files.
+   * Writes an append log of several files.
    *
-   * @param isKilled whether its server was killed instead of closed: padding follows
+   * @param isKilled whether to simulate a kill instead of a clean close, which leaves padding at
+   *     the end
    */
   private SimulatedDisk written(boolean isWal, boolean hasSums, boolean isKilled)
       throws IOException {
@@ -90,7 +96,7 @@ class LogDamageTest {
         : new AofDirectory(disk, LogModel.DIR, "appendonlydir", "appendonly.aof", hasSums);
   }
 
-  /** Loads and compares; returns how many records there were. */
+  /** Loads the append log, checks its records against those written, and returns their number. */
   private int load(Disk disk, boolean isWal, LoadOptions options) throws IOException {
     Found found = new Found();
     directory(disk, isWal, true).load(found, options);
@@ -157,7 +163,7 @@ class LogDamageTest {
         try {
           int count = load(other, isWal, LoadOptions.DEFAULT);
           prefixes++;
-          // What was synced before something else was written is never given up silently.
+          // A record that was synced before a later write must never be dropped silently.
           assertThat(count).as("%s bit %d", file, bit).isGreaterThan(RECORDS - 8);
         } catch (LogDamageException e) {
           reported++;
@@ -170,7 +176,10 @@ class LogDamageTest {
     assertThat(reported).isGreaterThan(isKilled ? 0 : 10 * prefixes / 2);
   }
 
-  /** Each bit of a log as long as is wanted; what lies in front of its record does not matter. */
+  /**
+   * Flips every bit of a long WAL segment. Each check starts reading at the damaged record, since
+   * earlier records do not matter.
+   */
   @Test
   void everyBitOfALongSegmentFlipped_reported() throws IOException {
     byte[] all = longSegment();
@@ -195,7 +204,8 @@ class LogDamageTest {
         WalReader reader = new WalReader(MemoryFile.input(rest, READ), position);
         assertThat(reader.next()).isFalse();
         assertThat(reader.position()).isEqualTo(position);
-        // The last record is the mark of the last sync, which nothing tells of.
+        // The last record is the final sync marker. No later marker proves that it was synced, so
+        // damage to it counts as a torn write.
         boolean isLast = k + 2 == starts.size();
         assertThat(reader.end()).isEqualTo(isLast ? WalReader.End.TORN : WalReader.End.BAD);
         rest[at] ^= (byte) (1 << bit % 8);
@@ -270,7 +280,7 @@ class LogDamageTest {
     Path last = logFiles(disk, isWal).getLast();
     byte[] all = disk.bytes(last);
     disk.put(last, Arrays.copyOf(all, all.length + 200_000));
-    // In a segment that is room for more; a log of Redis's form must be torn there.
+    // Trailing zeros are preallocated space in a WAL segment, but indicate a torn write in an AOF.
     assertThat(load(disk, isWal, new LoadOptions(!isWal, false))).isEqualTo(RECORDS);
     assertThat(disk.bytes(last)).hasSize(all.length);
   }

@@ -17,16 +17,15 @@ import java.util.List;
 import java.util.Random;
 
 /**
- * A server that keeps numbered records and nothing else, on a disk that fails: what it was told
- * survives is compared with what it finds at its next start. A snapshot is how many records there
- * were.
+ * A model server that stores only numbered records on a faulty disk. The records reported as
+ * durable are compared with those found after a restart. Its snapshot is just the record count.
  */
 public final class LogModel {
   static final Path DIR = Path.of("/data");
   private static final int CAPACITY = 700;
   private static final int SEGMENT = 3000;
 
-  /** Stands still but for being moved. */
+  /** A clock that advances only when the test changes it. */
   public static final class TestClock implements Clock {
     public long nanos = 1;
 
@@ -56,7 +55,10 @@ public final class LogModel {
   AppendLog log;
   LogDirectory directory;
 
-  /** How many records have been reported to survive a power cut, and a kill. */
+  /**
+   * The number of records reported to survive a power cut ({@code synced}) and a process kill
+   * ({@code written}).
+   */
   int synced;
 
   int written;
@@ -87,9 +89,9 @@ public final class LogModel {
     return Bytes.of(text.toString());
   }
 
-  // ---- starting
+  // ---- server startup
 
-  /** What a start finds. */
+  /** Collects the records and messages found while loading the append log. */
   public static final class Found implements LogSink {
     int first;
     final List<byte[]> records = new ArrayList<>();
@@ -151,7 +153,7 @@ public final class LogModel {
     return random.nextBoolean() ? FsyncPolicy.ALWAYS : FsyncPolicy.EVERYSEC;
   }
 
-  /** A record as it is told: an AOF has MULTI and EXEC around several commands. */
+  /** Strips the MULTI and EXEC that an AOF puts around a record of several commands. */
   private byte[] withoutMulti(byte[] record) {
     String text = Bytes.string(record);
     String multi = "*1\r\n$5\r\nMULTI\r\n";
@@ -160,7 +162,7 @@ public final class LogModel {
         : record;
   }
 
-  // ---- running
+  // ---- random operations
 
   void step() throws IOException {
     clock.nanos += 50_000_000;
@@ -203,7 +205,10 @@ public final class LogModel {
     ends.add(log.append(record, 0, record.length));
   }
 
-  /** Waits in the way of a connection; the report counts. */
+  /**
+   * Registers an fsync callback as a connection would, and counts the records as durable when it
+   * fires.
+   */
   private void whenSynced() {
     int count = records.size();
     boolean isDone =
@@ -264,7 +269,7 @@ public final class LogModel {
     }
   }
 
-  /** Notes what the log reports. */
+  /** Records how far the append log reports to have written and synced. */
   private void look() {
     if (log.failure() != null) {
       return;

@@ -36,13 +36,15 @@ public final class MemoryFile implements Disk.Output {
   @Override
   public void close() {}
 
-  /** Bytes as a file that hands out so many at a time. */
+  /** Wraps bytes as an input file that returns at most {@code atOnce} bytes per read. */
   public static Disk.Input input(byte[] a, int atOnce) {
     return input(a, atOnce, a.length);
   }
 
   /**
-   * @param size what the file says it has
+   * Wraps bytes as an input file.
+   *
+   * @param size the size that the file reports, which may differ from its real size
    */
   static Disk.Input input(byte[] a, int atOnce, long size) {
     return new Disk.Input() {

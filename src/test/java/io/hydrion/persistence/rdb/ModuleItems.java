@@ -8,7 +8,7 @@ import java.util.List;
 public final class ModuleItems {
   private ModuleItems() {}
 
-  /** Writes strings, doubles and integers. Lists are flattened. */
+  /** Writes strings, doubles and integers as RDB module data. Nested lists are flattened. */
   public static void write(RdbOutput out, Object... items) {
     for (Object item : items) {
       if (item instanceof List<?> list) {

@@ -13,9 +13,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** What a database file says, as text in one form, whatever the encodings were. */
+/** The contents of an RDB file as canonical text that does not depend on the values' encodings. */
 final class RdbContent implements RdbFileSink, ValueSink {
-  /** The value of each key, by the number of its database, a colon and its name. */
+  /** Maps each key, written as {@code database:name}, to its value. */
   final Map<String, String> keys = new TreeMap<>();
 
   final Map<String, String> notes = new TreeMap<>();
@@ -173,10 +173,12 @@ final class RdbContent implements RdbFileSink, ValueSink {
   }
 
   @Override
-  public void streamReleased(long ms, long seq, long deliveries) {} // no sample has any
+  // No sample file has released stream entries.
+  public void streamReleased(long ms, long seq, long deliveries) {}
 
   @Override
-  public void idempotencySettings(int seconds, int sizeMax) {} // nor of these
+  // No sample file has idempotency data.
+  public void idempotencySettings(int seconds, int sizeMax) {}
 
   @Override
   public void idempotentId(byte[] producer, RdbString mark, long ms, long seq) {}

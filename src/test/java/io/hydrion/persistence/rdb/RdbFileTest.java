@@ -31,11 +31,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Database files: what is in them, to the byte, and what is not a file. */
+/** Tests the exact bytes of RDB files, and the rejection of invalid ones. */
 class RdbFileTest {
   private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
 
-  /** What a damaged file of a few kilobytes may take: its values in a store, and little more. */
+  /**
+   * The most memory that loading a damaged RDB file of a few kilobytes may allocate: enough to
+   * store its values, and little more.
+   */
   private static final long BYTES_MAX = 32 << 20;
 
   private static final int VALKEY = 80;
@@ -45,7 +48,7 @@ class RdbFileTest {
 
   RdbFileTest() {}
 
-  /** A file from its parts: texts as they are, numbers as bytes. */
+  /** Builds an RDB file from parts. Strings are written verbatim, and numbers as single bytes. */
   private static byte[] file(int version, Object... parts) {
     ByteArrayOutputStream file = new ByteArrayOutputStream();
     file.writeBytes(Bytes.of((version < VALKEY ? "REDIS%04d" : "VALKEY%03d").formatted(version)));
@@ -96,25 +99,25 @@ class RdbFileTest {
             1,
             0,
             0,
-            0, // notes
+            0, // RDB auxiliary fields
             245,
             3,
-            "abc", // a function
+            "abc", // a function library
             254,
             3,
             251,
             2,
-            1, // database, sizes
+            1, // the SELECTDB and RESIZEDB opcodes
             244,
             1,
             2,
-            3, // a slot
+            3, // the SLOT_INFO opcode
             243,
             1,
             "name",
             2,
             5,
-            0, // what a module knows of the key
+            0, // module metadata for the next key
             252,
             int64(1234567890123L),
             248,
@@ -123,7 +126,7 @@ class RdbFileTest {
             1,
             "a",
             1,
-            "x", // expiry, idle
+            "x", // a key with an expiry and an idle time
             253,
             1,
             1,
@@ -135,28 +138,28 @@ class RdbFileTest {
             1,
             "b",
             0xc0,
-            0xff, // expiry in seconds, frequency
+            0xff, // a key with an expiry in seconds and an LFU counter
             252,
             int64(-1),
             0,
             1,
             "c",
             1,
-            "x", // no expiry
+            "x", // a key whose expiry of -1 means none
             252,
             int64(-2),
             0,
             1,
             "d",
             1,
-            "x", // long past
+            "x", // a key that expired long ago
             254,
             0,
             0,
             1,
             "e",
             1,
-            "x", // nothing is left over
+            "x", // a key that must not inherit earlier attributes
             255,
             int64(0));
     assertThat(keys(file))
@@ -173,12 +176,14 @@ class RdbFileTest {
     assertThat(content.sizes).containsExactly("3:2/1");
   }
 
-  /** Marked data of a module: numbers, a float, a double, a string, the end. */
+  /**
+   * RDB module data with type tags: two integers, a float, a double, a string and the end marker.
+   */
   private static final byte[] MODULE_DATA =
       HexFormat.of()
           .parseHex("0105" + "0207" + "0300000000" + "040000000000000000" + "05026869" + "00");
 
-  /** The id of a type of RedisBloom, and its name. */
+  /** The RDB module ID of RedisBloom's Bloom filter type, which encodes the type's name. */
   private static final byte[] MODULE_ID =
       HexFormat.of().parseHex("81" + "%016x".formatted(moduleId("MBbloom--", 4)));
 
@@ -209,7 +214,7 @@ class RdbFileTest {
         .hasMessageContaining("MBbloom--");
   }
 
-  /** Wants nothing, and minds no modules. */
+  /** An RDB sink that only counts keys, skips all values and tolerates module data. */
   private static final class CountingSink implements RdbFileSink {
     int keys;
     int dropped;
@@ -287,7 +292,9 @@ class RdbFileTest {
     return Arrays.copyOf(out.array(), out.size());
   }
 
-  /** A file with template 7, which has the fields a and b, and with the key h. */
+  /**
+   * Builds an RDB file with the hash template 7, which has the fields a and b, and with the key h.
+   */
   private static byte[] withTemplate(int type, Object... value) {
     List<Object> parts = new ArrayList<>(List.of(242, 7, 2, "\1a\1b", type, "\1h"));
     parts.addAll(List.of(value));
@@ -371,10 +378,14 @@ class RdbFileTest {
         .hasMessageContaining("Invalid object type: 23");
   }
 
-  /** They still belong to the server that was about to hand them over. */
+  /**
+   * Keys in slots that were being imported still belong to the source server, so they must not be
+   * loaded.
+   */
   @Test
   void keysOfSlotsThatWereBeingMoved_areLeftOut() throws IOException {
-    Object[] ranges = {243, 3, "job", 2, 0, 0x4c, 0xe4, 0x6f, 0x96, 0x6f, 0x96}; // 0-3300, 12182
+    // The slots 0-3300 and 12182.
+    Object[] ranges = {243, 3, "job", 2, 0, 0x4c, 0xe4, 0x6f, 0x96, 0x6f, 0x96};
     Object[] keys = {0, 1, "a", 1, "v", 0, 1, "b", 1, "v", 0, 3, "foo", 1, "v", 255, int64(0)};
     Object[] all = Stream.of(ranges, keys).flatMap(Arrays::stream).toArray();
     assertThat(keys(file(VALKEY, all))).containsOnlyKeys("0:a");
@@ -494,7 +505,10 @@ class RdbFileTest {
     assertThat(content.dropped).isEqualTo(7);
   }
 
-  /** As Redis 7.0.15 writes it, besides the time and the memory. */
+  /**
+   * The expected bytes are those that Redis 7.0.15 writes, except for the creation time and memory
+   * usage.
+   */
   @Test
   void writtenFile_isThatToTheByte() throws IOException {
     MemoryFile file = new MemoryFile();
@@ -627,7 +641,10 @@ class RdbFileTest {
     }
   }
 
-  /** Strings and collections that are larger than the window, and than what an encoder keeps. */
+  /**
+   * Uses strings and collections that are larger than both the read buffer and the encoder's
+   * buffer.
+   */
   @Test
   @Integration
   void largeValues_goThroughSmallBuffers() throws IOException {
@@ -659,7 +676,7 @@ class RdbFileTest {
     assertThat(RdbContent.of(store.save(true, true)).keys).isEqualTo(expected);
   }
 
-  /** A stream of more than is kept while its nodes are counted. */
+  /** Uses a stream that is too large to buffer while its nodes are counted. */
   @Test
   void largeStream_isWrittenInTwoPasses() throws IOException {
     RdbOutput out = new RdbOutput(false);
@@ -698,17 +715,20 @@ class RdbFileTest {
     assertThat(RdbContent.of(store.save(true, true)).keys).isEqualTo(expected);
   }
 
-  /** An element whose length is one that Redis writes in a byte more than it needs. */
+  /**
+   * At certain boundary values, Redis encodes a listpack element's length with one byte more than
+   * necessary.
+   */
   @Test
   void lengthsInListpacks_areThoseOfRedis() throws IOException {
     for (int length : new int[] {126, 127, 128, 16_382, 16_383, 16_384, 2_097_151, 2_097_152}) {
-      int head = length < 1 << 12 ? 2 : 5; // in front of the text: together they are the element
+      int head = length < 1 << 12 ? 2 : 5; // the header counts toward the element's length
       byte[] text = new byte[length - head];
       ListpackWriter pack = new ListpackWriter(true);
       pack.begin();
       pack.text(ByteBuffer.wrap(text), 0, text.length);
-      int behind =
-          length <= 127 ? 1 : length < 16_383 ? 2 : length < 2_097_151 ? 3 : 4; // lpEncodeBacklen
+      // As in Redis's lpEncodeBacklen.
+      int behind = length <= 127 ? 1 : length < 16_383 ? 2 : length < 2_097_151 ? 3 : 4;
       assertThat(pack.size()).isEqualTo(6 + length + behind);
       RdbOutput out = new RdbOutput(false);
       byte[] begin = file(10, 20, 1, "s");
@@ -728,7 +748,7 @@ class RdbFileTest {
     for (int n = 0; n < Math.min(file.length, 20_000); n++) {
       byte[] cut = Arrays.copyOf(file, n);
       assertThatThrownBy(() -> RdbContent.of(cut)).isInstanceOf(RdbFormatException.class);
-      // as a file that says to be longer than it is
+      // Repeat with a truncated file that still reports its original size.
       Disk.Input input = MemoryFile.input(cut, 100, file.length);
       assertThatThrownBy(() -> new RdbFileReader(input, false).read(new RdbContent()))
           .isInstanceOf(RdbFormatException.class);
@@ -777,13 +797,15 @@ class RdbFileTest {
     assertThat(refused).isBetween(rounds / 10, rounds);
   }
 
-  /** Counts and lengths that nothing stands behind cost no memory. */
+  /**
+   * A huge declared count or length must not cause an allocation unless the data really follows.
+   */
   @ParameterizedTest
   @ValueSource(ints = {0, 1, 2, 4, 5, 14, 15, 18, 19, 24})
   void declaredSizes_costNoMemory(int type) {
     Disk.Input truncated = MemoryFile.input(file(12, type, 1, "k", 63), 3, Long.MAX_VALUE);
     assertThatThrownBy(() -> new RdbFileReader(truncated, false).read(new RdbStore()))
-        .isInstanceOf(RdbFormatException.class); // loads the classes
+        .isInstanceOf(RdbFormatException.class); // loads classes before allocations are measured
     for (String length :
         List.of(
             "807ffffff0",

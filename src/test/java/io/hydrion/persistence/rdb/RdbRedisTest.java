@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A real redis-server loads our files, and we load its, to the same content. */
+/** Tests that a real redis-server loads our RDB files with the same contents, and vice versa. */
 @Integration
 class RdbRedisTest {
   @TempDir Path directory;
@@ -70,7 +70,7 @@ class RdbRedisTest {
     };
   }
 
-  /** Keys of every type in every encoding that Redis 7.0 has. */
+  /** Creates keys of every type in every encoding that Redis 7.0 has. */
   private void fill(RealRedis redis) throws IOException {
     int[] sizes = {1, 5, 40, 130, 600};
     for (int database : new int[] {0, 3, 15}) {
@@ -109,7 +109,7 @@ class RdbRedisTest {
     for (String group : List.of("g1", "g2")) {
       redis.call("XGROUP", "CREATE", key, group, "0");
       if (String.join("", redis.call("INFO", "server")).contains("redis_version:7.0.")) {
-        continue; // it cannot load our files with consumers (decision 177)
+        continue; // Redis 7.0 cannot load our files with consumers (decision 177)
       }
       for (String consumer : List.of("alice", "bob")) {
         String count = Integer.toString(1 + random.nextInt(30));
@@ -122,7 +122,10 @@ class RdbRedisTest {
     redis.call("XDEL", key, ids.getFirst());
   }
 
-  /** When the fields of a hash expire, which they do not do anymore: Valkey's digest lacks it. */
+  /**
+   * Returns and removes the expiry times of a hash's fields, because Valkey's digest does not cover
+   * them.
+   */
   private static List<String> takeExpiries(RealRedis redis, String key) throws IOException {
     List<String> expiries = new ArrayList<>();
     for (String field : redis.call("HKEYS", key).stream().sorted().toList()) {
@@ -132,7 +135,7 @@ class RdbRedisTest {
     return expiries;
   }
 
-  /** All that a server tells of its data: Redis's own digest, and what that leaves out. */
+  /** Describes a server's data by its DEBUG DIGEST and the details that the digest omits. */
   private static Map<String, Object> content(RealRedis redis) throws IOException {
     return content(redis, true);
   }
@@ -149,7 +152,8 @@ class RdbRedisTest {
       for (String key : redis.call("KEYS", "*")) {
         List<String> about = new ArrayList<>(redis.call("PEXPIRETIME", key));
         String type = redis.call("TYPE", key).getFirst();
-        if (hasEncodings && !type.equals("list")) { // how an old file packs one is kept
+        // A list keeps the encoding that it had in an old file.
+        if (hasEncodings && !type.equals("list")) {
           about.addAll(redis.call("OBJECT", "ENCODING", key));
         }
         if (type.equals("stream")) {
@@ -207,7 +211,7 @@ class RdbRedisTest {
     }
   }
 
-  /** How long ago keys were used, or how often, is in files where a policy needs it. */
+  /** RDB files store each key's idle time or access frequency if the eviction policy uses it. */
   @ParameterizedTest
   @ValueSource(strings = {"allkeys-lru", "allkeys-lfu"})
   void useOfKeys_isKept(String policy) throws Exception {
@@ -246,7 +250,7 @@ class RdbRedisTest {
     return redis.call("DUMP", key).getFirst();
   }
 
-  /** The files that Redis's own tests load, where its sources are. */
+  /** Loads the RDB files of Redis's own test suite, from the Redis source tree. */
   @Test
   void filesOfRedisItself_loadAsThere() throws Exception {
     Path assets = Program.referenceFolder().resolve("source/tests/assets");

@@ -27,7 +27,7 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** The library redis-replicator reads our files to the same content. */
+/** Tests that the redis-replicator library reads our RDB files correctly. */
 @Integration
 class RdbReplicatorTest {
   private final Map<String, String> keys = new TreeMap<>();
@@ -155,8 +155,9 @@ class RdbReplicatorTest {
     Random random = new Random(seed);
     for (int round = 0; round < TestEffort.times(5); round++) {
       RdbSamples samples = new RdbSamples(random);
-      samples.hasArrays = false; // the library does not know them
-      samples.hasOddFields = false; // the library forgets how many the first entry has
+      samples.hasArrays = false; // redis-replicator does not support arrays
+      // redis-replicator misreads stream entries with varying field counts.
+      samples.hasOddFields = false;
       RdbStore store = RdbStore.of(samples.file(60));
       store.functions.add(Bytes.of("#!lua name=f" + round));
       keys.clear();

@@ -13,7 +13,7 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
-/** Makes database files of random values in all encodings, and knows what they say. */
+/** Generates RDB files with random values in all encodings, and records their expected contents. */
 final class RdbSamples {
   private static final int[] TYPES = {
     RdbType.STRING,
@@ -46,16 +46,16 @@ final class RdbSamples {
 
   private final Random random;
 
-  /** As in {@link RdbContent#keys}. */
+  /** The expected value of each key, in the format of {@link RdbContent#keys}. */
   final Map<String, String> expected = new TreeMap<>();
 
-  /** No more elements than this are in a value. */
+  /** The maximum number of elements in a generated value. */
   int elementsMax = 300;
 
   /** Whether the entries of a stream have various numbers of fields. */
   boolean hasOddFields = true;
 
-  /** Whether there are arrays. */
+  /** Whether to generate values of Redis's array type. */
   boolean hasArrays = true;
 
   private RdbOutput out = new RdbOutput(true);
@@ -64,7 +64,7 @@ final class RdbSamples {
     this.random = random;
   }
 
-  /** A file of so many keys of random types. */
+  /** Generates an RDB file with the given number of keys of random types. */
   byte[] file(int keys) {
     out = new RdbOutput(random.nextBoolean());
     byte[] magic = Bytes.of("REDIS0014");
@@ -232,7 +232,7 @@ final class RdbSamples {
       } else if (node.size() == 1 && !node.getFirst().isEmpty() && random.nextBoolean()) {
         out.length(1);
         byte[] a = Bytes.of(node.getFirst());
-        out.length(a.length); // never a number here
+        out.length(a.length); // a plain list node is never integer-encoded
         out.bytes(a, 0, a.length);
       } else {
         out.length(2);
@@ -462,7 +462,10 @@ final class RdbSamples {
     list.bytes(a, 0, a.length);
   }
 
-  /** Nodes of up to 10 entries, some deleted, and groups in which some are pending. */
+  /**
+   * Writes a stream with nodes of up to 10 entries, some deleted, and with consumer groups that
+   * have pending entries.
+   */
   private String stream(int type) {
     List<String> said = new ArrayList<>();
     List<long[]> ids = new ArrayList<>();
@@ -509,7 +512,7 @@ final class RdbSamples {
     return "stream" + said + state + groups;
   }
 
-  /** No entry was added with an id of the producer's own. */
+  /** Writes the idempotency section of a stream that has no idempotent producers. */
   private void producers() {
     out.length(100);
     out.length(100);
@@ -616,7 +619,7 @@ final class RdbSamples {
       }
     }
     if (type == RdbType.STREAM_LISTPACKS_5) {
-      out.length(0); // what XNACK has taken from the consumers
+      out.length(0); // the number of entries released by XNACK
     }
   }
 

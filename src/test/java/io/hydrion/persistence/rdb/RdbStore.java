@@ -15,7 +15,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A keyspace that takes what a file has, and saves it again. */
+/** A keyspace that loads an RDB file and can save it again. */
 final class RdbStore implements RdbFileSink {
   static final int DATABASES = 16;
 
@@ -31,7 +31,7 @@ final class RdbStore implements RdbFileSink {
   boolean writesIdle;
   boolean writesFrequency;
 
-  /** How much is encoded at once. */
+  /** The number of bytes that are encoded at a time when saving. */
   int capacity = 64 * 1024;
 
   static RdbStore of(byte[] file) throws IOException {

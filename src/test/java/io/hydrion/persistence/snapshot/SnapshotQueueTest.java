@@ -21,7 +21,10 @@ class SnapshotQueueTest {
 
   private final SnapshotQueue queue = new SnapshotQueue(0);
 
-  /** A piece tells who put it, its number and its length, and is filled with the number. */
+  /**
+   * Builds a test chunk that holds its producer's ID, its sequence number and its length, padded
+   * with the sequence number.
+   */
   private static byte[] piece(int putter, int number, int length) {
     byte[] a = new byte[length];
     Arrays.fill(a, (byte) number);

@@ -18,7 +18,7 @@ import java.util.SplittableRandom;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Key specs of every kind: the keys they find, and what COMMAND says of them. */
+/** Tests every kind of key specification: the keys that it finds, and how COMMAND reports it. */
 class KeySpecTest {
   private static final String WRONG = "-ERR Invalid arguments specified for command";
 
@@ -82,7 +82,7 @@ class KeySpecTest {
     engine.close();
   }
 
-  /** The keys of a command, with what is done to each; or the error. */
+  /** Returns a command's keys and their flags from COMMAND GETKEYSANDFLAGS, or the error. */
   private String keys(String line) {
     String[] words = line.split(" ");
     String[] call = new String[words.length + 2];

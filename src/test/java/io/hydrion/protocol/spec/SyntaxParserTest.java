@@ -328,7 +328,10 @@ class SyntaxParserTest {
     assertTrue(plain.startsWith("key [start"));
   }
 
-  /** One line an argument: name type token spec flags since. */
+  /**
+   * Prints a parsed command syntax with one line per argument: name, type, token, key spec, flags
+   * and first version.
+   */
   private static String tree(String syntax) {
     StringBuilder out = new StringBuilder();
     SyntaxParser.parse(syntax).forEach(argument -> print(argument, 0, out));

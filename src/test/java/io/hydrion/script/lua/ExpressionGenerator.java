@@ -15,16 +15,19 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Evaluates expressions of Lua here and in the real ones, and shows their results as text. */
+/**
+ * Evaluates Lua expressions in our interpreter and in the reference implementations, and returns
+ * the results as text.
+ */
 final class ExpressionGenerator {
-  /** So many expressions go to a redis-server in one script. */
+  /** The number of expressions sent to redis-server in one script. */
   private static final int BATCH = 1_000;
 
   private static final String EVALUATE = LuaFiles.resource("evaluate.lua");
 
   private ExpressionGenerator() {}
 
-  /** A state with all the libraries. */
+  /** Creates a Lua state with all libraries installed. */
   static LuaState newState() {
     LuaState state = LuaFiles.state();
     StringLibrary.install(state);
@@ -48,13 +51,13 @@ final class ExpressionGenerator {
     return results;
   }
 
-  /** What {@code lua5.1} says; skips the test where there is none. */
+  /** Evaluates the expressions with the real {@code lua5.1}, which must be installed. */
   static List<String> realLua(List<String> expressions) throws Exception {
     String loop = "for expression in io.lines() do print(evaluate(expression)) end";
     return RealLua.run(EVALUATE + loop, expressions);
   }
 
-  /** What a redis-server says, which has to be there. */
+  /** Evaluates the expressions in a real redis-server, which must be installed. */
   static List<String> realRedis(Path directory, List<String> expressions) throws Exception {
     int port = TestPorts.free();
     String loop =

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** No call of a library hangs the host or takes more memory than a program may have. */
+/** Tests that no Lua library call can hang the server or exceed a script's memory limit. */
 class LibraryLimitsTest {
   private static final class Killed extends RuntimeException {
     private static final long serialVersionUID = 1;
@@ -20,7 +20,7 @@ class LibraryLimitsTest {
     return state.run(LuaFiles.parse(source, "=p").load(state));
   }
 
-  /** Ends the program when it has asked for the hundredth time whether it must. */
+  /** Kills the Lua program at its 100th interrupt check. */
   private void killSoon(int checks) {
     state.interrupt(
         () -> {

@@ -11,13 +11,13 @@ import java.lang.reflect.RecordComponent;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 
-/** Runs programs and gives what they write. */
+/** Runs Lua programs and captures their output. */
 final class LuaFiles {
   private static final long MEMORY = 256 << 20;
 
   private LuaFiles() {}
 
-  /** A file of the test resources as text, one character a byte. */
+  /** Reads a test resource as a Latin-1 string. */
   static String resource(String name) {
     try (InputStream in = LuaFiles.class.getResourceAsStream("/lua/" + name)) {
       return new String(in.readAllBytes(), StandardCharsets.ISO_8859_1);
@@ -35,9 +35,10 @@ final class LuaFiles {
   }
 
   /**
-   * What a program writes with {@code write} and {@code print}, line by line.
+   * Runs a Lua program and returns the lines that it outputs with {@code write} and {@code print}.
    *
-   * @param isCompiled whether its functions, and those that it loads, are compiled before they run
+   * @param isCompiled whether its functions, including those that it loads, are compiled before
+   *     they run
    */
   static List<String> run(String source, String name, boolean isCompiled) {
     LuaState state = ExpressionGenerator.newState();

@@ -11,8 +11,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * The functions of the libraries. The expressions and what they give in a real Lua stand in files,
- * line by line in turn.
+ * Tests the Lua library functions. The test files alternate between a line with an expression and a
+ * line with its result in real Lua.
  */
 class LuaLibrariesTest {
   private static List<String> every(int remainder, String file) {

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** No program and no source text hangs or kills the host. */
+/** Tests that no Lua program or source text can hang or crash the server. */
 class LuaLimitsTest {
   private final int sourceCount = TestEffort.times(1_500);
 
@@ -30,11 +30,11 @@ class LuaLimitsTest {
 
             @Override
             void collect() {
-              System.gc(); // stands in for a concurrent cycle
+              System.gc(); // simulates a concurrent garbage collection cycle
             }
           });
 
-  /** Ends the program when it has asked so many times whether it was interrupted. */
+  /** Kills the Lua program after the given number of interrupt checks. */
   private void killAfter(int checks) {
     int[] left = {checks};
     state.interrupt(
@@ -53,7 +53,10 @@ class LuaLimitsTest {
     return state.run(LuaFiles.parse(source, "=p").load(state));
   }
 
-  /** No function is called often enough to be compiled, which would make its frames smaller. */
+  /**
+   * No Lua function in this test is called often enough to be compiled, which would make its stack
+   * frames smaller.
+   */
   @Test
   void recursion_ofInterpretedFunctions_goesAsDeepAsInLua() {
     String ring =
@@ -158,7 +161,7 @@ class LuaLimitsTest {
         .hasMessageContaining("chunk has too many syntax levels");
   }
 
-  /** Programs with bytes and words that were changed, left out or put elsewhere. */
+  /** Runs Lua programs in which random bytes and tokens were changed, removed or moved. */
   @Test
   void run_damagedSource_endsOrFails() {
     run("function print() end list, one, text, id, key, copy = {1, 2}, 1, 't', type, type, next");
@@ -195,7 +198,7 @@ class LuaLimitsTest {
     return text.toString();
   }
 
-  /** In one chain, these keys would take many minutes. */
+  /** If these colliding keys ended up in one hash chain, inserting them would take many minutes. */
   @Test
   @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
   void table_withKeysThatCollideInLuasHash_staysUsable() {

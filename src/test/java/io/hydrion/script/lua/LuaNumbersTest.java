@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Numbers as texts and back, compared with what {@code lua5.1} says. */
+/** Compares conversions between numbers and strings with those of {@code lua5.1}. */
 @Integration
 class LuaNumbersTest {
   @ParameterizedTest

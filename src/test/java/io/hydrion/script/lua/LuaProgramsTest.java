@@ -8,7 +8,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Programs under {@code resources/lua} print what stands in the text beside them. */
+/**
+ * Tests that each Lua program in {@code resources/lua} prints the output recorded in the text file
+ * next to it.
+ */
 class LuaProgramsTest {
   @ParameterizedTest
   @CsvSource({
@@ -22,7 +25,10 @@ class LuaProgramsTest {
     assertThat(LuaFiles.run(source, "@" + name + ".lua", isCompiled)).isEqualTo(recorded(name));
   }
 
-  /** {@code lua5.1} in this folder writes the texts anew. */
+  /**
+   * Checks the recorded output against real Lua. To regenerate it, run {@code lua5.1} in the
+   * programs' folder.
+   */
   @ParameterizedTest
   @ValueSource(strings = {"errors", "language", "coroutines", "tables"})
   @Integration

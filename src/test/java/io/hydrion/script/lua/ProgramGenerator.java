@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 
 /**
- * Writes random programs that end soon and mostly run through: it knows what type a variable has,
- * and only now and then uses one of another type, for an error.
+ * Generates short-running random Lua programs that mostly succeed. It tracks the types of
+ * variables, and only occasionally uses a wrong type to provoke an error.
  */
 final class ProgramGenerator {
   private enum Type {
@@ -107,7 +107,7 @@ final class ProgramGenerator {
 
   private void assignment() {
     Type type = type();
-    if (type == Type.FUNCTION) { // never assigned to, so that no program calls itself for ever
+    if (type == Type.FUNCTION) { // never reassign functions, to avoid infinite recursion
       type = Type.NUMBER;
     }
     if (chance(30)) {
@@ -331,7 +331,8 @@ final class ProgramGenerator {
         String operator = any(random, " + ", " - ", " * ", " / ", " % ", " + ", " - ");
         String left = operand(level);
         String right = operand(level);
-        // Lua 5.1 folds constants, and then takes -0 and 0 for the same constant of a function.
+        // Avoid constant folding here, after which Lua 5.1 would treat -0 and 0 as the same
+        // constant.
         boolean mayBeMinusZero = operator.matches(" [*/] ") && (left + right).contains(" - ");
         yield (mayBeMinusZero ? "id(" + left + ")" : left) + operator + right;
       }

@@ -12,7 +12,7 @@ import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Random calls of the libraries, with nonsense among them: here as in a real Lua. */
+/** Compares random Lua library calls, including invalid ones, with real Lua. */
 @Integration
 class RandomExpressionsTest {
   private static final int COUNT = 20_000;
@@ -98,7 +98,8 @@ class RandomExpressionsTest {
     List<String> ours = ExpressionGenerator.ours(expressions);
     List<String> differences = new ArrayList<>();
     for (int i = 0; i < ours.size(); i++) {
-      boolean hasOrder = !expected.get(i).contains("[{"); // not with tables as keys
+      // The order is undefined when keys are tables.
+      boolean hasOrder = !expected.get(i).contains("[{");
       if (hasOrder && !ours.get(i).equals(expected.get(i))) {
         differences.add(expressions.get(i) + "\n is " + ours.get(i) + "\n not " + expected.get(i));
       }
@@ -169,7 +170,7 @@ class RandomExpressionsTest {
     return bytes.toString();
   }
 
-  /** A constructor of a value, with tables nested at most so deep. */
+  /** Generates a Lua expression for a random value, with tables nested up to the given depth. */
   private String value(int depth) {
     int kind = random.nextInt(depth == 0 ? 4 : 7);
     if (kind < 2) {
@@ -203,7 +204,7 @@ class RandomExpressionsTest {
     return text.toString();
   }
 
-  /** A literal of Lua in plain ASCII. */
+  /** Quotes text as a Lua string literal that uses only printable ASCII. */
   private static String quote(String text) {
     StringBuilder literal = new StringBuilder("\"");
     for (char c : text.toCharArray()) {

@@ -16,7 +16,10 @@ class RandomProgramsTest {
   private final int programCount = TestEffort.times(10_000);
   private static final int BATCH = 500;
 
-  /** Compiling takes much longer than running so small a program. */
+  /**
+   * Compiled mode runs this many times fewer programs, because compiling a small program takes much
+   * longer than running it.
+   */
   private static final int COMPILED_SHARE = 20;
 
   @ParameterizedTest
@@ -34,7 +37,7 @@ class RandomProgramsTest {
     }
   }
 
-  /** What is not a number has a sign, which depends on the processor's instructions. */
+  /** Removes the sign from NaN, since it depends on the CPU instructions used. */
   private static List<String> withoutSigns(List<String> lines) {
     return lines.stream().map(line -> line.replace("-nan", "nan")).toList();
   }

@@ -6,14 +6,14 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** Debian's {@code lua5.1}, which tells what is right. */
+/** Runs Debian's {@code lua5.1} as the reference implementation. */
 final class RealLua {
   private RealLua() {}
 
   /**
-   * What a program prints, line by line, one character a byte.
+   * Runs a Lua program and returns its output lines, decoded as Latin-1.
    *
-   * @param input what the program finds on its standard input
+   * @param input the lines of the program's standard input
    */
   static List<String> run(String program, List<String> input) throws Exception {
     Path file = Files.createTempFile("hydrion", ".lua");

@@ -18,7 +18,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The queue, the quotas and the file, without the thread. */
+/** Tests the audit log's queue, quotas and file, without its writer thread. */
 class AuditLogTest {
   private final ManualClock clock = new ManualClock();
   private final Settings settings =

@@ -9,7 +9,7 @@ import io.hydrion.util.Bytes;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 
-/** ip-allow, ip-deny and maxclients-per-ip on real sockets. */
+/** Tests the directives ip-allow, ip-deny and maxclients-per-ip with real sockets. */
 class AddressLimitsTest extends LimitedServer {
   @Test
   void deniedAddress_isRefusedOnAllPorts() throws IOException {

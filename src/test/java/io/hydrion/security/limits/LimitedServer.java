@@ -26,7 +26,10 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.io.TempDir;
 
-/** For tests of an embedded server whose clock stands still, through all of its ports. */
+/**
+ * The base class for tests that access an embedded server with a frozen clock through all of its
+ * ports.
+ */
 public abstract class LimitedServer {
   protected final ManualClock clock = new ManualClock();
   private final List<AutoCloseable> opened = new ArrayList<>();
@@ -34,7 +37,7 @@ public abstract class LimitedServer {
   protected Hydrion server;
   private HttpClient http2;
 
-  /** Starts the server with directives: name, value, name, value. */
+  /** Starts the server with directives given as alternating names and values. */
   protected void start(String... directives) {
     Config.Builder config = Config.builder().port(0).bind("127.0.0.1").httpPort(0).dir(directory);
     config.set("io-threads", "1");
@@ -58,7 +61,7 @@ public abstract class LimitedServer {
     return socket;
   }
 
-  /** Sends commands at once, and returns their replies without the last line end. */
+  /** Sends commands in one pipeline, and returns their replies without the trailing CRLF. */
   protected static List<String> pipeline(RawSocket socket, String... commands) throws IOException {
     socket.send(Bytes.of(String.join("\r\n", commands) + "\r\n"));
     List<String> replies = new ArrayList<>();
@@ -72,7 +75,10 @@ public abstract class LimitedServer {
     return pipeline(socket, command).getFirst();
   }
 
-  /** Sends bytes from a loopback address; returns all that comes until the connection ends. */
+  /**
+   * Sends bytes from the given loopback address, and returns everything received until the
+   * connection closes.
+   */
   protected static String exchange(String from, int port, String request) throws IOException {
     try (Socket socket =
         new Socket(InetAddress.getByName("127.0.0.1"), port, InetAddress.getByName(from), 0)) {
@@ -84,7 +90,10 @@ public abstract class LimitedServer {
     }
   }
 
-  /** The whole response to a request on a new connection; {@code line} lacks the version. */
+  /**
+   * Sends an HTTP request on a new connection and returns the whole response. {@code line} is the
+   * request line without the HTTP version.
+   */
   protected String http(String line, String body, String... headers) throws IOException {
     return exchange("127.0.0.1", server.httpPort(), request(line, body, "close", headers));
   }
@@ -103,7 +112,10 @@ public abstract class LimitedServer {
         + body;
   }
 
-  /** Calls the event store's Health, always on the same connection; ends with the response. */
+  /**
+   * Calls the event store's gRPC Health method, always on the same connection. The future completes
+   * with the response.
+   */
   protected CompletableFuture<HttpClientResponse> grpc(String token) {
     if (http2 == null) {
       Vertx vertx = Vertx.vertx();

@@ -9,7 +9,7 @@ import io.hydrion.testing.TestPorts;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
-/** INFO reports the certificates with Valkey's fields. */
+/** Tests that INFO reports TLS certificates in the same fields as Valkey. */
 class CertificateExpiryTest extends StoreServers {
   private static String field(Hydrion server, String name) {
     return String.valueOf(run(server.client(), "INFO tls"))

@@ -132,7 +132,7 @@ class HardenedConfTest {
       assertThatThrownBy(bob::ping).hasMessageStartingWith("NOAUTH");
       assertThat(get(server, "https", "bob").statusCode()).isEqualTo(401);
     } finally {
-      Configurator.reconfigure(new DefaultConfiguration()); // writes what is queued
+      Configurator.reconfigure(new DefaultConfiguration()); // flushes queued log lines
     }
     assertThat(log).content().contains("its certificate is refused: no valid chain leads from");
     assertThat(Files.readAllLines(directory.resolve("audit.log")))

@@ -34,7 +34,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
-/** The HTTP port of a server that has a TLS port. */
+/** Tests the HTTP port of a server that has TLS enabled. */
 @Integration
 class HttpsTest {
   private static TestAuthority ours;
@@ -147,7 +147,7 @@ class HttpsTest {
           .atMost(Duration.ofSeconds(60))
           .until(() -> admin.clientList().contains(":" + silent.getLocalPort()));
       assertThat(get("https", "alice", "/health").statusCode()).isEqualTo(200);
-      silent.setSoTimeout(5000); // less than a handshake may take
+      silent.setSoTimeout(5000); // shorter than the TLS handshake timeout
       assertThat(silent.getInputStream().read()).isEqualTo(-1);
     }
   }

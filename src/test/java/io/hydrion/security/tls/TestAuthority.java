@@ -37,7 +37,7 @@ public final class TestAuthority {
     issue(name, NEW_KEY, 2);
   }
 
-  /** Writes NAME.crt and NAME.key. */
+  /** Issues a certificate, and writes it and its key to NAME.crt and NAME.key. */
   void issue(String name, String newKey, int days) throws Exception {
     Files.writeString(
         directory.resolve("names"),
@@ -73,7 +73,7 @@ public final class TestAuthority {
     return directives;
   }
 
-  /** A server that has only a TLS port. */
+  /** Returns the configuration of a server that has only a TLS port. */
   Config.Builder config(int tlsPort, String... pairs) {
     Config.Builder config = Config.builder().set("port", "0").bind("127.0.0.1").set("save", "");
     directives(tlsPort).forEach(config::set);
@@ -83,7 +83,10 @@ public final class TestAuthority {
     return config;
   }
 
-  /** A client that trusts this authority, with a certificate of the issuer; null: none. */
+  /**
+   * Creates a client TLS context that trusts this authority and presents the issuer's certificate
+   * for {@code name}, or none if the name is null.
+   */
   SSLContext client(TestAuthority issuer, String name) throws Exception {
     KeyStore store = KeyStore.getInstance("JKS");
     store.load(null, null);

@@ -20,7 +20,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** With the same files, Redis and Hydrion serve the same clients. */
+/**
+ * Tests that Redis and Hydrion accept the same TLS clients when given the same certificate files.
+ */
 @Integration
 class TlsCertificatesTest {
   private static final String EC = "ec -pkeyopt ec_paramgen_curve:P-256";
@@ -92,13 +94,13 @@ class TlsCertificatesTest {
             .formatted(name, signer.formatted(by), options));
   }
 
-  /** Creates a root, and a client "of-NAME". */
+  /** Creates a root certificate, and a client certificate "of-NAME" signed by it. */
   private static void root(String name, String extensions, String options) throws Exception {
     issue(name, name, EC, extensions, options);
     issue("of-" + name, name, EC, "subjectAltName=DNS:cache.test", "");
   }
 
-  /** A file with these certificates. */
+  /** Concatenates the named certificates into one file and returns its path. */
   private static String bundle(String names) throws Exception {
     StringBuilder text = new StringBuilder();
     for (String name : names.split(" ", -1)) {
@@ -131,7 +133,10 @@ class TlsCertificatesTest {
     server.client().call(words);
   }
 
-  /** The client trusts only the root, and would present a weak certificate too. */
+  /**
+   * Returns whether the server accepts redis-cli with the given certificate. The client trusts only
+   * the root CA, and is willing to present weak certificates.
+   */
   private static boolean serves(int port, String client) throws Exception {
     ProcessBuilder command =
         Program.REDIS_CLI.command(
@@ -201,7 +206,10 @@ class TlsCertificatesTest {
     assertThat(serves(server.tlsPort(), client)).isEqualTo(isAdmitted);
   }
 
-  /** Whether Redis takes it depends on the version of OpenSSL. */
+  /**
+   * Ed448 client keys are not compared with Redis, whose support for them depends on its OpenSSL
+   * version.
+   */
   @Test
   void clientKey_ofEd448_isRefused() throws Exception {
     issue("ed448", "ca", "ed448", LEAF, "");

@@ -40,7 +40,9 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Pipeline;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
-/** RESP over the TLS port. BoringSSL serves it only with {@code tls-auth-clients no}. */
+/**
+ * Tests RESP over the TLS port. The server uses BoringSSL only with {@code tls-auth-clients no}.
+ */
 @Integration
 class TlsClientsTest {
   private static final Duration PATIENCE = Duration.ofSeconds(60);
@@ -110,13 +112,14 @@ class TlsClientsTest {
   void authClients_decidesWhoNeedsACertificate() throws Exception {
     start();
     SSLContext anonymous = ours.client(ours, null);
-    SSLContext stranger = ours.client(theirs, "alice"); // its issuer has the name of ours
+    // Issued by a foreign CA with the same name as ours.
+    SSLContext stranger = ours.client(theirs, "alice");
     assertThat(List.of(isServed(anonymous), isServed(stranger))).containsExactly(false, false);
     admin.configSet("tls-auth-clients", "optional");
     assertThat(List.of(isServed(anonymous), isServed(stranger))).containsExactly(true, false);
     admin.configSet("tls-auth-clients", "no");
     assertThat(List.of(isServed(anonymous), isServed(stranger))).containsExactly(true, true);
-    admin.configSet("tls-auth-clients", "yes"); // earlier sessions are not resumed
+    admin.configSet("tls-auth-clients", "yes"); // earlier TLS sessions must not be resumed
     assertThat(List.of(isServed(anonymous), isServed(stranger))).containsExactly(false, false);
   }
 
@@ -127,7 +130,7 @@ class TlsClientsTest {
     try (Jedis plain = new Jedis(() -> plainSocket(port))) {
       plain.set("a", "1");
     } catch (JedisConnectionException expected) {
-      // The key tells.
+      // The assertion below checks that the key was not written.
     }
     assertThat(admin.exists("a")).isFalse();
     assertThat(admin.info("server")).contains("listener0:name=tls,bind=127.0.0.1,port=" + port);
@@ -273,7 +276,7 @@ class TlsClientsTest {
           .atMost(PATIENCE)
           .until(() -> admin.clientList().contains(":" + silent.getLocalPort()));
       try (Socket refused = plainSocket(port)) {
-        refused.setSoTimeout(5000); // less than a handshake may take
+        refused.setSoTimeout(5000); // shorter than the TLS handshake timeout
         assertThat(refused.getInputStream().read()).isEqualTo(-1);
       }
     }

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.Jedis;
 
-/** The connections that a server opens itself: to its primary, and for MIGRATE. */
+/** Tests TLS on a server's outgoing connections: to its primary, and for MIGRATE. */
 @Integration
 class TlsReplicationTest {
   private static final Duration PATIENCE = Duration.ofSeconds(90);

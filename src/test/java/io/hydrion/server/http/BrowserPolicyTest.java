@@ -10,7 +10,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * The requests that a web page can cause, as bytes; {@link ChromiumTest} has a browser send them.
+ * Tests the requests that a web page can trigger, sent as raw bytes. {@link ChromiumTest} sends
+ * them from a real browser.
  */
 @Timeout(60)
 class BrowserPolicyTest {

@@ -22,7 +22,10 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(120)
 @Integration
 class ChromiumTest {
-  /** To the browser this is an address in the user's network, which gets no Sec-Fetch-Site. */
+  /**
+   * An address that the browser treats as a host on the user's network, and to which it sends no
+   * Sec-Fetch-Site header.
+   */
   private static final String NEIGHBOUR = "192.0.2.1";
 
   private static final String ATTACK =
@@ -59,8 +62,8 @@ class ChromiumTest {
       """;
 
   /**
-   * A page that may read responses, as one may whose name has been rebound to the server. Its last
-   * request shows that the browser does reach the server.
+   * A page that is allowed to read the server's responses, as after DNS rebinding. Its last request
+   * proves that the browser can reach the server.
    */
   private static final String READER =
       """
@@ -118,7 +121,10 @@ class ChromiumTest {
         });
   }
 
-  /** Shows a page until it has reported. Every host is this machine, as after DNS rebinding. */
+  /**
+   * Opens a page in Chromium and waits for it to report its results. Every host name resolves to
+   * this machine, as after DNS rebinding.
+   */
   private String browse(String url, CompletableFuture<String> report) throws Exception {
     List<String> command =
         new ArrayList<>(
@@ -134,7 +140,7 @@ class ChromiumTest {
                 "--host-resolver-rules=MAP * 127.0.0.1",
                 "--user-data-dir=" + directory.resolve("profile")));
     if (System.getProperty("user.name").equals("root")) {
-      command.add("--no-sandbox"); // it does not start otherwise
+      command.add("--no-sandbox"); // as root, Chromium starts only without its sandbox
     }
     command.add(url);
     Process browser =

@@ -21,7 +21,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What strange and malicious clients get: an error in JSON, and no more than their share. */
+/**
+ * Tests that malformed and malicious HTTP clients get a JSON error, and no more than their share of
+ * resources.
+ */
 @Timeout(120)
 class HostileClientTest {
   private static void assertServes(HttpServerFixture http) {
@@ -58,7 +61,7 @@ class HostileClientTest {
               "[".repeat(100_000));
       for (String path : List.of("/", "/pipeline", "/multi-exec", "/v1/execute")) {
         for (String body : bodies) {
-          if (!(path.contains("i") && body.equals("[]"))) { // an empty pipeline
+          if (!(path.contains("i") && body.equals("[]"))) { // an empty pipeline is valid
             assertThat(http.post(path, body))
                 .as("%s %s", path, body)
                 .startsWith("400 {\"error\":\"ERR ");
@@ -198,11 +201,14 @@ class HostileClientTest {
       assertThat(http.exchange("GET /ping HTTP/1.1\r\nHost: localhost\r\n\r\n"))
           .endsWith("{\"result\":\"PONG\"}");
       assertThat(http.post("/blpop/none/2.5", ""))
-          .isEqualTo("200 {\"result\":null}"); // it waits itself
+          .isEqualTo("200 {\"result\":null}"); // http-timeout does not apply to a blocked command
     }
   }
 
-  /** It may still read; but no command waits for it, as it may as well have gone. */
+  /**
+   * A client that has half-closed its connection can still read responses. Its commands do not
+   * block, however, because it may have disconnected.
+   */
   @Test
   void clientThatSendsNoMore_getsItsResponses() throws IOException {
     try (HttpServerFixture http = new HttpServerFixture()) {
@@ -227,7 +233,10 @@ class HostileClientTest {
     }
   }
 
-  /** Also a connection whose session has been replaced, because a command has changed it. */
+  /**
+   * An HTTP connection still counts toward maxclients after a command such as SELECT has caused its
+   * session to be replaced.
+   */
   @Test
   void connectionsBeyondMaxclients_areRefused() throws IOException {
     try (HttpServerFixture http = new HttpServerFixture("maxclients", "3")) {
@@ -285,7 +294,10 @@ class HostileClientTest {
     }
   }
 
-  /** Otherwise a month of requests would get a client closed. */
+  /**
+   * Answered requests must stop counting toward a client's memory, or a long-lived client would
+   * eventually be evicted.
+   */
   @ParameterizedTest
   @EnumSource(HttpClient.Version.class)
   @Integration
@@ -341,7 +353,10 @@ class HostileClientTest {
     }
   }
 
-  /** With one of these numbers, the end of the request is what fills the queue of Vert.x. */
+  /**
+   * Tries many batch counts, because with one of them the end of the request is the item that fills
+   * Vert.x's queue.
+   */
   @Test
   @Integration
   void grpcCallThatEndsWhileItsBatchesWait_isAnswered() throws IOException {

@@ -13,7 +13,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Who may use the HTTP port. */
+/** Tests authentication and authorization on the HTTP port. */
 @Timeout(60)
 class HttpAuthenticatorTest {
   private static String basic(String credentials) {

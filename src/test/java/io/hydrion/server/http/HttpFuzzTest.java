@@ -17,16 +17,25 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Whatever bytes come to the HTTP port: responses or the end of the connection, but no fault. */
+/**
+ * Fuzzes the HTTP port. Any input must lead to responses or a closed connection, never to an
+ * internal error.
+ */
 @Tag("fuzz")
 class HttpFuzzTest {
-  /** Commands that neither stop the server nor make much of little. */
+  /**
+   * ACL rules that allow only commands that neither stop the server nor turn a small input into a
+   * huge output.
+   */
   private static final String RULES =
       "~* &* +@read +@transaction +@pubsub +set +del +incr +hset +rpush +blpop +zadd +sadd +xadd"
           + " +ping +echo +info +select +monitor +cache.set +event.append +event.delete"
           + " +event.snapshot +cluster -srandmember -hrandfield -zrandmember";
 
-  /** Stands for the length of a body that goes to the end, so that a mutation may change it. */
+  /**
+   * A placeholder for the Content-Length of a body that extends to the end of the input, so that
+   * the fuzzer can resize the body.
+   */
   private static final String LENGTH = "Content-Length: ?\r\n\r\n";
 
   private static final String LAST = "GET /ready HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
@@ -58,7 +67,7 @@ class HttpFuzzTest {
     return head + (body.isEmpty() ? "\r\n" : LENGTH + body);
   }
 
-  /** A frame of HTTP/2 with GET /get/a. */
+  /** Builds an HTTP/2 HEADERS frame for GET /get/a. */
   private static String headers(String host) {
     String block = "\202\206\1" + (char) host.length() + host + "\4\6/get/a";
     return "\0\0" + (char) block.length() + "\1\5\0\0\0\1" + block;
@@ -98,7 +107,7 @@ class HttpFuzzTest {
             request("POST /", "", "Transfer-Encoding: chunked") + "8\r\n[\"PING\"]\r\n0\r\n\r\n",
             "GET /health HTTP/1.1\r\nHost: localhost\r\n" + UPGRADE,
             PREFACE + SETTINGS + headers("localhost"),
-            // What has once been a fault.
+            // Inputs that have triggered bugs in the past.
             "GET / HTTP/1.1\r\nHost: a%80b\r\n\r\n",
             "GET / HTTP/1.1\r\nHost: \200\r\n" + UPGRADE,
             "GET / HTTP/1.1\r\n" + UPGRADE,

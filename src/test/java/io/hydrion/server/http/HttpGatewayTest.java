@@ -14,7 +14,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Where the HTTP port is. */
+/** Tests on which addresses and port the HTTP server listens. */
 @Timeout(60)
 class HttpGatewayTest {
   private static boolean accepts(String host, int port) {
@@ -66,7 +66,10 @@ class HttpGatewayTest {
     }
   }
 
-  /** Even when the command comes by the port that moves. */
+  /**
+   * Changing the bind address must work even if the command arrives on the HTTP port that is being
+   * rebound.
+   */
   @Test
   void changedAddresses_applyToHttpToo() {
     try (HttpServerFixture http = new HttpServerFixture()) {
@@ -75,7 +78,8 @@ class HttpGatewayTest {
       try {
         http.post("/", "[\"CONFIG\",\"SET\",\"http-bind\",\"127.0.0.2\"]");
       } catch (UncheckedIOException e) {
-        assertThat(e).hasMessageNotContaining("refused"); // it may close before the answer
+        // The connection may close before the response is sent.
+        assertThat(e).hasMessageNotContaining("refused");
       }
       await().until(() -> accepts("127.0.0.2", port) && !accepts("127.0.0.1", port));
       assertThat(http.server.httpPort()).isEqualTo(port);

@@ -29,7 +29,7 @@ public final class HttpServerFixture implements AutoCloseable {
       HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
 
   /**
-   * @param directives name, value, name, value
+   * @param directives the server's directives, as alternating names and values
    */
   public HttpServerFixture(String... directives) {
     this(Clock.system(), directives);
@@ -64,13 +64,13 @@ public final class HttpServerFixture implements AutoCloseable {
     }
   }
 
-  /** Posts a body; returns the status, a blank and the body of the response. */
+  /** Sends a POST request, and returns the response's status and body separated by a space. */
   public String post(String path, String body, String... headers) {
     HttpRequest.Builder request = request(path).POST(BodyPublishers.ofString(body));
     return text(send(headers.length == 0 ? request : request.headers(headers)));
   }
 
-  /** Gets a path; returns the same. */
+  /** Sends a GET request, and returns the response's status and body separated by a space. */
   public String get(String path, String... headers) {
     HttpRequest.Builder request = request(path);
     return text(send(headers.length == 0 ? request : request.headers(headers)));
@@ -80,7 +80,10 @@ public final class HttpServerFixture implements AutoCloseable {
     return new Socket("127.0.0.1", server.httpPort());
   }
 
-  /** Sends a GET so many times on a new connection, and reads nothing. */
+  /**
+   * Sends a GET request the given number of times on a new connection, without reading any
+   * response.
+   */
   public Socket getWithoutReading(String path, int times) throws IOException {
     Socket socket = connect();
     String request = "GET " + path + " HTTP/1.1\r\nHost: localhost\r\n\r\n";
@@ -88,7 +91,7 @@ public final class HttpServerFixture implements AutoCloseable {
     return socket;
   }
 
-  /** A number in the reply to INFO. */
+  /** Returns a numeric field of the INFO reply. */
   public long info(String field) {
     String info = Bytes.string((byte[]) server.client().call("INFO"));
     return Long.parseLong(info.split("\n" + field + ":")[1].split("\r")[0]);

@@ -56,7 +56,7 @@ class JsonBodyTest {
   void longData_isNeverAString() throws IOException {
     byte[] body = Bytes.of("{\"data\":\"" + "A".repeat(20_000_000) + "\"}");
     ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
-    parse("{'data': 'YQ'}"); // loads the classes
+    parse("{'data': 'YQ'}"); // loads classes before allocations are measured
     long before = threads.getCurrentThreadAllocatedBytes();
     JsonNode json = JsonBody.DATA.object(new OutputBuffer(body, body.length));
     assertThat(threads.getCurrentThreadAllocatedBytes() - before)

@@ -35,7 +35,8 @@ class OpenApiTest {
     try (http) {
       page = JSON.readTree(http.send(http.request("/openapi.json")).body());
       assertThat(page.at("/info/version").asText()).isEqualTo(Version.text());
-      http.server.client().call("EVENT.APPEND", "account-1", "x"); // the examples read it
+      // The API examples read this event stream.
+      http.server.client().call("EVENT.APPEND", "account-1", "x");
       http.server.client().call("STORE.CREATE", "pages", "MAXMEMORY", "64mb", "ENGINE", "disk");
       List<String> called = new ArrayList<>();
       for (var path : page.get("paths").properties()) {
@@ -89,7 +90,10 @@ class OpenApiTest {
     return url + query;
   }
 
-  /** The first documented response is the one of an example. */
+  /**
+   * Asserts that an operation's example request gets the first response that OpenAPI documents for
+   * it.
+   */
   private void check(String operation, JsonNode responses, HttpResponse<InputStream> response)
       throws IOException {
     var expected = responses.properties().iterator().next();

@@ -15,7 +15,9 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** No route does the work of a command that {@code rename-command} has hidden. */
+/**
+ * Tests that HTTP routes cannot be used to run a command that {@code rename-command} has hidden.
+ */
 @Timeout(60)
 class RenamedCommandsTest {
   private static HttpServerFixture hiding(String commands) {

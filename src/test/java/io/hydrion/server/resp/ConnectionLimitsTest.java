@@ -41,7 +41,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import redis.clients.jedis.Jedis;
 
-/** What ends a connection, or keeps it from beginning. */
+/** Tests the limits that make the server close or refuse a connection. */
 class ConnectionLimitsTest {
   private static final int VALUE = 1 << 20;
   private final ManualClock clock = new ManualClock();
@@ -67,7 +67,10 @@ class ConnectionLimitsTest {
     return new WireClient(server.port());
   }
 
-  /** Without a connection, which would count as a client until the server has seen it close. */
+  /**
+   * Stores a large value in-process. A socket connection would count as a client until the server
+   * noticed that it was closed.
+   */
   private void storeBig() {
     server.client().call("SET", "big", "x".repeat(VALUE));
   }
@@ -101,7 +104,7 @@ class ConnectionLimitsTest {
     }
   }
 
-  /** As Redis, which has the first 16 KiB in a buffer that does not count. */
+  /** As in Redis, the first 16 KiB of a reply do not count toward the output buffer limit. */
   @Test
   void reply_beyondTheHardLimit_isNotSent() throws Exception {
     start("client-output-buffer-limit normal 100000 0 0");
@@ -137,7 +140,7 @@ class ConnectionLimitsTest {
           }
           assertThat(large.isClosed()).isTrue();
         } catch (SocketException e) {
-          // closed while it was still sending
+          // the server closed the connection while the client was sending
           assertThat(e).hasMessageFindingMatch("reset|Broken pipe");
         }
         assertThat(info("evicted_clients")).isPositive();
@@ -178,7 +181,7 @@ class ConnectionLimitsTest {
           .pollInterval(Duration.ofMillis(200))
           .until(
               () -> {
-                clock.advanceMillis(2_000); // no command of the client, nor a reply to it
+                clock.advanceMillis(2_000); // the client stays idle while time passes
                 return clients() == 1;
               });
       assertThat(deaf.isClosed()).isTrue();
@@ -215,7 +218,7 @@ class ConnectionLimitsTest {
           wire.send("GET k\r\n".repeat(1000));
         }
       } catch (IOException e) {
-        // closed while still sending
+        // The server closed the connection while the client was still sending.
       }
       assertThat(wire.isClosed()).isTrue();
     }
@@ -231,7 +234,7 @@ class ConnectionLimitsTest {
       try {
         wire.send("*2\r\n$3\r\nGET\r\n$10000000\r\n" + "x".repeat(9_000_000));
       } catch (IOException e) {
-        // closed while still sending
+        // The server closed the connection while the client was still sending.
       }
       assertThat(wire.isClosed()).isTrue();
       assertThat(other.ask("PING")).isEqualTo("+PONG");
@@ -280,12 +283,12 @@ class ConnectionLimitsTest {
   @Test
   void maxclients_ofManyAtOnce_admitsExactlySoMany() throws Exception {
     start("maxclients 4", "io-threads 4");
-    assertThat(clients()).isZero(); // but for the one that asks
+    assertThat(clients()).isZero(); // the count excludes the client that asks
     for (int round = 0; round < 30; round++) {
       List<WireClient> wires = new ArrayList<>();
       try {
         for (int i = 0; i < 12; i++) {
-          wires.add(connect()); // the kernel takes these, the loops admit them meanwhile
+          wires.add(connect()); // the event loops admit these connections concurrently
         }
         int admitted = 0;
         for (WireClient wire : wires) {
@@ -305,7 +308,7 @@ class ConnectionLimitsTest {
     try {
       return wire.ask("PING").equals("+PONG");
     } catch (IOException e) {
-      return false; // refused and closed
+      return false; // the server refused and closed the connection
     }
   }
 
@@ -348,9 +351,12 @@ class ConnectionLimitsTest {
     assertThat(path).doesNotExist();
   }
 
-  /** Whoever connects before the permissions are set stays connected. */
+  /**
+   * The Unix socket must have its permissions from the start, because a client that connected
+   * before they were set would stay connected.
+   */
   @Test
-  @EnabledOnOs(OS.LINUX) // which reports every change of permissions
+  @EnabledOnOs(OS.LINUX) // Linux reports every permission change to file watchers
   void unixSocket_appearsWithItsPermissions(@TempDir Path directory) throws Exception {
     Path path = directory.resolve("hydrion.sock");
     try (WatchService watcher = directory.getFileSystem().newWatchService()) {
@@ -392,7 +398,7 @@ class ConnectionLimitsTest {
     storeBig();
     try (WireClient small = connect();
         WireClient large = connect()) {
-      small.ask("SETRANGE big 0 x"); // replies copy a string that has been edited
+      small.ask("SETRANGE big 0 x"); // an edited string is copied into each reply
 
       small.send("GET big\r\n".repeat(8));
       large.send("GET big\r\n".repeat(40));
@@ -415,7 +421,7 @@ class ConnectionLimitsTest {
       try {
         wire.send("*2\r\n$3\r\nGET\r\n$10000000\r\n" + "x".repeat(9_000_000));
       } catch (IOException e) {
-        // closed while still sending
+        // The server closed the connection while the client was still sending.
       }
       assertThat(wire.isClosed()).isTrue();
       assertThat(other.ask("PING")).isEqualTo("+PONG");

@@ -31,25 +31,33 @@ class ConnectionsTest {
   private static final int VALUE = 1 << 20;
 
   /**
-   * How long an answer may take while all of them are there, on a busy machine. What a client sends
-   * in one go makes 50 MB of replies here, but no client has more than a turn at a time.
+   * The maximum reply latency with all clients connected, on a busy machine. One client's pipeline
+   * produces 50 MB of replies, but the server runs only one batch of it at a time.
    */
   private static final long ANSWER_MILLIS_MAX = 5_000;
 
-  /** What may be used besides: the allocator's unused chunks, other tests' garbage. */
+  /**
+   * The tolerance of the memory check, which covers the allocator's unused chunks and garbage from
+   * other tests.
+   */
   private static final long SLACK = 256L << 20;
 
-  /** Descriptors left for everything else: class files, other tests. */
+  /**
+   * The number of file descriptors reserved for other uses, such as class files and other tests.
+   */
   private static final int SPARE_DESCRIPTORS = 500;
 
-  /** What the JVM may open once for all. */
+  /** The number of file descriptors that the JVM may open and never close. */
   private static final int JVM_DESCRIPTORS = 10;
 
   private static UnixOperatingSystemMXBean system() {
     return (UnixOperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean();
   }
 
-  /** Both ends of each connection are in this process. */
+  /**
+   * Returns how many idle connections the file descriptor limit allows. Each takes two descriptors,
+   * since both ends are in this process.
+   */
   private static int idleConnections() {
     long free = system().getMaxFileDescriptorCount() - system().getOpenFileDescriptorCount();
     int possible = (int) Math.min(IDLE_WANTED, (free - SPARE_DESCRIPTORS) / 2 - SLOW - NOT_READING);
@@ -177,7 +185,7 @@ class ConnectionsTest {
         .isLessThan(ANSWER_MILLIS_MAX);
   }
 
-  /** A client that asks all the while, times the answers and looks at the memory. */
+  /** A client that continuously sends commands, measures their latency and samples memory usage. */
   private static final class Prober extends Thread {
     private final WireClient wire;
     private volatile boolean ending;

@@ -32,7 +32,7 @@ import redis.clients.jedis.Jedis;
 class FanOutTest {
   private static final int WAIT_MILLIS = 60_000;
 
-  /** 12 MB, which is more than a socket buffers; no two pieces are alike. */
+  /** A 12 MB message, which exceeds the socket buffers. Its content does not repeat. */
   private final String large =
       IntStream.range(10_000_000, 11_500_000)
           .mapToObj(Integer::toString)

@@ -28,7 +28,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Large values are received into spans, which the store adopts, and are sent from there. */
+/**
+ * Tests that large values are received directly into memory spans that the store takes over, and
+ * are sent from those spans.
+ */
 class LargeArgumentsTest {
   private static final int MB = 1 << 20;
   private static final String OK = "+OK\r\n";

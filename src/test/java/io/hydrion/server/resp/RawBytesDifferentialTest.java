@@ -26,12 +26,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The same odd bytes to Hydrion and to a real Redis: the same bytes back, the same connections
- * closed.
+ * Sends the same malformed bytes to Hydrion and a real Redis. Both must reply with the same bytes
+ * and close the same connections.
  */
 @Integration
 class RawBytesDifferentialTest {
-  /** How long a connection stays silent before it is taken for one that stays open. */
+  /** How long a connection must be silent before the test assumes that the server keeps it open. */
   private static final int QUIET_MILLIS = 1500;
 
   private static final int TOGETHER = 300;
@@ -365,10 +365,10 @@ class RawBytesDifferentialTest {
   }
 
   /**
-   * What a server does with some bytes.
+   * A server's reaction to raw input.
    *
-   * @param ending what came when the connection was left open
-   * @param afterEnd what came when the client had ended its output
+   * @param ending what was received while the client kept the connection open
+   * @param afterEnd what was received after the client shut down its output
    */
   record Outcome(WireClient.Ending ending, String afterEnd) {}
 
@@ -406,7 +406,7 @@ class RawBytesDifferentialTest {
     try {
       wire.send(bytes);
     } catch (IOException e) {
-      // The other side has closed already; what it said before is still there to be read.
+      // The server has already closed the connection, but its earlier output can still be read.
     }
   }
 }

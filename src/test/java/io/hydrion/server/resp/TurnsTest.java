@@ -17,7 +17,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 
-/** What a client asks for in one go is done in turns, between which others have theirs. */
+/** Tests that a client's pipeline runs in bounded batches, with other clients served in between. */
 class TurnsTest {
   private static final int VALUE = 1 << 20;
   private static final Duration WAIT_MAX = Duration.ofSeconds(20);
@@ -70,7 +70,10 @@ class TurnsTest {
     }
   }
 
-  /** A publisher that has always sent the next message when the connection looks at one. */
+  /**
+   * Simulates a publisher that always queues another message as soon as the connection processes
+   * one.
+   */
   private static void publishUntil(AtomicBoolean isOver, ClientOutput output) {
     output.send(
         new byte[40],
@@ -101,7 +104,8 @@ class TurnsTest {
   void largeReplies_letOthersBetween() throws Exception {
     try (WireClient large = connect();
         WireClient other = connect()) {
-      other.send("BLPOP go 0\r\nEXISTS done\r\n"); // so it cannot come too late
+      // Sent in advance, so that EXISTS cannot arrive late.
+      other.send("BLPOP go 0\r\nEXISTS done\r\n");
       try (Jedis observer = new Jedis("127.0.0.1", server.port())) {
         await()
             .atMost(WAIT_MAX)
@@ -164,7 +168,7 @@ class TurnsTest {
   @Test
   void longPipeline_ofLargeReplies_isAnsweredWhole() throws Exception {
     try (WireClient wire = connect()) {
-      int commands = 20_000; // several reads, several turns each
+      int commands = 20_000; // enough for several socket reads of several batches each
       assertThat(wire.ask("SET k " + "v".repeat(2000))).isEqualTo("+OK");
       Thread sender =
           Thread.ofVirtual()

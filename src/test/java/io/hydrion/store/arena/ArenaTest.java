@@ -19,7 +19,7 @@ class ArenaTest {
 
   private final Arena arena = new Arena(new SlabAllocator(null), bytes -> {});
 
-  /** The blocks in use by their first byte, each with the byte after its last. */
+  /** Maps the start address of each allocated block to its exclusive end address. */
   private final TreeMap<Long, Long> inUse = new TreeMap<>();
 
   private record Block(int address, int bytes, byte fill) {
@@ -121,8 +121,8 @@ class ArenaTest {
     List<Block> blocks = new ArrayList<>();
     long used = 0;
     for (int step = 0; step < 200_000; step++) {
-      // The population swells and shrinks, so that both lists of free blocks and fresh room are
-      // used.
+      // Grow and shrink the number of blocks, so that allocations use both the free lists and fresh
+      // memory.
       boolean swells = step / 20_000 % 2 == 0;
       if (blocks.isEmpty() || random.nextInt(100) < (swells ? 60 : 40)) {
         Block block = allocate(size(random), (byte) (random.nextInt(255) + 1));

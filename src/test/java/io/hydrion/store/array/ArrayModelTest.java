@@ -16,7 +16,7 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
-/** Arrays beside sorted maps of Java, at random. */
+/** Compares array values with sorted Java maps under random operations. */
 @Integration
 class ArrayModelTest extends ModelTest {
   private static final int KINDS = 5;
@@ -69,7 +69,7 @@ class ArrayModelTest extends ModelTest {
     }
   }
 
-  /** An index: dense, in clusters, or anywhere. */
+  /** Draws an array index from a dense, clustered or unrestricted distribution. */
   private long index(int kind) {
     return switch (kind) {
       case 0 -> random.nextInt(3_000);
@@ -167,7 +167,7 @@ class ArrayModelTest extends ModelTest {
     check(model, key);
   }
 
-  /** Neither a high index nor what has been removed takes memory. */
+  /** An array's memory must not depend on its highest index or on elements that were removed. */
   @Test
   void memory_isBoundedByTheElements() {
     ByteBuffer a = ByteBuffer.wrap(Bytes.of("0123456789"));

@@ -17,7 +17,10 @@ import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Hashes whose fields expire beside plain maps, at random, through both encodings. */
+/**
+ * Compares hashes with expiring fields against plain maps under random operations, in both
+ * encodings.
+ */
 @Integration
 class HashExpiryModelTest extends ModelTest {
   private record Field(String value, long expireAt) {}
@@ -145,7 +148,10 @@ class HashExpiryModelTest extends ModelTest {
     return Buffers.string(hash.bytes(), hash.valueOffset(), hash.valueLength());
   }
 
-  /** Which fields have gone is for the next check to see, but only expired ones may have. */
+  /**
+   * Removes from the model the expired fields that the hash has dropped, and asserts that there are
+   * {@code count} of them.
+   */
   private void dropExpired(int count) {
     int before = model.size();
     Iterator<Map.Entry<String, Field>> fields = model.entrySet().iterator();
@@ -159,7 +165,7 @@ class HashExpiryModelTest extends ModelTest {
     assertThat(before - model.size()).isEqualTo(count);
   }
 
-  /** Gives the hash another key, as RENAME does, or a copy, as COPY does. */
+  /** Moves the hash to another key as RENAME does, or copies it as COPY does. */
   private void move() {
     if (!entry.exists()) {
       return;

@@ -11,9 +11,12 @@ import java.util.List;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Directories below directories, which evenly spread hashes need only beyond two million cells. */
+/**
+ * Tests hash tables with nested directory levels, which evenly distributed hashes would need only
+ * beyond two million entries.
+ */
 class HashTableTest extends ModelTest {
-  /** Each cell is its own hash. */
+  /** A hash table that uses each stored value as its own hash code. */
   private static final class Table extends HashTable {
     Table(OverflowBlocks blocks) {
       super(blocks, OverflowBlocks.ROOT);

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The tree of ids beside a plain one of Java, at random. */
+/** Compares the tree of stream IDs with a plain Java tree under random operations. */
 class IdTreeTest {
   private record Id(long ms, long seq) {}
 

@@ -18,7 +18,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** Lists beside plain ones of Java, at random. */
+/** Compares list values with plain Java lists under random operations. */
 class ListModelTest extends ModelTest {
 
   private ListValue list() {
@@ -111,7 +111,7 @@ class ListModelTest extends ModelTest {
     }
   }
 
-  /** An index, often one near an end. */
+  /** Picks a random list index, often near one of the ends. */
   private int index(List<String> model) {
     int range = random.nextBoolean() ? model.size() : Math.min(model.size(), 5);
     int index = random.nextInt(range);
@@ -217,7 +217,10 @@ class ListModelTest extends ModelTest {
     check(model, key);
   }
 
-  /** A list that is filled and emptied over and over stays as small as what is in it asks for. */
+  /**
+   * A list that is repeatedly filled and emptied must use memory proportional to its current
+   * contents.
+   */
   @Test
   @Integration
   void memory_isBoundedByTheElements() {

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The order in which {@code allkeys-adaptive} evicts, without a server. */
+/** Tests the eviction order of {@code allkeys-adaptive} without a server. */
 class AdaptivePolicyTest implements EvictionPolicy.Store {
   private static final int HEADROOM = 512;
   private static final long KB = 1000;
@@ -44,7 +44,10 @@ class AdaptivePolicyTest implements EvictionPolicy.Store {
     policy.attach(this);
   }
 
-  /** Reads a key, sets it if it is missing, and evicts the worst of all keys. */
+  /**
+   * Simulates a cache access: reads a key, inserts it on a miss, and evicts the key with the worst
+   * score.
+   */
   private void use(int name, long bytes) {
     Key old = cache.get(name);
     int hash = new SplittableRandom(name).nextInt();
@@ -79,7 +82,7 @@ class AdaptivePolicyTest implements EvictionPolicy.Store {
     return IntStream.range(0, count).filter(cache::containsKey).count();
   }
 
-  /** Lets logical time pass. */
+  /** Advances the eviction policy's logical clock by simulating insertions. */
   private void add(long count) {
     for (long i = 0; i < count; i++) {
       policy.added(random.nextInt(), 0);
@@ -146,7 +149,10 @@ class AdaptivePolicyTest implements EvictionPolicy.Store {
     assertThat(policy.frequency(policy.used(hot.hash + 1, hot.bits, 0), 0) / 16).isBetween(2, 4);
   }
 
-  /** A small store wraps the clock often, and a large one has more keys than 24 bits count. */
+  /**
+   * In a small store the policy's logical clock wraps around often, and a large store has more keys
+   * than 24 bits can count.
+   */
   @ParameterizedTest
   @ValueSource(longs = {256, 100_000_000})
   @Integration

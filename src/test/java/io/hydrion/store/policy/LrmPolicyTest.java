@@ -13,7 +13,10 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class LrmPolicyTest extends StoreServers {
-  /** GET and MGET take no locks, unless a miss has to be published or values are on disk. */
+  /**
+   * Covers both read paths: GET and MGET take no locks, unless key misses must be published or
+   * values are on disk.
+   */
   @ParameterizedTest
   @ValueSource(strings = {"shards 4", "notify-keyspace-events Em", "tier-every-value disk"})
   void changes_renewAKey_andOtherCommandsDoNot(String directive) {

@@ -11,7 +11,10 @@ import java.util.List;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
-/** The estimate for an LRU cache under uniform reads, which hits its share of the keys. */
+/**
+ * Tests the hit rate estimate on an LRU cache with uniform reads, whose true hit rate is the
+ * fraction of keys that fit.
+ */
 class MissRatioCurveTest {
   private static final long LIMIT = 4_000_000;
 
@@ -22,7 +25,7 @@ class MissRatioCurveTest {
   private long misses;
   private final MissRatioCurve curve = new MissRatioCurve(LIMIT, () -> hits + misses, () -> misses);
 
-  /** The keys are their own hashes. */
+  /** Simulates uniformly random cache reads, using each key as its own hash. */
   private void read(int reads, int firstKey, int keys, long bytes) {
     for (int i = 0; i < reads; i++) {
       int key = firstKey + random.nextInt(keys);

@@ -25,7 +25,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** What sets cost, where they are copied and moved, and that all of it comes back. */
+/**
+ * Tests the memory accounting of sets as they are copied and moved, and that all their memory is
+ * freed.
+ */
 class SetMemoryTest {
   private static final int LARGE = 30_000;
   private static final int[] SIZES = {1, 5, 300, 3_000, LARGE};
@@ -80,7 +83,7 @@ class SetMemoryTest {
     return set;
   }
 
-  /** A set of words, the first of which says whose they are. */
+  /** Creates a set whose members all start with the name of its key. */
   private void fill(String key, int size) {
     SetValue set = set(0, find(0, key));
     for (int i = 0; i < size; i++) {
@@ -119,7 +122,7 @@ class SetMemoryTest {
     CountedSizes.check(keyspace);
   }
 
-  /** A key in the same shard as another one, or not. */
+  /** Finds a key that is in the same shard as the given key, or in a different one. */
   private String keyBeside(String key, boolean sameShard) {
     int shard = keyspace.shardIndexOfSlot(find(0, key).slot());
     for (int i = 0; ; i++) {

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Streams and their groups beside plain maps of Java, at random. */
+/** Compares streams and their consumer groups with plain Java maps under random operations. */
 class StreamModelTest extends ModelTest {
   private record Id(long ms, long seq) {}
 
@@ -33,7 +33,7 @@ class StreamModelTest extends ModelTest {
   private static final Comparator<Id> UNSIGNED =
       (a, b) -> StreamBlocks.compare(a.ms, a.seq, b.ms, b.seq);
 
-  /** Fields and values as ranges of bytes. */
+  /** The fields and values of a stream entry, as ranges of a byte array. */
   private record Words(byte[] bytes, int[] offsets) implements ByteRanges {
     @Override
     public byte[] bytes(int i) {

@@ -27,7 +27,10 @@ class CuckooFilterTest {
     assertThat(filter.falsePositivesPerMillion()).isLessThan(10_000);
   }
 
-  /** Few fingerprints make many items look alike, within a table and across tables. */
+  /**
+   * Uses few distinct fingerprints, so that many items collide within and across the cuckoo
+   * filter's tables.
+   */
   @Test
   void removals_neverLoseAnotherItem_andGiveAllMemoryBack() {
     LongArrayList items = new LongArrayList();

@@ -26,7 +26,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The tree beside a sorted list of Java, at random, and its nodes looked at one by one. */
+/**
+ * Compares the rank tree with a sorted Java list under random operations, and validates each of its
+ * nodes.
+ */
 class RankTreeTest {
   private record Item(String member, double score) {}
 
@@ -239,13 +242,13 @@ class RankTreeTest {
     }
   }
 
-  /** The size of a head set, without a walk through all of its items. */
+  /** Counts the items below a bound by binary search. */
   private static int countBelow(List<Item> sorted, Item bound, boolean isInclusive) {
     int found = Collections.binarySearch(sorted, bound, ORDER);
     return found < 0 ? -found - 1 : found + (isInclusive ? 1 : 0);
   }
 
-  /** The number of entries below a node. */
+  /** Validates a subtree and returns its number of entries. */
   private int checkNode(int address, int height, boolean isTop) {
     ByteBuffer a = parts.chunk(address);
     int at = parts.offset(address);

@@ -24,9 +24,9 @@ import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** Sorted sets beside maps of Java, at random. */
+/** Compares sorted sets with plain Java maps under random operations. */
 class SortedSetModelTest extends ModelTest {
-  /** A packed set keeps no -0. */
+  /** A member and its score. A score of -0 becomes 0, as in a packed sorted set. */
   private record Item(String member, double score) {
     Item {
       score += 0.0;
@@ -143,7 +143,7 @@ class SortedSetModelTest extends ModelTest {
     partition.find(entry);
     partition.delete(entry);
     check(set(to, other));
-    // And back, in order, at once.
+    // Rebuild the sorted set under its original key by bulk loading the sorted items.
     List<Item> items = sorted();
     int longest = items.stream().mapToInt(i -> i.member.length()).max().orElse(0);
     long bytes = items.stream().mapToLong(i -> i.member.length()).sum();
@@ -239,7 +239,7 @@ class SortedSetModelTest extends ModelTest {
     }
   }
 
-  /** Blocks that cannot be had, at any point of a change, leave the set as it was. */
+  /** A failed allocation at any point of a change must leave the sorted set unchanged. */
   @Test
   @Integration
   void change_refusedChangesNothing() {
@@ -249,7 +249,7 @@ class SortedSetModelTest extends ModelTest {
             new SlabAllocator(null),
             bytes -> {
               if (bytes > 0 && armed[0] && random.nextInt(3) == 0) {
-                armed[0] = false; // a change undoes itself with the blocks that it has freed
+                armed[0] = false; // fail only once, since a rollback reuses the blocks just freed
                 throw new NoMemoryException("test");
               }
             });

@@ -7,7 +7,7 @@ import java.nio.ByteBuffer;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
-/** Against the same a bit at a time. */
+/** Compares the bitmap operations with naive bit-by-bit implementations. */
 class BitsTest {
   private final long seed = TestSeed.get();
   private final SplittableRandom random = new SplittableRandom(seed);

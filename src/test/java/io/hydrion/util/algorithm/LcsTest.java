@@ -51,7 +51,7 @@ class LcsTest {
     return total;
   }
 
-  /** The same by the whole table, a cell at a time. */
+  /** A reference implementation of LCS that fills the whole dynamic programming table. */
   private static List<Integer> runs(byte[] a, byte[] b) {
     int[][] table = new int[a.length + 1][b.length + 1];
     for (int i = 1; i <= a.length; i++) {

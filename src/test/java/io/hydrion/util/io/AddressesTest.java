@@ -36,7 +36,7 @@ class AddressesTest extends StoreServers {
     assertThat(Addresses.isSame(text, "[::1]:7")).isFalse();
   }
 
-  /** Not in the first tier, since it needs IPv6 on the loopback interface. */
+  /** This is an integration test because it needs IPv6 on the loopback interface. */
   @Test
   @Integration
   void clientsAndReplicas_areShownAndFoundByAddress() {

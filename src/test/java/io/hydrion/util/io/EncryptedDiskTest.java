@@ -128,7 +128,7 @@ class EncryptedDiskTest {
             }
           }
         } catch (PowerCut e) {
-          // What is left is checked below.
+          // The data that survived the power cut is checked below.
         }
         raw = raw.afterPowerCut();
         byte[] left = read(disk());
@@ -149,7 +149,7 @@ class EncryptedDiskTest {
       try {
         disk().truncate(FILE, kept);
       } catch (PowerCut e) {
-        // What is left is checked below.
+        // The data that survived the power cut is checked below.
       }
       raw = raw.afterPowerCut();
       byte[] left = read(disk());
@@ -274,7 +274,7 @@ class EncryptedDiskTest {
       try {
         new EncryptedDisk(raw, rotated).migrate(FILE);
       } catch (PowerCut e) {
-        // It is run again below.
+        // The interrupted migration is repeated below.
       }
       raw = raw.afterPowerCut();
       new EncryptedDisk(raw, rotated).migrate(FILE);

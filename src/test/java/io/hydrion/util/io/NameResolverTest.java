@@ -19,7 +19,10 @@ class NameResolverTest {
 
   private final AtomicInteger lookups = new AtomicInteger();
 
-  /** What DNS answers for any name. It hangs until this completes; empty means an unknown name. */
+  /**
+   * The fake DNS answer for every name. Lookups hang until this future completes, and an empty
+   * string means an unknown name.
+   */
   private volatile CompletableFuture<String> answer = completedFuture("10.0.0.1");
 
   @AfterEach

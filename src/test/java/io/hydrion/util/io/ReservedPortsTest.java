@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 class ReservedPortsTest {
   private static final InetAddress HOST = InetAddress.getLoopbackAddress();
 
-  /** Reserves and releases so many ports that each one of the range is considered. */
+  /** Reserves and releases enough ports that every port of the range is tried. */
   private static List<Integer> allFreePorts() {
     return Stream.generate(ReservedPortsTest::freePort).limit(2_000).toList();
   }

@@ -12,7 +12,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What the GNU C library says. */
+/** Tests conversions between doubles and text against the results of the GNU C library. */
 class DoubleTextTest {
   @ParameterizedTest
   @CsvSource({
@@ -75,10 +75,10 @@ class DoubleTextTest {
       assertThat(DoubleText.parse(bytes, 0, bytes.length)).isEqualTo(value);
     }
     assertThat(longer)
-        .isLessThan(10_000); // whole numbers are written out, and Grisu2 is not perfect
+        .isLessThan(10_000); // integers are printed in full, and Grisu2 is not always shortest
   }
 
-  /** How many digits a number has, zeros at its ends aside. */
+  /** Counts a number's significant digits, ignoring leading and trailing zeros. */
   private static int digits(String number) {
     String digits = new BigDecimal(number).unscaledValue().abs().toString();
     return digits.replaceAll("0+$", "").length();

@@ -8,7 +8,7 @@ import java.math.BigDecimal;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
-/** Against exact decimals. */
+/** Compares fixed-point formatting with exact decimal arithmetic. */
 class FixedTextTest {
   private final long seed = TestSeed.get();
   private final SplittableRandom random = new SplittableRandom(seed);

@@ -35,7 +35,10 @@ class GlobTest {
     assertThat(matches("a\\", "a\\")).isTrue();
   }
 
-  /** As Redis has it: KEYS * finds the empty key only because it does not look at the pattern. */
+  /**
+   * As in Redis, "*" does not match the empty string. KEYS * finds the empty key only because it
+   * skips pattern matching.
+   */
   @Test
   void matches_emptyText_onlyByTheEmptyPattern() {
     assertThat(matches("*", "")).isFalse();
@@ -56,7 +59,7 @@ class GlobTest {
     assertThat(matches("*a".repeat(40) + "b", text)).isFalse();
   }
 
-  /** A class in brackets that is read again for each character. */
+  /** Uses a long character class, which the glob matcher rescans for each character of the text. */
   @Test
   void matches_whatTakesTooManySteps_never() {
     String open = "*[" + "b".repeat(3_000) + "a]";
@@ -87,7 +90,7 @@ class GlobTest {
     return text.toString();
   }
 
-  /** The rules one by one, trying every length for every star. */
+  /** A naive reference glob matcher that tries every length for every star. */
   private static boolean naive(String p, String t) {
     if (p.isEmpty()) {
       return t.isEmpty();

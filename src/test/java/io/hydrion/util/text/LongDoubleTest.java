@@ -9,7 +9,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What the GNU C library says on x86. */
+/** Tests the emulation of long double against the results of the GNU C library on x86. */
 class LongDoubleTest {
   @ParameterizedTest
   @CsvSource({

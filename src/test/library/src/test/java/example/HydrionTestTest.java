@@ -56,7 +56,10 @@ class HydrionTestTest {
     assertEquals("PONG", client.call("PING"));
   }
 
-  /** Registered first, and so the last to be told of the end. */
+  /**
+   * Checks that the server has stopped. This extension is registered first, so its afterAll
+   * callback runs last.
+   */
   static class NothingIsLeft implements AfterAllCallback {
     @Override
     public void afterAll(ExtensionContext context) {

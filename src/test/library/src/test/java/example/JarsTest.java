@@ -28,13 +28,16 @@ import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 
-/** The installed jars: what is in them, and what each one adds. */
+/** Tests the contents of the installed jars and the features that each adds. */
 @EnabledOnOs(OS.LINUX)
 class JarsTest {
   private static final Path LIBRARY = location(Hydrion.class);
   private static final EnumSet<Part> WITH_CLASSIFIER = EnumSet.range(Part.HTTP, Part.GPU);
 
-  /** Names that no other jar has, or that nothing looks up; and annotations that never change. */
+  /**
+   * Matches the jar entries that cannot conflict with other jars: unique names, files that nothing
+   * loads, and annotations that never change.
+   */
   private static final String HARMLESS =
       "(META-INF/versions/\\d+/)?io/hydrion/.*|META-INF/services/io\\.hydrion\\..*"
           + "|META-INF/native/libio_hydrion_.*|hydrion-.*|META-INF/(MANIFEST.MF|spring.factories)"
@@ -92,7 +95,8 @@ class JarsTest {
   @TestFactory
   Stream<DynamicTest> missingPart_isNamedAsInTheGuide() throws Exception {
     String guide = Files.readString(Path.of("../../../docs/start/embed.md"));
-    return EnumSet.complementOf(EnumSet.of(Part.TLS)).stream() // the JDK stands in for that
+    // Without the TLS jar, the JDK's TLS is used.
+    return EnumSet.complementOf(EnumSet.of(Part.TLS)).stream()
         .map(part -> dynamicTest(part.name(), () -> isNamed(part, guide)));
   }
 

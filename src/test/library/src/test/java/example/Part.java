@@ -15,7 +15,9 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.logging.Logger;
 
-/** A use of each optional part, which throws when it does not work. */
+/**
+ * The library's optional features, each with a smoke test that throws if the feature does not work.
+ */
 enum Part {
   HTTP {
     @Override
@@ -64,7 +66,7 @@ enum Part {
         call(first, "CLUSTER ADDSLOTSRANGE 0 16383");
         call(second, "CLUSTER MEET 127.0.0.1 " + first.port() + " " + first.clusterPort());
         while (!text(call(second, "CLUSTER NODES")).contains("0-16383")) {
-          Thread.yield(); // the caller has a timeout
+          Thread.yield(); // the caller's timeout bounds this loop
         }
       }
     }

@@ -83,7 +83,9 @@ final class AppendStream {
     }
     Proto.AppendRequest append = EventMessages.of(stream, all, expectedVersion);
     int size = append.getSerializedSize();
-    if (size > EventMessages.MESSAGE_MAX - 2 * BATCH_BYTES) { // it would fail the shared gRPC call
+    // Reject an oversized append here, because sending it would fail the gRPC call that other
+    // appends share.
+    if (size > EventMessages.MESSAGE_MAX - 2 * BATCH_BYTES) {
       throw new IllegalArgumentException("an event of more than " + Event.DATA_MAX + " bytes");
     }
     if (count + all.size() > EventMessages.EVENTS_MAX) {
@@ -99,7 +101,8 @@ final class AppendStream {
     }
     if (!isSendingSoon) {
       isSendingSoon = true;
-      vertx.runOnContext(any -> send()); // after the appends already queued on the loop
+      // Defer sending, so that appends already queued on the event loop can join the batch.
+      vertx.runOnContext(any -> send());
     }
     return promise.future();
   }
@@ -131,7 +134,7 @@ final class AppendStream {
     private final Deque<Batch> sent = new ArrayDeque<>();
     private @Nullable GrpcClientRequest<Buffer, Buffer> request;
 
-    /** How many responses have come. */
+    /** The number of responses received on this gRPC call. */
     private long responses;
 
     private boolean isWatched;

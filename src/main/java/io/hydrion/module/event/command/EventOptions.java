@@ -38,7 +38,7 @@ public final class EventOptions {
   long maxCount;
   long maxAge;
 
-  /** The index of the operand of FROM; 0 without it. */
+  /** The argument index of the FROM option's value, or 0 if the option is absent. */
   private int fromAt;
 
   private boolean includesDeleted;

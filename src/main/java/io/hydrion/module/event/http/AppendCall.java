@@ -69,7 +69,8 @@ final class AppendCall {
     submitted =
         opened.whenCompleteAsync(
             (store, failure) -> {
-              // The event store accounts for it from here on.
+              // Stop counting the message as client memory, since the event store accounts for
+              // submitted events itself.
               call.exchange.holdInput(-messageBytes);
               if (failure == null) {
                 submit(store, appends, batch);

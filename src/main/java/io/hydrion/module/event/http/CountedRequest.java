@@ -41,13 +41,13 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
   final Exchange exchange;
   private final boolean isReflection;
 
-  /** The messages that Vert.x has got, and that have not been released; oldest first. */
+  /** The gRPC messages passed to Vert.x whose buffers have not been released yet, oldest first. */
   private final Deque<OutputBuffer> passed = new ArrayDeque<>();
 
   private long passedBytes;
   private @Nullable Handler<Buffer> decoder;
 
-  /** The incomplete message, with its prefix. */
+  /** The gRPC message being received, including its length prefix. */
   private OutputBuffer message = new OutputBuffer(0);
 
   /**
@@ -97,7 +97,9 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
   @Override
   public HttpServerRequest pause() {
     isPaused = true;
-    exchange.endAdmission(); // not a stall: its next bytes request memory again
+    // Release the request's memory permit while it is paused, so that the client does not look
+    // stalled. It asks again when more bytes arrive.
+    exchange.endAdmission();
     return isEnded() ? this : super.pause();
   }
 
@@ -136,12 +138,15 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
       }
     } catch (HttpException | OutOfMemoryError noSpace) {
       refuse(Http2Error.ENHANCE_YOUR_CALM);
-    } catch (RuntimeException e) { // never store a message with missing bytes
+    } catch (RuntimeException e) {
+      // Abort the call, or a message with missing bytes could be stored.
       refuse(Http2Error.INTERNAL_ERROR);
       throw e;
     }
     if (isPaused) {
-      exchange.endAdmission(); // the rest of the chunk may have requested memory again
+      // A paused request must hold no memory permit, but reading the rest of this chunk may have
+      // requested a new one.
+      exchange.endAdmission();
     }
   }
 
@@ -164,7 +169,7 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
         exchange.holdWithRequest(message.array().length - before);
       }
     }
-    if (!isOver()) { // the memory accounting may have closed the client
+    if (!isOver()) { // growing the buffer may have closed the client for exceeding a memory limit
       message.add(part);
       exchange.progress(count);
     }

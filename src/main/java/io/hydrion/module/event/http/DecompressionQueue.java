@@ -11,7 +11,10 @@ import java.util.function.LongSupplier;
  * an event loop.
  */
 final class DecompressionQueue {
-  /** The loop serves its sockets once it has decompressed this much, or one larger message. */
+  /**
+   * The bytes to decompress in one time slice, before the event loop returns to its sockets. A
+   * larger message is still decompressed whole.
+   */
   private static final int QUANTUM_BYTES = 256 * 1024;
 
   /**

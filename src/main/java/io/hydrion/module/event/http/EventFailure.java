@@ -18,7 +18,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * An event store refusal in HTTP and gRPC terms.
+ * The HTTP status, gRPC status and message for a failed event store operation.
  *
  * @param refusal the store's original exception, for our clients; null if there is none
  */
@@ -60,7 +60,7 @@ record EventFailure(
       return new EventFailure(404, GrpcStatus.NOT_FOUND, text, null);
     }
     if (why instanceof IOException failure && DiskHealth.isDamage(failure)) {
-      // Already logged by the node that found the damage.
+      // Do not log the file corruption here: the node that found it has already done so.
       return new EventFailure(503, GrpcStatus.DATA_LOSS, text, null);
     }
     LOG.error("The event store has failed", why);

@@ -52,7 +52,9 @@ public final class EventGrpc implements Routes {
   private final HttpGateway gateway;
   private final EventService events;
 
-  /** Created on the first call, since most servers never receive one. */
+  /**
+   * The gRPC server. It is created on the first gRPC call, since most servers never receive one.
+   */
   private @Nullable GrpcServer server;
 
   /** The request of the call that {@link #server} is passing to its handler. */
@@ -307,7 +309,8 @@ public final class EventGrpc implements Routes {
           if (count > 0) {
             stream.sendPage(which, count);
           } else {
-            call.sendHeaders(); // the first event may take a long time
+            // Send the headers now, since the first event may be a long time coming.
+            call.sendHeaders();
             stream.sendAll(start.getKey(), start.getValue(), isLive);
           }
         });

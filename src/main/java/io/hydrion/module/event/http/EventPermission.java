@@ -61,7 +61,7 @@ enum EventPermission {
    * @throws HttpException when it is refused
    */
   void check(Exchange exchange, @Nullable String stream) {
-    // Check the length before copying the name.
+    // Reject an overlong event stream name before the ACL check copies it.
     if (stream != null && stream.length() > EventRecord.TEXT_MAX) {
       throw new IllegalArgumentException("longer than " + EventRecord.TEXT_MAX + " bytes");
     }

@@ -187,7 +187,7 @@ public final class EventRoutes implements Routes {
         .add("{\"position\":" + where.position() + ",\"version\":" + where.version() + "}");
   }
 
-  /** A field by one of its two names; null counts as missing. */
+  /** Returns a JSON field that may have either of two names. A JSON null counts as missing. */
   private static JsonNode field(JsonNode json, String name, String otherName) {
     JsonNode value = json.hasNonNull(name) ? json.get(name) : json.path(otherName);
     return value.isNull() ? MissingNode.getInstance() : value;
@@ -388,7 +388,8 @@ public final class EventRoutes implements Routes {
   private void subscribe(RoutingContext context, @Nullable String stream) {
     String last = context.request().getHeader("last-event-id");
     String first = context.request().getParam("from", "0");
-    boolean isOfCluster = flag(context, "cluster"); // such a subscription starts with a checkpoint
+    // A cluster-wide subscription starts from a checkpoint, not a numeric position.
+    boolean isOfCluster = flag(context, "cluster");
     boolean isNewOnly = !isOfCluster && last == null && first.equals("$");
     long from =
         isOfCluster || isNewOnly ? 0 : last != null ? after(last) : number(context, "from", 0);
@@ -401,7 +402,9 @@ public final class EventRoutes implements Routes {
         events.call(store -> Map.entry(store, StoreReads.start(store, which, isNewOnly))),
         start -> {
           ServerSentEvents.begin(context, gateway, () -> !context.response().closed());
-          if (isNewOnly) { // send an ID now, so that a reconnect resumes from here
+          // Send an event ID now, so that a client that reconnects before its first event resumes
+          // from this position.
+          if (isNewOnly) {
             context.response().write("id: " + (start.getValue().which().from() - 1) + "\n\n");
           }
           response.sendAll(start.getKey(), start.getValue(), true);
@@ -471,7 +474,8 @@ public final class EventRoutes implements Routes {
 
   private static void writeFields(OutputBuffer out, Event event) {
     out.add("{\"position\":" + event.position() + ",\"streamId\":").string(event.stream());
-    out.add(",\"stream_id\":").string(event.stream()); // HydraDB has both spellings
+    // Repeat streamId as stream_id, for compatibility with the HydraDB event store.
+    out.add(",\"stream_id\":").string(event.stream());
     out.add(",\"version\":" + event.version() + ",\"eventId\":").string(event.id());
     out.add(",\"eventType\":").string(event.type());
     if (!event.metadata().isEmpty()) {

@@ -83,7 +83,9 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
               try (Held<List<Event>> page = reads(store).read(which, count)) {
                 onNext(page.value());
               }
-              onComplete(); // on this thread, so that completion follows the page
+              // Signal completion on the thread that sent the page, so that it cannot overtake the
+              // page.
+              onComplete();
               return store;
             })
         .whenComplete(
@@ -165,7 +167,9 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
   }
 
   private void finish(@Nullable Throwable failure) {
-    if (!isOver && !exchange.isClosing()) { // else a cut-off response might look complete
+    // Do not end the response of a closing connection: it may be truncated, and would then look
+    // complete.
+    if (!isOver && !exchange.isClosing()) {
       isOver = true;
       end(failure);
     }

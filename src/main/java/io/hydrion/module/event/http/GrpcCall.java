@@ -193,7 +193,9 @@ final class GrpcCall {
       }
       length = stated;
       exchange.holdInput(length);
-      exchange.reserve(length).close(); // only a check: the event store accounts for its own copy
+      // Only check that a copy of the message would fit in memory. The event store accounts for the
+      // copy itself.
+      exchange.reserve(length).close();
       ByteString bytes =
           UnsafeByteOperations.unsafeWrap(((BufferInternal) payload).getByteBuf().nioBuffer());
       receiver.take(isCompressed ? GzipMessage.decompress(bytes, (int) length) : bytes);

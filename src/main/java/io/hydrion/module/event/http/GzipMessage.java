@@ -13,7 +13,10 @@ import java.util.zip.ZipException;
  * or counted, before it is decompressed.
  */
 final class GzipMessage extends GZIPInputStream {
-  /** Deflate cannot compress better than this. */
+  /**
+   * The highest compression ratio that Deflate can achieve. A gzip message that claims more is
+   * rejected.
+   */
   private static final int RATIO_MAX = 1032;
 
   private boolean isReading;

@@ -39,10 +39,10 @@ public final class EventIndex {
    * damaged.
    */
 
-  /** How many files are merged at once. */
+  /** The number of index files of similar size that triggers merging them into one. */
   private static final int MERGED = 8;
 
-  /** How many parts may await flushing before appends stall. */
+  /** How many in-memory index parts may wait to be written to files before appends stall. */
   private static final int WAITING_MAX = 3;
 
   /** The estimated size of an event stream's entry in the in-memory index, in bytes. */
@@ -102,7 +102,8 @@ public final class EventIndex {
     for (String name : names()) {
       Path path = directory.resolve(name);
       IndexFile file = open(path);
-      // Data loss, since events are synced before their index.
+      // An index that extends beyond the event log means that events were lost, because events are
+      // synced before their index.
       if (file != null && file.end() > logEnd) {
         throw new LogDamageException(
             name,
@@ -288,7 +289,10 @@ public final class EventIndex {
     return isFull && next();
   }
 
-  /** Starts a new in-memory part; returns false if the current one is empty. */
+  /**
+   * Starts a new in-memory index part for further events. Does nothing and returns false if the
+   * current part is empty.
+   */
   public boolean next() {
     if (recent.end() == recent.first()) {
       return false;
@@ -330,7 +334,10 @@ public final class EventIndex {
     }
   }
 
-  /** Merges files while there are enough of one size; returns the new index of the last one. */
+  /**
+   * Merges index files while there are enough of similar size. Returns the last file's new position
+   * in the list of index parts.
+   */
   @GuardedBy("fileLock")
   private int merge(int last) throws IOException {
     int to = last;

@@ -188,7 +188,10 @@ final class IndexFile implements IndexPart {
     return order == 0 ? new FileVersions(found.firstVersion, found.count, found.in) : null;
   }
 
-  /** The next event after a position whose id may match the digest; -1 if there is none. */
+  /**
+   * Returns the position of the first event after {@code behind} whose ID hash matches the given
+   * ID, or -1 if there is none.
+   */
   long findId(Digest id, long behind) throws IOException {
     long hash = id.idHash();
     if (!filter.mayContain(hash)) {

@@ -15,7 +15,10 @@ interface IndexPart {
   /** The estimated size in memory, in bytes; for any thread. */
   long memory();
 
-  /** A stream's events in the range; null when there are none. */
+  /**
+   * Returns the positions of an event stream's events in this index part, or null if there are
+   * none.
+   */
   @Nullable Versions find(Digest stream) throws IOException;
 
   /** Returns a cursor over all event streams, sorted by digest. */
@@ -24,7 +27,7 @@ interface IndexPart {
   /** Returns a cursor over all event IDs, sorted by hash. */
   IdCursor ids() throws IOException;
 
-  /** Whether an event stream was deleted in the range. */
+  /** Whether this index part has any tombstone entry, such as that of a deleted event stream. */
   boolean hasTombstones();
 
   /** The positions of a stream's events, whose versions are contiguous. */

@@ -40,7 +40,7 @@ final class IndexWriter {
     try (PageWriter out = new PageWriter(disk.create(path))) {
       new IndexWriter(parts, seed, out, BloomFilter.forHashes(hashes)).write();
     } catch (IOException e) {
-      disk.delete(path); // the partial file may have filled the disk
+      disk.delete(path); // delete the incomplete index file, which may have filled the disk
       throw e;
     }
   }

@@ -7,7 +7,10 @@ import io.hydrion.util.SeededHash;
  * secret, so nobody can craft colliding names; accidental collisions are negligible.
  */
 public record Digest(long high, long low) implements Comparable<Digest> {
-  /** How many bits {@link #idHash} leaves free. */
+  /**
+   * The number of low bits that are always zero in an {@link #idHash}, so that other data can be
+   * packed into them.
+   */
   public static final int SPARE_BITS = 18;
 
   private static final long SNAPSHOT = 0x9e3779b97f4a7c15L;
@@ -38,7 +41,10 @@ public record Digest(long high, long low) implements Comparable<Digest> {
     return new Digest(high ^ GENERATION, low);
   }
 
-  /** The digest of this stream's generation that begins at a position; the first begins at 0. */
+  /**
+   * Returns the index key for the generation of this event stream that begins at the given event
+   * log position. The first generation begins at 0, and each reset starts a new one.
+   */
   public Digest ofGeneration(long first) {
     return first == 0 ? this : new Digest(high ^ first * GENERATION, low ^ first);
   }
@@ -48,7 +54,10 @@ public record Digest(long high, long low) implements Comparable<Digest> {
     return new Digest(high ^ (field + 1) * RETENTION, low);
   }
 
-  /** The sort key for ids: the upper half, without the bits reserved for other data. */
+  /**
+   * Returns the hash by which event IDs are sorted in the index: this digest's upper 64 bits, with
+   * the lowest {@link #SPARE_BITS} cleared.
+   */
   public long idHash() {
     return idHash(high);
   }
@@ -57,7 +66,10 @@ public record Digest(long high, long low) implements Comparable<Digest> {
     return high & -1L << SPARE_BITS;
   }
 
-  /** Written by hand because it is called for each event and the generated method is slower. */
+  /**
+   * Compares two digests. It is hand-written because it runs for each event, and a record's
+   * generated equals is slower.
+   */
   @Override
   public boolean equals(Object other) {
     return other instanceof Digest that && high == that.high && low == that.low;

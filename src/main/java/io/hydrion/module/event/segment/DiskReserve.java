@@ -82,7 +82,7 @@ public final class DiskReserve implements Closeable {
     try {
       to.truncate(size);
     } catch (IOException e) {
-      close(); // the next attempt recreates the file
+      close(); // the next attempt to reserve disk space recreates the reserve file
     }
   }
 
@@ -97,7 +97,10 @@ public final class DiskReserve implements Closeable {
     return bytes;
   }
 
-  /** Writes something that helps to free the disk; a failure must leave nothing behind. */
+  /**
+   * A write that helps to free disk space, and so may use the reserved space. If it fails, it must
+   * leave no partial data behind.
+   */
   @FunctionalInterface
   public interface Task<T> {
     T run() throws IOException;

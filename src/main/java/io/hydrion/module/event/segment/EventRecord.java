@@ -41,13 +41,16 @@ public final class EventRecord {
   /** The size of the shortest record. */
   static final int SIZE_MIN = WalDirectory.RECORD_HEAD + HEAD + 1;
 
-  /** The longest payload. */
+  /** The maximum size of an event record's payload, in bytes. */
   static final int PAYLOAD_MAX = HEAD + 4 * TEXT_MAX + Short.BYTES + Event.DATA_MAX;
 
   /** The type of a record. */
   public enum Kind {
     EVENT(1),
-    /** An event of a deleted stream that was scavenged: its id is still taken. */
+    /**
+     * A placeholder for an event whose content has been removed, for example by scavenging. It
+     * keeps the event's ID from being reused.
+     */
     ERASED(2),
     /** An event stream was deleted; the record's version is the stream's next version. */
     DELETION(3),

@@ -161,7 +161,7 @@ public final class EventRepair implements Closeable {
   /** Rewrites the files that {@link #check} has found damaged, and keeps copies of them. */
   public void repair() throws IOException {
     for (String name : disk.list(segments.directory())) {
-      if (name.endsWith(".index")) { // index files still refer to the lost events
+      if (name.endsWith(".index")) { // delete the index files, which still refer to the lost events
         disk.delete(segments.directory().resolve(name));
       }
     }

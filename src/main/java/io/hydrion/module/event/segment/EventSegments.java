@@ -204,7 +204,9 @@ public final class EventSegments {
           try (RecordCursor cursor = new RecordCursor(this, position + 1, bytesMax)) {
             return cursor.moveToRecord(position) ? number.applyAsLong(cursor.record()) : 0L;
           } catch (LogDamageException e) {
-            return 0L; // already reported; only full reads of the record fail
+            // Ignore the corruption: it is already reported, and only full reads of the record
+            // should fail.
+            return 0L;
           }
         });
   }
@@ -332,7 +334,8 @@ public final class EventSegments {
     if (isDamaged(reader, isLast)) {
       LogDamageException damage = RecordCursor.damage(segment, reader.valid(), "");
       if (size <= WalDirectory.SEGMENT_HEAD && !isLast) {
-        throw damage; // readers would not notice an empty segment
+        // Fail now: readers would skip an empty segment without noticing the lost events.
+        throw damage;
       }
       report(segment, damage);
       damageAtEnd = isLast ? damage : damageAtEnd;

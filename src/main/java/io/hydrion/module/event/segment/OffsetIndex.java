@@ -38,7 +38,10 @@ public final class OffsetIndex {
     count = n + 1;
   }
 
-  /** Forgets the events from an offset on, before anybody reads them. */
+  /**
+   * Removes the index entries at or after a file offset. Their events must not be visible to
+   * readers yet.
+   */
   void removeFrom(long offset) {
     int n = count;
     while (n > 0 && offset(n - 1) >= offset) {

@@ -247,8 +247,10 @@ public final class RecordCursor implements AutoCloseable {
   }
 
   /**
+   * Throws if skipping corrupt bytes has also skipped event positions that this cursor should read.
+   *
    * @param damagedAt the offset of the damage that has just been skipped; -1 if there was none
-   * @param resumed the first position after it
+   * @param resumed the first event position after the damage
    */
   private void checkNothingLost(long damagedAt, long resumed) throws LogDamageException {
     if (damagedAt >= 0 && resumed > next) {

@@ -99,7 +99,9 @@ public final class SegmentWriter {
       } catch (IOException again) {
         e.addSuppressed(again);
         segments.health().writeFailed(e);
-        failure = e; // a restart would take the leftover file for the active segment
+        // Refuse all further writes, because a restart would mistake the leftover file for the
+        // active segment.
+        failure = e;
       }
       throw e;
     }
@@ -150,7 +152,8 @@ public final class SegmentWriter {
     }
     writeBytes(a, start, to - start);
     if (start < from) {
-      markedSize = size - (to - from); // the new records still need a later sync mark
+      // The sync mark just written does not cover the records after it.
+      markedSize = size - (to - from);
     }
     return (int) size - (to - from);
   }
@@ -196,7 +199,8 @@ public final class SegmentWriter {
       paddedTo = size + padding.length;
     } catch (IOException e) {
       paddedTo = 0;
-      file.truncate(size); // the events may still fit without preallocation
+      // Give up preallocating: the disk may still have space for the events themselves.
+      file.truncate(size);
     }
   }
 

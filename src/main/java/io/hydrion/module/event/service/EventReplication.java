@@ -173,7 +173,8 @@ public final class EventReplication implements ReplicatedState {
 
   @Override
   public void write(AuxFields to) throws IOException {
-    to.add(AUX_FIELD, Bytes.EMPTY); // sent even without events, so that the replica drops its own
+    // Send the aux field even if there are no events, so that the replica discards its old events.
+    to.add(AUX_FIELD, Bytes.EMPTY);
     if (events.exists()) {
       write(events.store(), 0, to);
     }

@@ -85,7 +85,7 @@ public final class EventService implements AutoCloseable {
     recentBytesMax =
         () ->
             context.data().budget().smallShare()
-                / 2; // one index part fills while another is flushed
+                / 2; // halved, because one index part fills in memory while another is flushed
     warnings = new LogThrottle(clock);
     subscriptions = new EventSubscriptions(readMemory, context.controls().clientMemory());
     replication =
@@ -327,7 +327,8 @@ public final class EventService implements AutoCloseable {
       }
       boolean hasOthers = disk.exists(directory(COPY)) || disk.exists(directory(OLD));
       if (purged != null) {
-        delete(directory(OLD)); // safe only if a current store exists
+        // Without a current store, the old directory could be the only copy of the events.
+        delete(directory(OLD));
       }
       dropCopy();
       if (purged != null || hasOthers) {

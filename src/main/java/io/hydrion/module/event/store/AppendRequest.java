@@ -17,8 +17,8 @@ final class AppendRequest {
   private static final int OVERHEAD = 256;
 
   /**
-   * A special version for a retention request that only makes expiry so far permanent, without
-   * changing the retention limits.
+   * A special version for a retention request that keeps the retention limits, and only marks the
+   * already expired events as permanently expired.
    */
   static final long KEEP_RETENTION = -1;
 

@@ -442,7 +442,7 @@ final class Appender {
     return parts.size();
   }
 
-  /** Takes the events of an append out of the index again. */
+  /** Rolls back the index entries of an append's events. */
   private void undo(AppendRequest first) {
     for (AppendRequest part : first.parts().reversed()) {
       if (part.isWritten() && part.isListed()) {
@@ -452,7 +452,9 @@ final class Appender {
     }
   }
 
-  /** Accepts or rejects a request. */
+  /**
+   * Validates an append request, and adds its record to the current write batch if it is accepted.
+   */
   private void take(AppendRequest request) {
     try {
       long generation = deletedBefore(request.stream.ofGenerations());
@@ -542,7 +544,9 @@ final class Appender {
     boolean isThere =
         switch (request.kind) {
           case SNAPSHOT, NO_SNAPSHOT, RETENTION -> false;
-          case RESET -> true; // a reset applies only to the source store
+          // Do not copy a reset record: it applies only to the store that the event stream came
+          // from.
+          case RESET -> true;
           case DELETION -> version <= index.deletedBefore(stream);
           case EVENT, ERASED -> version < nextVersion && hasVersion(request, original);
         };
@@ -582,7 +586,7 @@ final class Appender {
           RecordCursor cursor = new RecordCursor(segments, Math.min(position + 1, end));
           cursor.seek(position);
           if (!cursor.next()) {
-            return true; // in the current batch, or already scavenged
+            return true; // no record to compare with: it is still unwritten, or already scavenged
           }
           EventRecord found = cursor.record();
           return found.version() == original.where().version()
@@ -613,7 +617,10 @@ final class Appender {
     return deletedNow != null ? deletedNow : index.deletedBefore(stream);
   }
 
-  /** Refuses a snapshot of a version that the stream lacks: its readers would skip events. */
+  /**
+   * Rejects a snapshot for a version that the event stream does not contain, because readers that
+   * resume from it would skip events.
+   */
   private void checkSnapshot(AppendRequest request) throws IOException {
     long first = deletedBefore(request.key);
     long nextVersion = OpenFiles.read(() -> index.nextVersion(request.key));
@@ -756,7 +763,8 @@ final class Appender {
     try {
       writer.rotate(end);
     } catch (IOException e) {
-      // The writer has failed; the next request gets the error.
+      // Ignore the exception: the segment writer remembers its failure, and the next append reports
+      // it.
     }
   }
 
@@ -792,7 +800,9 @@ final class Appender {
     for (AppendRequest request : done) {
       memory += request.memory();
     }
-    waiting.addAndGet(-memory); // release first, so a caller's next append is not refused
+    // Release the queue's memory before notifying the callers, so that their next appends are not
+    // refused for a full queue.
+    waiting.addAndGet(-memory);
     done.forEach(AppendRequest::complete);
   }
 
@@ -808,7 +818,8 @@ final class Appender {
     refuseAll();
     if (writer.failure() == null) {
       index.next();
-      threads.maintain(this::flushIndex); // saves rebuilding the index at the next start
+      // Write the index to disk, so that the next start need not rebuild it.
+      threads.maintain(this::flushIndex);
     }
   }
 

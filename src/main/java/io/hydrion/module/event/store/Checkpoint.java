@@ -39,7 +39,10 @@ record Checkpoint(Map<Mark, BitSet> groups) {
     static final int FINGERPRINTS = 6;
     static final int BYTES = (1 + FINGERPRINTS) * Long.BYTES;
 
-    /** The position of the record that a fingerprint belongs to; may be negative. */
+    /**
+     * Returns the position of the record that a checkpoint's fingerprint number {@code index}
+     * hashes: 16^index before {@code position}. It may be negative.
+     */
     static long witness(long position, int index) {
       return position - (1L << (4 * index));
     }

@@ -17,7 +17,10 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** Reads on from a {@link Checkpoint}, for the slots that this store serves. Thread-safe. */
+/**
+ * Reads the events after a cluster subscriber's {@link Checkpoint}, for the hash slots that this
+ * store serves. Thread-safe.
+ */
 final class CheckpointReader {
   /*
    * A record is appended to one event log, and only replicas of that log have it at the same

@@ -28,7 +28,7 @@ final class ClusterFeed implements EventFeed.Source {
   private @Nullable Checkpoint told;
   private int ownerIndex;
 
-  /** How many nodes in a row have had no more events. */
+  /** The number of consecutively polled nodes that had no more events. */
   private int exhausted;
 
   ClusterFeed(StreamRouter router, ReadMemory memory, Reader reader, Checkpoint from) {
@@ -38,7 +38,10 @@ final class ClusterFeed implements EventFeed.Source {
     checkpoint = from;
   }
 
-  /** The checkpoint after all events so far. A slot that nobody serves just now begins at 0. */
+  /**
+   * Returns a checkpoint that skips all existing events in the cluster. A hash slot that no node
+   * currently serves gets position 0.
+   */
   static Checkpoint end(StreamRouter router) throws IOException {
     Checkpoint end = Checkpoint.START;
     for (String owner : router.owners()) {

@@ -48,7 +48,8 @@ final class EventFeed implements Flow.Subscription {
   private final AtomicLong wanted = new AtomicLong();
 
   /**
-   * The number of wake-ups since the last check. One thread at a time delivers while it is nonzero.
+   * The number of signals, such as for new events, that this feed has not handled yet. While it is
+   * nonzero, a single thread is delivering events.
    */
   private final AtomicInteger calls = new AtomicInteger(1);
 

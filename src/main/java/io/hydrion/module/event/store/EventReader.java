@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads events that have been acknowledged, a page at a time. Thread-safe. */
 final class EventReader {
-  /** A page ends with the event that brings it to this size. */
+  /** The target size of a page of events, in bytes. The page's last event may exceed it. */
   private static final int PAGE_BYTES = 1 << 20;
 
   /** The maximum number of bytes scanned for one page of a filtered read. */
@@ -225,7 +225,8 @@ final class EventReader {
 
     /** The first version of a record's stream that has not expired. */
     long first(EventRecord record) throws IOException {
-      // Possibly erased after the scan began.
+      // For an erased event, the cached expiry state may be stale, because the event may have been
+      // erased after this scan began.
       boolean isErased = record.kind() == EventRecord.Kind.ERASED;
       if (!isUsed && !isErased) {
         return 0;
@@ -254,7 +255,9 @@ final class EventReader {
     return OpenFiles.read(() -> last(stream, end())).version() + 1;
   }
 
-  /** Whether an event has expired for good. */
+  /**
+   * Whether an event has expired permanently, so that extending the retention cannot restore it.
+   */
   boolean isBelowFloor(EventRecord record) throws IOException {
     return index.hasDeletions()
         && record.version() < retentions.floor(index.current(record.stream(index.seed())));
@@ -396,7 +399,9 @@ final class EventReader {
           while ((to < PAGE_BYTES || cursor.record().isContinued()) && cursor.next()) {
             EventRecord record = cursor.record();
             byte[] whole = to == 0 && !record.isContinued() ? cursor.wholeBuffer() : null;
-            if (whole != null) { // a full server may have no memory for a second copy
+            // Return the cursor's own buffer, since a full server may have no memory to copy a
+            // large record.
+            if (whole != null) {
               return new StoreReplication.Records(whole, record.position() + 1);
             } else if (record.size() > bytes.length - to) {
               int length = to + record.size() + (record.isContinued() ? to : 0);

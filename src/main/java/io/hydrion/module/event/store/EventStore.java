@@ -232,7 +232,8 @@ public final class EventStore implements Closeable {
       if (loss != null && record.position() - index.end() > UNFLUSHED_MAX) {
         throw loss;
       }
-      // Counts positions, including scavenged ones.
+      // Flush the in-memory index when it is full. Its limit counts event positions, including
+      // those of scavenged records.
       if (loss == null && index.added(record.position())) {
         flushIfPossible();
       }
@@ -291,8 +292,8 @@ public final class EventStore implements Closeable {
   }
 
   /**
-   * Indexes the lost versions that precede a record at that record's position, so that readers
-   * detect the loss.
+   * Adds index entries for an event stream's versions that were lost to corruption. They point to
+   * the next surviving record, so that readers detect the loss.
    */
   private void indexLost(Digest stream, EventRecord record, LogDamageException loss)
       throws IOException {

@@ -130,7 +130,10 @@ public final class ReadMemory {
   /** The work-memory reservation for large reads. */
   private final @Nullable Reservation large;
 
-  /** Each queue admits an eighth of work-memory, or one read that is larger. */
+  /**
+   * Creates a memory limiter for event reads. Each of its queues admits reads totalling an eighth
+   * of work-memory, or a single larger read.
+   */
   public ReadMemory(WorkMemory work) {
     this(work.limit() / 8, work.reservation(MemoryBudget.Part.WAITING));
   }
@@ -164,7 +167,11 @@ public final class ReadMemory {
       throws IOException {
     boolean isLarge = limit > SMALL_BYTES;
     Permits queue = isLarge ? queues.large : queues.small;
-    int permits = (int) Math.min(3 * limit /* three copies: read, encoded and sent */, queueBytes);
+    int permits =
+        (int)
+            Math.min(
+                3 * limit /* events are in memory three times: read, encoded and sent */,
+                queueBytes);
     // Reserve only for the read and encoded copies. The copy being sent counts as the client's
     // memory.
     long largeBytes = isLarge ? 2 * limit : 0;

@@ -69,7 +69,10 @@ final class Retentions {
     return numbers.get(key.ofRetention(RECORD_END)) - 1;
   }
 
-  /** The version before which events are gone for good, whatever the retention becomes. */
+  /**
+   * Returns the version before which an event stream's events are permanently expired, even if its
+   * retention is extended.
+   */
   long floor(Digest key) throws IOException {
     return numbers.get(key.ofRetention(FLOOR));
   }

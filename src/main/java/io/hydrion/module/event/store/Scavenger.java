@@ -39,7 +39,7 @@ final class Scavenger {
   /** The pause between sweeps is at least this multiple of the last sweep's duration. */
   private static final int PAUSE_FACTOR = 50;
 
-  /** A sweep rewrites a segment if this fraction (one nth) of it has expired. */
+  /** Background scavenging rewrites a segment file once 1 / SHARE of it has expired. */
   private static final int SHARE = 8;
 
   /** The maximum number of event streams whose expiry is made permanent in one write. */
@@ -223,7 +223,9 @@ final class Scavenger {
 
   /** The position after a segment. */
   private long end(EventSegment segment) {
-    long end = appender.end(); // read first: the segment may be sealed concurrently
+    // Read the event log's end before looking for a next segment, because one may be started
+    // concurrently.
+    long end = appender.end();
     EventSegment following = segments.after(segment);
     return following != null ? following.first() : end;
   }
@@ -266,9 +268,11 @@ final class Scavenger {
             && !reader.isDeleted(record)) {
           AppendException refusal = appender.currentRefusal();
           if (refusal != null) {
-            throw refusal; // also reported on a cluster replica, which serves no streams
+            // Fail if appends are refused. This precedes the ownership check, so that a cluster
+            // replica, which serves no event streams, fails too.
+            throw refusal;
           } else if (!appender.serves(name)) {
-            continue; // a hidden copy of a stream not served here
+            continue; // skip local copies of event streams that this node does not serve
           }
           requests.computeIfAbsent(
               reader.digest(name),

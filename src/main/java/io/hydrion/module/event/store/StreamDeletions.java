@@ -35,8 +35,8 @@ final class StreamDeletions implements EventFeed.Source {
   public Held<Page> page(Selection which, int most) throws IOException {
     Held<Page> held = events.page(which, most);
     try {
-      // Read the versions after the page, because a concurrent deletion may have made the page skip
-      // events.
+      // Check for a deletion of the event stream only after reading the page. A deletion during the
+      // read may make the page skip events, and an earlier check would miss it.
       StreamVersions versions = store.versions(stream);
       if (which.from() > versions.next()) {
         throw new AppendException(

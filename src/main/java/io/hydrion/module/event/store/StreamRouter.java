@@ -293,7 +293,8 @@ final class StreamRouter {
    * across pages.
    */
   private static Page merge(List<Page> pages, Selection which, int most) {
-    int sign = which.isBackward() ? -1 : 1; // sign * position always ascends
+    // Negate positions in a backward read, so that the merge is always ascending.
+    int sign = which.isBackward() ? -1 : 1;
     ToLongFunction<Event> rank = event -> sign * event.position();
     List<Event> events = new ArrayList<>();
     long limit = Long.MAX_VALUE;
@@ -498,7 +499,7 @@ final class StreamRouter {
 
   private byte[] answerFollow(ByteBuffer in, boolean isSelective, ReadMemory memory)
       throws IOException {
-    in.getLong(); // the start position comes from the checkpoint instead
+    in.getLong(); // skip the request's start position: its checkpoint is used instead
     int most = in.getInt();
     Selection rules = rules(in, isSelective);
     String from = text(in);

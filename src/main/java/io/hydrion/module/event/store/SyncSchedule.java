@@ -73,7 +73,8 @@ final class SyncSchedule {
     try {
       writer.sync();
     } catch (IOException e) {
-      // The writer has failed; the next request gets the error.
+      // Ignore the exception: the segment writer remembers its failure, and the next append reports
+      // it.
     }
   }
 }

@@ -186,7 +186,8 @@ public final class Stress extends Tool {
   private void load(StressClient client, long end) {
     byte[] data = new byte[size];
     long before = clock.nanos();
-    for (int i = 0; before < end || i < 2; i++) { // the slow first request may outlast a short run
+    // Send at least two requests, because the slow first one may take up all of a short test.
+    for (int i = 0; before < end || i < 2; i++) {
       boolean isRead = (i + 1L) * reads / 100 > (long) i * reads / 100;
       try {
         if (isRead) {

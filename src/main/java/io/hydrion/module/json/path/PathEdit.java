@@ -35,10 +35,13 @@ public final class PathEdit {
   private final Json document;
   private final Budget budget;
 
-  /** For each match its number, the indexes that lead to it from the root, and {@link #END}. */
+  /**
+   * The locations of all path matches. Each consists of the match's number, the child indexes that
+   * lead to it from the document root, and {@link #END}.
+   */
   private final PagedInts locations;
 
-  /** Where each match is in {@link #locations}; sorted in the order of the document. */
+  /** The offset of each path match in {@link #locations}, sorted in document order. */
   private final PagedInts targets;
 
   /**

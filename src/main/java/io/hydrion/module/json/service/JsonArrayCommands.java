@@ -106,7 +106,8 @@ public final class JsonArrayCommands {
             : JsonReplyFormat.STRINGS;
     int at = hasFormat ? 4 : 2;
     JsonPath path = hasFormat && request.argc() == at ? JsonPath.parse("$") : call.path(at);
-    if (hasFormat && !request.isReplaying()) { // a replayed command has no RESP version to check
+    // Skip the RESP3 check for commands replayed from the AOF or a primary.
+    if (hasFormat && !request.isReplaying()) {
       JsonReplyFormat.requireResp3(call.out);
       if (path.isLegacy() && format != JsonReplyFormat.STRINGS) {
         throw new CommandError("Legacy paths are supported only with FORMAT STRINGS");
@@ -138,8 +139,8 @@ public final class JsonArrayCommands {
       return new Updated(array, null);
     }
     Json popped = element.value();
-    budget.reserve(
-        array instanceof FlatJson ? array.length() : 0); // the element retains the array's bytes
+    // The popped element keeps the whole array's bytes in memory.
+    budget.reserve(array instanceof FlatJson ? array.length() : 0);
     element.copyRest(rest);
     return new Updated(rest.build(), popped);
   }

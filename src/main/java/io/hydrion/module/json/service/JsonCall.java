@@ -130,7 +130,7 @@ final class JsonCall {
   }
 
   static CommandError noMatch(JsonPath path, Wanted wanted) {
-    // The grammar mistake is Redis's.
+    // "does not contains" is deliberate: it matches Redis's error message.
     String or = wanted.equals(Wanted.NUMBER) ? " or does not contains " : " or not ";
     return new CommandError(noMatch(path).getMessage() + or + wanted.name());
   }

@@ -179,7 +179,8 @@ public final class JsonReadCommands {
     int keys = request.argc() - 2;
     JsonPath path = call.path(keys + 1);
     call.budget.reserve((long) ENTRY_BYTES * keys);
-    // A key that is named again is not searched again, and adds nothing to the budget.
+    // Cache the result per document, so that repeating a key neither evaluates the path again nor
+    // raises the command's work limit.
     Map<JsonValue, Optional<Json>> searched = new HashMap<>();
     List<Optional<Json>> results = new ArrayList<>(keys);
     for (int i = 1; i <= keys; i++) {
@@ -204,8 +205,8 @@ public final class JsonReadCommands {
       return Optional.ofNullable(call.first(document, path));
     }
     Json values = values(call, document, path);
-    call.budget.reserve(
-        values instanceof FlatJson ? values.bytes() : 0); // ropes are already charged
+    // Large JSON values (ropes) have already reserved their memory.
+    call.budget.reserve(values instanceof FlatJson ? values.bytes() : 0);
     return Optional.of(values);
   }
 

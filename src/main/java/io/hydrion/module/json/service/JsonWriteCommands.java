@@ -153,7 +153,7 @@ public final class JsonWriteCommands {
     boolean adds =
         condition == Condition.IF_ABSENT || (condition == Condition.ALWAYS && matches.size() == 0);
     if (adds && !path.isStatic()) {
-      throw new CommandError("Err wrong static path"); // capitalized as in Redis
+      throw new CommandError("Err wrong static path"); // "Err" rather than "ERR", as in Redis
     } else if (condition == (matches.size() == 0 ? Condition.IF_PRESENT : Condition.IF_ABSENT)) {
       return null;
     } else if (path.isRoot()) {

@@ -27,7 +27,10 @@ final class AggregateContext {
   private long scratch;
   private long freeScratch;
 
-  /** The documents or groups that the current page has seen, less those filtered out. */
+  /**
+   * The total count reported in the reply: the documents or groups processed for the current page,
+   * minus those filtered out.
+   */
   long total;
 
   /**

@@ -14,7 +14,7 @@ interface AggregateStep {
   /** An aggregation step that has been bound to row slots and is ready to run. */
   @FunctionalInterface
   interface Stage {
-    /** Passes all rows on as they are. */
+    /** An aggregation stage that passes all rows through unchanged. */
     Stage NONE = (input, context, random) -> input;
 
     RowSource open(RowSource input, AggregateContext context, RandomGenerator random);

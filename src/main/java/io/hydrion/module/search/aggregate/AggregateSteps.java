@@ -126,7 +126,8 @@ public final class AggregateSteps {
           for (int i = 0; i < names.size(); i++) {
             scope.load(sources.get(i), names.get(i));
           }
-          return AggregateStep.Stage.NONE; // the row source performs the LOAD
+          // LOAD needs no pipeline stage: the row source loads the fields.
+          return AggregateStep.Stage.NONE;
         });
   }
 
@@ -171,7 +172,9 @@ public final class AggregateSteps {
               if (row != null) {
                 passed++;
               } else if (countsAll) {
-                context.total = passed; // rows that an earlier limit has dropped do not count
+                // Report only the rows that passed this FILTER as the total, excluding those that
+                // an earlier LIMIT dropped.
+                context.total = passed;
               }
               return row;
             }

@@ -27,7 +27,7 @@ final class GroupCache<G> {
     reset(SLOTS_MIN);
   }
 
-  @SuppressWarnings("unchecked") // only put() fills the array
+  @SuppressWarnings("unchecked") // the cast is safe: put() stores only values of type G
   @Nullable G get(int row) {
     int slot = slotOf(row);
     return slot < 0 ? null : (G) groups[slot];

@@ -105,7 +105,8 @@ record GroupStep(List<String> properties, List<Reducer> reducers) implements Agg
     public int hashCode() {
       int hash = 0;
       for (SearchValue value : values) {
-        hash = HashCommon.murmurHash3(hash) + value.hashCode(); // the values' hashes are seeded
+        // No seed is needed here: each value's hash code is already randomly seeded.
+        hash = HashCommon.murmurHash3(hash) + value.hashCode();
       }
       return hash;
     }

@@ -106,7 +106,7 @@ record Reducer(String name, List<String> properties, Factory factory) {
     if (fraction < 0 || fraction > 1) {
       throw new CommandError("Percentage must be between 0.0 and 1.0");
     } else if (in.hasNext() && in.count("<resolution>") == 0) {
-      // The resolution is unused: QUANTILE is exact.
+      // The resolution argument is validated but ignored, because QUANTILE is computed exactly.
       throw new CommandError("Invalid resolution");
     }
     return (context, random) -> new Quantile(fraction, context);

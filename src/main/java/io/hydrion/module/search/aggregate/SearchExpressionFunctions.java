@@ -283,7 +283,8 @@ final class SearchExpressionFunctions {
 
   private static SearchValue format(Call call) {
     byte[] format = call.bytes(0);
-    call.context().scratch(3L * format.length); // covers buffer doubling and the final copy
+    // Reserve 3x, for the output buffer's doubling and its final copy.
+    call.context().scratch(3L * format.length);
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     int next = 1;
     for (int i = 0; i < format.length; i++) {

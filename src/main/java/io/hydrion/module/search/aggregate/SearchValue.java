@@ -123,7 +123,7 @@ public sealed interface SearchValue {
    * @param json all matches as a JSON array, which replies show
    */
   record Matches(SearchValue first, byte[] json) implements SearchValue {
-    /** As in Redis, the first match decides which group a row belongs to. */
+    /** Compares only the first JSON path match, so that GROUPBY groups rows by it, as in Redis. */
     @Override
     public boolean equals(Object other) {
       return other instanceof Matches that && first.equals(that.first);

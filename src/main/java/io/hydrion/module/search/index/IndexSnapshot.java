@@ -32,7 +32,10 @@ public record IndexSnapshot(List<SegmentView> segments, Map<Integer, VectorIndex
     return sum / (double) Math.max(1, count());
   }
 
-  /** Whether the column of a NUMERIC field omits some value, such as a JSON array. */
+  /**
+   * Whether some document has a value of this NUMERIC field, such as a JSON array, that must be
+   * read from its key instead of the index column.
+   */
   public boolean omitsNumbers(IndexField field) {
     return segments.stream().anyMatch(view -> view.segment().sortKeys(field.column()) != null);
   }

@@ -18,7 +18,7 @@ public final class NumberColumn {
   /** The document number for each value, or null if every document has exactly one value. */
   private final int @Nullable [] documents;
 
-  /** The indexes of the values, from the least to the greatest. */
+  /** The indexes into this column's values, sorted by ascending value. */
   private final int[] order;
 
   private NumberColumn(double[] values, int @Nullable [] documents) {
@@ -55,7 +55,8 @@ public final class NumberColumn {
   }
 
   /**
-   * The index at which a document's numbers begin, or would begin.
+   * Returns the index of a document's first value in this column, or the insertion point if it has
+   * none.
    *
    * @param from the result for an earlier document, or 0
    */

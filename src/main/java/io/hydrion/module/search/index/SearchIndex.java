@@ -260,7 +260,8 @@ public final class SearchIndex {
       bufferedBytes -= old.bytes();
       return;
     }
-    // The document may have been sealed or merged since it was found.
+    // Look the document up again if it has since moved out of the write buffer, or its segment was
+    // merged.
     Location now = before.segment == null || before.segment.isRetired() ? locate(label) : before;
     IndexSegment segment = requireNonNull(requireNonNull(now).segment);
     segmentBytes -= chargeOf(segment);

@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Looks the terms of clauses up in a snapshot, and makes their matchers for each segment. */
 final class ClauseCompiler {
-  /** A clause that is ready to run. */
+  /** A compiled query clause, which creates a matcher for each index segment. */
   interface Source {
     /**
      * Creates a matcher for the segment at the given position in the snapshot, or returns null if

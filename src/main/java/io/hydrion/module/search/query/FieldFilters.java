@@ -62,7 +62,7 @@ final class FieldFilters {
     }
     List<String> words = new ArrayList<>();
     while (words.size() <= 4 && !in.accept("]")) {
-      // A geo filter ends with a unit.
+      // The first three arguments are numbers. A fourth is a geo filter's distance unit.
       words.add(words.size() < 3 ? in.numericArgument() : in.argument());
       if (words.size() == 1 && SHAPES.contains(Bytes.upper(words.getFirst()))) {
         throw new CommandError("GEOSHAPE queries are not supported");

@@ -160,7 +160,8 @@ final class QueryText {
       throw syntaxError();
     }
     String value = options.parameter(name());
-    budget.reserve(value.length()); // each use of a parameter may copy its value
+    // Reserve memory for each use of a query parameter, since each may copy its value.
+    budget.reserve(value.length());
     return value;
   }
 

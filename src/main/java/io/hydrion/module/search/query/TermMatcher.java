@@ -75,7 +75,7 @@ final class TermMatcher extends ClauseMatcher {
   void addPositions(IntArrayList to) {
     for (rewind(); nextOccurrence(); ) {
       if (to.size() == to.elements().length) {
-        budget.reserve(2L * to.size()); // the int list is about to grow by 50 %
+        budget.reserve(2L * to.size()); // reserve memory for the full position list to grow by 50 %
       }
       to.add(postings.position());
     }

@@ -85,7 +85,7 @@ final class DefinitionParser {
                 in.counted(option).stream().map(TextTokenizer::fold).collect(Collectors.toSet());
         case "NOFREQS", "NOFIELDS", "NOOFFSETS", "NOHL", "MAXTEXTFIELDS", "SKIPINITIALSCAN" ->
             flags.add(IndexOptions.Flag.valueOf(option));
-        case "INDEXALL" -> { // no effect: every index can list all its documents
+        case "INDEXALL" -> { // INDEXALL has no effect: every index can list all its documents
           if (!in.accept("ENABLE") && !in.accept("DISABLE")) {
             throw new CommandError("Invalid argument for `INDEXALL`, use ENABLE/DISABLE");
           }
@@ -250,7 +250,8 @@ final class DefinitionParser {
         case "M", "EF_CONSTRUCTION", "EF_RUNTIME" ->
             numbers.put(option, positive(in, keyword, Integer.MAX_VALUE));
         case "EPSILON" -> epsilon = Math.max(0, in.number(keyword));
-        case "INITIAL_CAP", "BLOCK_SIZE" -> in.count(keyword); // ignored: memory grows on demand
+        // Ignore these sizing hints: vector indexes grow on demand.
+        case "INITIAL_CAP", "BLOCK_SIZE" -> in.count(keyword);
         default -> throw StepArguments.bad(keyword, "Unknown argument");
       }
     }

@@ -101,7 +101,7 @@ public final class DocumentAnalysis {
 
   private final List<String> terms = new ArrayList<>();
 
-  /** The field and the position of each of the terms. */
+  /** The field number and word position of each term occurrence in the document. */
   private final IntArrayList places = new IntArrayList();
 
   private final double[] @Nullable [] numbers;
@@ -177,7 +177,10 @@ public final class DocumentAnalysis {
     return divisor == 1 ? "" : ", divided by " + divisor + " because its key is in many indexes";
   }
 
-  /** A large document is left out if the heap could not hold it while its segment is built. */
+  /**
+   * Refuses to index a large document if the heap could not hold it while its index segment is
+   * built.
+   */
   private void checkHeap(long documentBytes) {
     if (documentBytes >= checkedBytes + BYTES_PER_CHECK) {
       checkedBytes = documentBytes;
@@ -208,7 +211,8 @@ public final class DocumentAnalysis {
   private void read(IndexField field, DocumentContent content) {
     List<SearchValue> found = content.values(field.path(), this::take);
     values.add(found);
-    // So FT.ALTER need not reindex documents without the field.
+    // Leave absent fields out of the document's fingerprint, so that adding a field with FT.ALTER
+    // does not reindex the documents that lack it.
     if (!found.isEmpty() || field.has(Flag.INDEXMISSING)) {
       mix(field.number());
       mix(new SearchValue.Items(found));
@@ -233,7 +237,8 @@ public final class DocumentAnalysis {
     if (field.type() == Type.NUMERIC) {
       omitted.set(field.column(), isJson && !(first instanceof SearchValue.Real));
     } else if (field.type() == Type.TAG) {
-      // In JSON, an array is shown as its text, and a boolean as a number.
+      // For JSON, use the value as a reply would show it, which differs from the indexed form: an
+      // array appears as its text, and a boolean as a number.
       boolean mayFit = first.heapBytes() <= 16L * COLUMN_LENGTH_MAX;
       SearchValue shown = isJson && mayFit ? content.load(field.path(), false, this::take) : first;
       if (shown instanceof SearchValue.Text text && text.bytes().length <= COLUMN_LENGTH_MAX) {

@@ -103,7 +103,8 @@ public final class IndexDefinition {
 
   /** Returns the scoring weight of the field with the given number. */
   public float weight(int field) {
-    return field < weights.length ? weights[field] : 1; // FT.ALTER may have added the field since
+    // Fields that a later FT.ALTER added get the default weight.
+    return field < weights.length ? weights[field] : 1;
   }
 
   /**

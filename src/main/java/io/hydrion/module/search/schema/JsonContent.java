@@ -111,7 +111,8 @@ public record JsonContent(Json document, long expiresAt, IndexDefinition definit
    * path.
    */
   private List<Json> matches(String text, LongConsumer memory) {
-    // Paths with filters are not thread-safe.
+    // Do not use the shared parsed JSON path if it has a filter, because such paths are not
+    // thread-safe.
     JsonPath path = text.contains("?") ? null : definition.jsonPath(text);
     if (path == null && !text.startsWith("$") && definition.jsonPath(text) == null) {
       return List.of();

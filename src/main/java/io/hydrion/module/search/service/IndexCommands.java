@@ -233,7 +233,7 @@ public final class IndexCommands {
   }
 
   /**
-   * Changes the catalog.
+   * Applies a command's change to the catalog of search index definitions.
    *
    * @param isDone whether an idempotent command has nothing to do
    */

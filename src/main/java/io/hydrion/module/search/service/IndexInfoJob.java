@@ -60,7 +60,9 @@ final class IndexInfoJob implements QueryJob {
   @Override
   public List<SearchValue[]> part() {
     LiveIndex live = call.live;
-    double progress = live.progress(); // before the snapshot, so 100 % implies all keys
+    // Read the indexing progress before taking the index snapshot, so that 100 % means that the
+    // snapshot has all keys.
+    double progress = live.progress();
     boolean isSettled = !live.upkeep.isWritten && live.upkeep.isSettled;
     IndexSnapshot snapshot = call.snapshotSoFar();
     IndexSize size = live.index().size();
@@ -161,7 +163,7 @@ final class IndexInfoJob implements QueryJob {
         "vector_index_sz_mb",
         sum.applyAsDouble(Figure.VECTOR_BYTES) / MB,
         "offset_vectors_sz_mb",
-        0.0, // positions are part of the postings
+        0.0, // word offsets are counted in inverted_sz_mb instead
         "doc_table_size_mb",
         sum.applyAsDouble(Figure.DOCUMENT_BYTES) / MB,
         "sortable_values_size_mb",

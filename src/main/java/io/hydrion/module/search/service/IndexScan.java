@@ -33,7 +33,10 @@ final class IndexScan {
   /** The shards that background threads are working on, one bit each. */
   private final AtomicLong claimed = new AtomicLong();
 
-  /** For each shard, how many of its slots are done, and the cursor in the next one. */
+  /**
+   * The scan's progress in each shard: the number of hash slots completed, and the cursor within
+   * the next slot.
+   */
   private final AtomicIntegerArray slots;
 
   private final long[] cursors;

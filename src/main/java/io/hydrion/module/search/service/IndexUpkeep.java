@@ -151,7 +151,8 @@ final class IndexUpkeep {
     state.isLinked = state.isLinked || index.backlog() == 0;
     boolean isIdle = began - state.writtenNanos >= IDLE_NANOS;
     hasWorked |= index.merge(isIdle);
-    evictIfOverLimit(); // a merge may free less memory than was estimated
+    // Recheck the memory limit: a segment merge may free less than was estimated.
+    evictIfOverLimit();
 
     state.isSettled = isIdle && !hasWorked && index.backlog() == 0;
     return hasWorked;
@@ -189,7 +190,7 @@ final class IndexUpkeep {
     }
     try {
       Runnable step = () -> scan.step(shard, environment.clock().millis());
-      // The wait is limited because a script may hold the lock for long.
+      // Wait for the shard's lock with a timeout, because a script may hold it for a long time.
       if (data.keyspace().tryUnderLocks(1L << shard.index(), TIME_SLICE_NANOS, step)
           && shard.isContended()) {
         LockSupport.parkNanos(HANDOVER_NANOS); // let waiting clients take the unfair lock
@@ -230,9 +231,9 @@ final class IndexUpkeep {
   }
 
   /**
-   * Whether an index may grow by more keys. It may exceed maxmemory a little, so that a full server
-   * can start again with its indexes. Where no keys are evicted, as on a replica, only the machine
-   * sets a limit.
+   * Whether there is enough memory for an index build to add more keys. It may slightly exceed
+   * maxmemory, so that a full server can restart with its indexes. Where no keys are evicted, as on
+   * a replica, only the machine's memory limits it.
    */
   static boolean mayGrow(ServerData data) {
     MemoryBudget budget = data.budget();

@@ -82,7 +82,10 @@ final class Indexes implements KeyListener {
   @GuardedBy("this")
   private final Map<Name, Registration> registrations = new LinkedHashMap<>();
 
-  /** The databases whose keys are being replaced. */
+  /**
+   * The databases whose whole contents are being replaced, as by SWAPDB. Their search indexes are
+   * rebuilt afterwards.
+   */
   @GuardedBy("this")
   private final BitSet replaced = new BitSet();
 

@@ -10,9 +10,9 @@ import org.jspecify.annotations.Nullable;
 /** Finds the indexes that cover a key by binary search among their prefixes. Immutable. */
 final class IndexesByPrefix {
   /**
-   * One prefix of one index.
+   * A key prefix, with the search index that covers it.
    *
-   * @param outer the next entry whose prefix this one begins with; null if there is none
+   * @param outer the next entry whose prefix is a prefix of this one; null if there is none
    */
   record Match(ByteKey prefix, LiveIndex live, @Nullable Match outer) {
     private boolean covers(int database, byte[] key, int from, int length) {
@@ -67,7 +67,8 @@ final class IndexesByPrefix {
         high = middle;
       }
     }
-    // Each prefix of the key is also a prefix of the last entry that does not sort after the key.
+    // Start from the last index prefix that sorts at or before the key. Every index prefix that
+    // matches the key is a prefix of that one.
     return low == 0 ? null : covering(sorted[low - 1], database, key, from, length);
   }
 

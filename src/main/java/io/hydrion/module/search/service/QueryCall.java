@@ -70,7 +70,9 @@ final class QueryCall {
   private boolean isPartial;
   private int matchesRead;
 
-  /** After this much time the command reads no more matches, and replies with what it has. */
+  /**
+   * The elapsed time after which a search stops reading matches, and replies with a partial result.
+   */
   private long partialAfterNanos = Long.MAX_VALUE;
 
   /** The command's own TIMEOUT, in ms; -1 if it has none. */
@@ -170,7 +172,7 @@ final class QueryCall {
         settings().get(SearchModule.SEARCH_MAX_PREFIX_EXPANSIONS));
   }
 
-  /** The time by which keys count as expired, in ms. */
+  /** Returns the time in milliseconds against which this query checks key expiry. */
   long now() {
     return now;
   }
@@ -366,7 +368,8 @@ final class QueryCall {
       Runnable take =
           () -> {
             taken[0] = live.index().snapshot();
-            // A nested query's transaction is still open.
+            // Mark the transactions in the locked shards as finished, unless this query runs inside
+            // one that is still open.
             live.endCompoundWrites(nested == null ? shards : 0);
           };
       if (nested != null && nested.isNested()) {
@@ -404,7 +407,8 @@ final class QueryCall {
   void underLock(int slot, Consumer<Shard> task) {
     Shard shard = data.keyspace().shardOfSlot(slot);
     if (nested != null && nested.isNested()) {
-      nested.beginStep(shard.index()); // the lock stays until the transaction ends
+      // Inside a transaction, keep the shard locked until the transaction ends.
+      nested.beginStep(shard.index());
     }
     if (place() != Place.EVENT_LOOP) {
       data.keyspace().underLock(slot, () -> task.accept(shard));

@@ -39,7 +39,7 @@ public final class RedisIndexDefinitions {
 
   private static final long ITEM_BYTES = 128;
 
-  // The flags of an index.
+  // The bits of a search index's flags in Redis's RDB format.
   private static final int TERM_OFFSETS = 0x1;
   private static final int FIELD_FLAGS = 0x2;
   private static final int STOP_WORDS = 0x8;
@@ -49,7 +49,7 @@ public final class RedisIndexDefinitions {
   private static final int SYNONYMS = 0x100;
   private static final int TEMPORARY = 0x200;
 
-  // The options of a field.
+  // The bits of a schema field's options in Redis's RDB format.
   private static final int SORTABLE = 0x1;
   private static final int NO_STEM = 0x2;
   private static final int NO_INDEX = 0x4;

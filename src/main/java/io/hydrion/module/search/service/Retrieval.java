@@ -55,7 +55,7 @@ final class Retrieval {
   /** The heap bytes per match kept in the top-N ranking. */
   private static final int HIT_BYTES = 64;
 
-  /** The units of work for finding and locking a key. */
+  /** The work charged to a query's budget for looking up and locking one key. */
   private static final int KEY_UNITS = 50;
 
   /**

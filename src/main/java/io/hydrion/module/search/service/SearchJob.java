@@ -96,7 +96,8 @@ final class SearchJob implements QueryJob {
       case "WITHSCORES" -> hasScores = true;
       case "WITHPAYLOADS" -> hasPayloads = true;
       case "WITHSORTKEYS" -> hasSortKeys = true;
-      case "WITHCOUNT", "WITHOUTCOUNT" -> {} // the count is always exact
+      // Ignore these options: the result count is always exact.
+      case "WITHCOUNT", "WITHOUTCOUNT" -> {}
       case "RETURN" -> parseReturn(new StepArguments(in.counted("RETURN"), 0));
       case "LIMIT" -> parseLimit(in);
       case "SORTBY" ->

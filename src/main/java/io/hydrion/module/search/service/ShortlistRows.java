@@ -48,7 +48,8 @@ final class ShortlistRows implements RowSource {
       if (hasEnough()
           && !sort.hasMoreKeys()
           && list.isLast(matches.segment(), matches.document())) {
-        skipped++; // the earlier rows win a tie
+        // Skip a match that ties for last place: enough rows exist, and earlier ones win ties.
+        skipped++;
       } else {
         SearchValue[] row = best.read(matches.document());
         if (row != null) {

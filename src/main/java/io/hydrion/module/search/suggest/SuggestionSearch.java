@@ -46,7 +46,9 @@ final class SuggestionSearch {
     String prefix = query.folded();
     Suggestion same = SuggestionTree.ceiling(root, query);
     if (same != null && same.folded().equals(prefix)) {
-      offer(same); // an exact match may exceed its subtree's score bound
+      // Add an exact match up front. Its score is boosted, so pruning subtrees by their stored
+      // scores could miss it.
+      offer(same);
     }
     visit(root, prefix, 1, null);
     for (int i = 0; isFuzzy && i < prefix.length(); i++) {

@@ -129,7 +129,7 @@ public final class Highlighter {
   private void write(int from, Passage passage, int to, String separator) {
     long tagBytes =
         (long) (passage.end - passage.first) * (tags.open.length() + tags.close.length());
-    // The output buffer plus two copies of it.
+    // Reserve three times the passage's length, for the output buffer and two copies of it.
     memory.accept(3 * (tagBytes + to - from + separator.length()));
     int at = from;
     for (int i = passage.first; i < passage.end; i++) {

@@ -126,7 +126,8 @@ public final class CountMinCommands {
     for (int i = 2; i < request.argc(); i += 2) {
       long count =
           sketch.add(request.bytes(i), request.offset(i), request.length(i), request.longAt(i + 1));
-      // Overflow must not fail a replay.
+      // Report a counter overflow only to clients. Replay from the AOF or a primary must not fail
+      // because of it.
       if (count == CountMinValue.COUNT_MAX && !request.isReplaying()) {
         out.error("CMS: INCRBY overflow");
       } else {
@@ -154,7 +155,8 @@ public final class CountMinCommands {
     require(
         weights < 0 || (count == weights - 3 && count == request.argc() - weights - 1),
         "CMS: wrong number of keys/weights");
-    Map<CountMinValue, Long> sources = new LinkedHashMap<>(); // merges repeated source keys
+    // A source key given several times gets one entry.
+    Map<CountMinValue, Long> sources = new LinkedHashMap<>();
     try {
       for (int i = 0; i < count; i++) {
         long weight =

@@ -288,7 +288,7 @@ public final class CuckooCommands {
   private static void info(Request request, RespWriter out) {
     CuckooValue filter = read(request);
     out.map(8);
-    // The size Redis would report.
+    // Report the size that this filter would have in Redis, not its actual memory use.
     field(out, "Size", 40 + 16L * filter.subFilterCount() + filter.dataLength());
     field(out, "Number of buckets", filter.firstBuckets());
     field(out, "Number of filters", filter.subFilterCount());

@@ -99,7 +99,9 @@ final class ItemBatch<T> {
     }
     outcomes.forEach(element);
     if (error != null) {
-      out.error(error, !request.isReplaying()); // Redis also replicates adds to a full filter
+      // Do not count the error during replay: Redis also replicates adds that failed because the
+      // filter was full.
+      out.error(error, !request.isReplaying());
     }
   }
 }

@@ -308,6 +308,7 @@ public final class TDigestCommands {
     field(out, "Unmerged weight", digest.weight() - digest.mergedWeight());
     field(out, "Observations", digest.weight());
     field(out, "Total compressions", digest.merges());
-    field(out, "Memory usage", 8 + 16L * digest.capacity()); // the size Redis would report
+    // Report the size that this t-digest would have in Redis.
+    field(out, "Memory usage", 8 + 16L * digest.capacity());
   }
 }

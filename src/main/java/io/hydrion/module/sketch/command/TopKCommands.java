@@ -104,7 +104,8 @@ public final class TopKCommands {
     TopKValue sketch = sketch(request, entry);
     request
         .budget()
-        .reserve(request.byteCount() + 48L * request.argc()); // any item may be stored or returned
+        // Reserve memory for all items, since each may be stored or returned in the reply.
+        .reserve(request.byteCount() + 48L * request.argc());
     Quota quota = quota(request);
     IntFunction<Optional<byte[]>> add =
         i -> {

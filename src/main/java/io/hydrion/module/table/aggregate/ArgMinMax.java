@@ -41,8 +41,9 @@ final class ArgMinMax extends Accumulator {
     Vector newValues = arguments.get(0);
     Vector newKeys = arguments.get(1);
     reserve(known);
-    // The keys are often sorted timestamps. Scanning from the end with the better key then stores
-    // only one pair per group for the whole batch.
+    // Scan the batch backward if its last row has a better ARG_MIN or ARG_MAX key than its first.
+    // For sorted keys, such as timestamps, each group's best row is then stored only once per
+    // batch.
     boolean isReversed =
         n > 0
             && !newKeys.isNull(0)

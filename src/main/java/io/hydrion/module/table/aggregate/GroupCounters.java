@@ -3,7 +3,7 @@ package io.hydrion.module.table.aggregate;
 import io.hydrion.memory.Budget;
 import java.util.Arrays;
 
-/** One long per group, all with the same initial value. */
+/** A growable array with one long per GROUP BY group. All elements start with the same value. */
 final class GroupCounters {
   private static final int FIRST = 64;
 

@@ -14,7 +14,7 @@ final class NonNullCounts {
   private final CountAccumulator counts;
   private boolean counting;
 
-  /** The number of groups after the previous batch. */
+  /** The number of GROUP BY groups seen in earlier row batches. */
   private int seen;
 
   NonNullCounts(boolean always, Budget memory) {

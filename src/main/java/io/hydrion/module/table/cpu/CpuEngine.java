@@ -106,7 +106,7 @@ public final class CpuEngine {
     return collector;
   }
 
-  /** Computes a plan's rows and passes them to the stages of the participating threads. */
+  /** Executes a plan, and passes its rows to each worker thread's next pipeline stage. */
   private void run(Plan plan, Stage.Factory to, MorselScheduler.Demand demand) {
     DataChunk rows = shared.get(plan);
     if (rows != null) {

@@ -16,7 +16,10 @@ final class MorselScheduler {
    * starts.
    */
   interface Demand {
-    /** The demand of a stage that needs all rows, and accepts them in any order. */
+    /**
+     * Always requests more input. Used by pipeline stages that need all rows, and accept them in
+     * any order.
+     */
     Demand UNORDERED = () -> true;
 
     boolean needsMore();

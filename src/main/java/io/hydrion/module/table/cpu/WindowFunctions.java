@@ -21,7 +21,10 @@ final class WindowFunctions {
   private final Query query;
   private final int size;
 
-  /** The columns of the input, the arguments of the calls, the partition keys, the order keys. */
+  /**
+   * The window's input columns, followed by the function arguments, the PARTITION BY keys and the
+   * ORDER BY keys.
+   */
   private final Vector[] columns;
 
   /**

@@ -119,14 +119,18 @@ public final class ColumnBuilder {
     size += n;
   }
 
-  /** Adds a range of a buffer's values. */
+  /**
+   * Appends {@code n} longs from a buffer to this column, beginning at buffer index {@code start}.
+   */
   public void append(LongBuffer from, int start, int n) {
     reserve(n);
     from.get(start, longs, size, n);
     size += n;
   }
 
-  /** Adds a range of a buffer's values. */
+  /**
+   * Appends {@code n} ints from a buffer to this column, beginning at buffer index {@code start}.
+   */
   public void append(IntBuffer from, int start, int n) {
     reserve(n);
     for (int i = 0; i < n; i++) {
@@ -135,7 +139,10 @@ public final class ColumnBuilder {
     size += n;
   }
 
-  /** Adds a range of a buffer's values. */
+  /**
+   * Appends {@code n} doubles from a buffer to this column, beginning at buffer index {@code
+   * start}.
+   */
   public void append(DoubleBuffer from, int start, int n) {
     reserve(n);
     from.get(start, doubles, size, n);
@@ -259,7 +266,9 @@ public final class ColumnBuilder {
     long needed = offsets[size] + more;
     if (needed > bytes.length) {
       int grown = grow(bytes.length, needed);
-      memory.reserve(grown - bytes.length); // before the heap check, which may trigger a GC
+      // Charge the budget before copying, because the copy's heap check may trigger a garbage
+      // collection.
+      memory.reserve(grown - bytes.length);
       bytes = Heap.copy(bytes, 0, grown);
     }
   }

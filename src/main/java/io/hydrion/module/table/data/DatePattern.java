@@ -115,7 +115,7 @@ public final class DatePattern {
     private int dayOfYear;
     private int hour;
 
-    /** The hours that AM or PM adds; -1 without either. */
+    /** The hours to add to a 12-hour time: 0 for AM and 12 for PM, or -1 if neither was parsed. */
     private int halfDay = -1;
 
     private int minute;
@@ -163,7 +163,8 @@ public final class DatePattern {
     private void readField(char field) {
       switch (field) {
         case 'Y' -> year = number(4, 4, 1, 9999);
-        case 'y' -> year = 1969 + (number(2, 2, 0, 99) + 31) % 100; // POSIX: years 1969 to 2068
+        // As in POSIX, two-digit years mean 1969 to 2068.
+        case 'y' -> year = 1969 + (number(2, 2, 0, 99) + 31) % 100;
         case 'm' -> month = number(1, 2, 1, 12);
         case 'b', 'B' -> month = 1 + name(Month.values(), field == 'B');
         case 'a', 'A' -> {

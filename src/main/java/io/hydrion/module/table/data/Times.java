@@ -105,7 +105,7 @@ public final class Times {
   static String formatTimestamp(long us) {
     LocalDateTime time = dateTime(us);
     String text = time.toLocalDate() + " " + time.toLocalTime().withNano(0);
-    // LocalTime leaves out seconds that are 0.
+    // Append ":00" if needed, because LocalTime.toString omits zero seconds.
     text = text.length() == 16 ? text + ":00" : text;
     long fraction = Math.floorMod(us, 1_000_000L);
     return fraction == 0 ? text : text + "." + Long.toString(1_000_000 + fraction).substring(1);

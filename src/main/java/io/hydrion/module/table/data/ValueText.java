@@ -14,7 +14,10 @@ public final class ValueText {
    */
   private static final int NUMBER_BYTES_MAX = 4096;
 
-  /** pandas writes the integers of a column with NULLs as {@code 1.0}. */
+  /**
+   * Matches an all-zero fraction after an integer. It is accepted because pandas writes the
+   * integers of a column with NULLs as {@code 1.0}.
+   */
   private static final Pattern ZERO_FRACTION = Pattern.compile("\\.0++\\z");
 
   private ValueText() {}

@@ -31,7 +31,8 @@ public final class ByteReader {
       int read = bytes.length;
       long trusted = Math.max(4L * Math.max(read, STEP_MIN), (long) read + in.available());
       long length = n;
-      while (length > trusted) { // grow in steps of 4x that end exactly at n
+      // Choose array lengths that grow fourfold and end exactly at the requested length.
+      while (length > trusted) {
         length = (length + 3) / 4;
       }
       bytes = Heap.copy(bytes, 0, (int) length);

@@ -129,7 +129,7 @@ record DoubleSegment(
   @Override
   public boolean mayMatch(Comparison comparison, Object value) {
     double wanted = (Double) value;
-    // Zeros of both signs are equal, so 0.0 must not look larger than -0.0.
+    // Compare with the segment's bounds so that 0.0 equals -0.0, unlike in Double.compare.
     return comparison.mayHold(compare(low, wanted), compare(high, wanted))
         && NullBits.count(nulls) < size;
   }

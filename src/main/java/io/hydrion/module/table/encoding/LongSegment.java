@@ -47,7 +47,8 @@ record LongSegment(Type type, Longs values, long[] nulls, long low, long high) i
       int n = Math.min(Scratch.ROWS, values.size() - from);
       values.read(from, n, batch);
       for (int i = 0; i < n; i++) {
-        // Values in NULL rows are checked too: conditions rely on booleans being 0 or 1.
+        // Range-check the values stored in NULL rows too, because evaluating a condition relies on
+        // every boolean being 0 or 1.
         TableException.checkFormat(
             batch[i] >= min && batch[i] <= max, "a value is out of range for its type");
         if (!NullBits.get(nulls, from + i)) {

@@ -57,7 +57,8 @@ public sealed interface Longs
       high = Math.max(high, value);
       runs += value == values[i - 1] ? 0 : 1;
     }
-    // A range of more than 63 bits shows as a negative difference.
+    // If high - low overflows, the difference is negative, which correctly gives a width of 64
+    // bits.
     int bits = 64 - Long.numberOfLeadingZeros(high - low);
     long runBytes = 12L * runs;
     if (runBytes < (long) n * bits / 8 / 4 || bits == 0) {
@@ -136,8 +137,9 @@ public sealed interface Longs
   }
 
   /**
-   * A mask of the lowest bits that the C2 JIT compiler cannot reduce to a constant. With a constant
-   * it uses unsigned loads, which it does not vectorise, and widening takes three times as long.
+   * Returns a mask of the lowest {@code bits} bits, computed so that the C2 JIT compiler cannot
+   * fold it to a constant. With a constant mask, C2 uses unsigned loads, which it does not
+   * vectorise, and widening values to longs takes three times as long.
    */
   private static long mask(int bits, int nonNegative) {
     return ((1L << bits) - 1) | (nonNegative >> 31);

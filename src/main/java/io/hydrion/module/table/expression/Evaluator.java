@@ -57,7 +57,7 @@ public abstract class Evaluator {
     return nulls == null ? found : dropNulls(nulls, to, found);
   }
 
-  /** Leaves out the rows that are NULL. */
+  /** Removes the NULL rows from a list of row positions, and returns how many remain. */
   static int dropNulls(boolean[] nulls, int[] rows, int n) {
     int left = 0;
     for (int i = 0; i < n; i++) {
@@ -102,7 +102,10 @@ public abstract class Evaluator {
     return false;
   }
 
-  /** Rows that are NULL in either of two vectors. */
+  /**
+   * Returns flags for the rows that are NULL in either vector, or null if neither vector has NULL
+   * flags.
+   */
   static boolean @Nullable [] eitherNull(Vector a, Vector b, Scratch scratch) {
     boolean[] left = a.nulls();
     boolean[] right = b.nulls();

@@ -34,7 +34,7 @@ public final class Expressions {
   public static final Literal TRUE = new Literal(Type.BOOL, 1L);
   public static final Literal FALSE = new Literal(Type.BOOL, 0L);
 
-  /** Decimals are computed at maximum precision. */
+  /** The precision of computed DECIMAL results, which is always the maximum. */
   private static final int DIGITS = Type.MAX_PRECISION;
 
   /** The maximum size, in nodes, of an expression that a rewrite may duplicate. */

@@ -8,7 +8,7 @@ import java.math.BigDecimal;
 import java.math.RoundingMode;
 import java.util.List;
 
-/** Evaluates the single-argument math functions, and POWER. */
+/** Evaluates ROUND, POWER and the single-argument math functions. */
 final class MathCall extends Evaluator {
   private final Function function;
   private final List<Evaluator> arguments;

@@ -17,7 +17,10 @@ final class TextCall extends Evaluator {
   /** The maximum length in bytes of a string function's result. */
   private static final int LENGTH_MAX = 64 << 20;
 
-  /** Long texts are converted in pieces of about this length. */
+  /**
+   * The approximate chunk length in which long strings are case-converted or encoded, to avoid
+   * large temporary copies.
+   */
   static final int PIECE_LENGTH = 8192;
 
   /**

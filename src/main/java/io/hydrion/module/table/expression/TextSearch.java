@@ -169,7 +169,8 @@ interface TextSearch {
         if (equal < 0) {
           return candidate;
         }
-        steps = spend(steps, equal / 32); // cheap per byte: the comparison is vectorised
+        // Charge only one unit of work per 32 bytes, since the comparison is vectorised.
+        steps = spend(steps, equal / 32);
       }
     }
     for (; at <= last; at++) {

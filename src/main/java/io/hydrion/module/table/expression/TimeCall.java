@@ -65,7 +65,7 @@ final class TimeCall extends Evaluator {
       case WEEK -> LocalDate.ofEpochDay(day).get(IsoFields.WEEK_OF_WEEK_BASED_YEAR);
       case ISO_YEAR -> LocalDate.ofEpochDay(day).get(IsoFields.WEEK_BASED_YEAR);
       case MICROSECOND -> us % MINUTE_MICROS;
-      // 1970-01-01 was a Thursday.
+      // Add 3 because epoch day 0, 1970-01-01, was a Thursday.
       case DAY_OF_WEEK -> Math.floorMod(day + 3, 7) + 1;
       case HOUR -> us / HOUR_MICROS;
       case MINUTE -> us / MINUTE_MICROS % 60;

@@ -148,7 +148,8 @@ public enum Codec {
         throw NoMemoryException.forWork(
             "the data are longer than the " + max + " bytes of a string");
       }
-      memory.reserve(2L * n); // two copies exist while the array grows
+      // Reserve twice the bytes, since two copies exist while the output array grows.
+      memory.reserve(2L * n);
       if (bytes.length - length < n) {
         bytes = resized((int) Math.clamp(2L * bytes.length, length + n, max));
       }

@@ -373,7 +373,8 @@ final class CsvReader implements TableFile {
         for (int column : missing) {
           rows.column(column).appendNull();
         }
-        memory.spend(schema.columns().size()); // a short line still fills every column
+        // Charge work for every column, even if the CSV line has fewer fields.
+        memory.spend(schema.columns().size());
         isThere = next(in);
         if (!isThere || rows.size() == RowGroup.ROWS || in.offset() - batchStart > BATCH_BYTES) {
           to.accept(rows);

@@ -36,7 +36,7 @@ public final class TableCodec {
   private static final int SAVE_BUFFER = 4096;
   private static final int NAME_BYTES_MAX = 4 * Schema.NAME_MAX;
 
-  /** The flags of a column. */
+  /** The flag bits in a serialized column definition. */
   private static final int NULLABLE = 1;
 
   private static final int DICTIONARY = 2;

@@ -232,7 +232,8 @@ public final class TableLog {
       }
       length = checkLength((long) length + bytes.size());
       rows += group.size();
-      query.budget().reserve(2L * bytes.size()); // doubled because finish() copies the bytes
+      // Reserve twice the encoded size, because finish() copies the bytes.
+      query.budget().reserve(2L * bytes.size());
       groups.add(bytes.toByteArray());
     }
 
@@ -297,7 +298,8 @@ public final class TableLog {
         check.run();
         if (rows.size() + Scratch.ROWS > RowGroup.ROWS) {
           parts.add(insertion(rows));
-          memory.reserve(2L * parts.getLast().length); // doubled to cover the decoded rows too
+          // Reserve twice the encoded size, to cover the decoded rows too.
+          memory.reserve(2L * parts.getLast().length);
           buffered.releaseAll();
           rows = new Rows(schema, buffered);
         }

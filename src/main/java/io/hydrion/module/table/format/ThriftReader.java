@@ -12,7 +12,10 @@ final class ThriftReader extends ThriftCompactReader {
   private static final int DEPTH_MAX = 32;
   private static final int STRUCT = 12;
 
-  /** Estimates of what an element of a list takes on the heap. */
+  /**
+   * The estimated heap bytes per list element in Parquet metadata, for structs and for other
+   * elements.
+   */
   private static final long STRUCT_BYTES = 400;
 
   private static final long ELEMENT_BYTES = 32;

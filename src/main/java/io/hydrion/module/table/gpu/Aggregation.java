@@ -244,7 +244,7 @@ final class Aggregation {
       } else if (total.bitLength() < Long.SIZE && resultOf(type).holds(total.longValue())) {
         to.append(total.longValue());
       } else {
-        // The CPU fallback reports the error.
+        // Fall back to the CPU engine, which reports the sum's overflow to the client.
         throw new UnsupportedException("a sum that is out of range");
       }
     };

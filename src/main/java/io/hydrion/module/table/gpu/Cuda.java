@@ -75,7 +75,9 @@ final class Cuda implements Device {
     use();
     check("cuMemAllocHost", cuMemAllocHost(stage, STAGE_BYTES));
     check("cuDeviceGetName", cuDeviceGetName(stage, NAME_MAX, device));
-    name = stage.getString(); // reads up to the NUL only while the pointer's capacity is unset
+    // Read the device name before setting the buffer's capacity. Afterwards, getString would not
+    // stop at the NUL terminator.
+    name = stage.getString();
     stage.capacity(STAGE_BYTES);
     byte[] fatbin = Driver.kernels();
     check("cuMemAllocHost", cuMemAllocHost(image, fatbin.length));

@@ -142,7 +142,10 @@ final class Pipeline implements Program.Sources {
     return snapshot.rows();
   }
 
-  /** The most rows that joins may yield; {@link Pass} refuses more. */
+  /**
+   * Returns the maximum number of rows that this GPU pipeline's joins may produce. {@link Pass}
+   * enforces the limit.
+   */
   long rowsMax() {
     return builds.stream().anyMatch(Build::keepsAllMatches)
         ? Math.max(rows(), Math.min(rows() * MATCHES_MAX, Integer.MAX_VALUE))
@@ -273,7 +276,7 @@ final class Pipeline implements Program.Sources {
     return new Build(kind, digits, numbers);
   }
 
-  /** Emits the instructions that process each row. */
+  /** Emits the GPU instructions for this pipeline's filters and join probes. */
   void compile(Program to) throws UnsupportedException {
     for (Step step : steps) {
       switch (step) {

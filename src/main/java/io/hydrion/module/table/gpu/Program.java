@@ -79,7 +79,10 @@ final class Program {
     STORE
   }
 
-  /** The maximum numbers of instructions (16 bytes each) and of pending operands. */
+  /**
+   * The maximum number of instructions (16 bytes each) in a GPU program, and the maximum depth of
+   * its operand stack.
+   */
   static final int CODE_MAX = 192;
 
   private static final int STACK_MAX = 8;
@@ -421,7 +424,7 @@ final class Program {
 
   private Value compare(Compare c) throws UnsupportedException {
     Comparison comparison = c.comparison();
-    // Some comparisons are the negation of a simpler one.
+    // Compile <>, > and >= as the negations of =, <= and <.
     boolean isNegated =
         comparison == Comparison.NOT_EQUAL
             || comparison == Comparison.GREATER

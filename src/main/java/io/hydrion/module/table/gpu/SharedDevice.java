@@ -117,7 +117,8 @@ final class SharedDevice implements AutoCloseable {
       } else {
         disable(e);
       }
-    } catch (NoMemoryException | BudgetException e) { // waiting for memory can time out too
+    } catch (NoMemoryException | BudgetException e) {
+      // A timeout while waiting for memory also counts as a lack of memory.
       postponeSelfTest("the self-test lacks memory");
     } finally {
       heap.releaseAll();
@@ -161,7 +162,7 @@ final class SharedDevice implements AutoCloseable {
       if (e.kind() != Kind.MEMORY) {
         throw e;
       }
-      // Evicting the columns cached by other queries may free enough memory.
+      // The GPU is out of memory. Evict all cached columns, and retry once.
       memory.clear();
       return task.run(device, memory);
     } finally {

@@ -88,8 +88,8 @@ final class SortedRows {
     if (sort.keys().isEmpty()) {
       return stored;
     }
-    // Encoded columns are fastest to read in stored order, so convert each row number to its
-    // position among the selected rows in that order.
+    // The selected rows are fetched in table order, which is fastest, and then rearranged. So
+    // convert each sorted row number to its index among the fetched rows.
     for (int i = 0; i < rows.length; i++) {
       int word = rows[i] / Long.SIZE;
       rows[i] = before[word] + Long.bitCount(wanted[word] & ((1L << rows[i]) - 1));

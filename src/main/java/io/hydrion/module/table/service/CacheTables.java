@@ -117,7 +117,9 @@ final class CacheTables {
         task,
         (again, to, loaded) -> {
           if (old == null && loaded.rows() == 0 && hasFields) {
-            to.integer(0); // create no table: it would lack the columns that later loads need
+            // No rows were loaded, so create no table: it would lack the inferred columns that
+            // later loads need.
+            to.integer(0);
           } else {
             TableChanges.finishLoad(again, to, loaded, old);
           }

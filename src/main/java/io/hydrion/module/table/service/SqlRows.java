@@ -163,7 +163,7 @@ final class SqlRows {
     }
     int[] columns = IntStream.range(0, values.size()).toArray();
     values.add(plan.column(width));
-    // Only the CPU yields row numbers.
+    // Run the query on the CPU, because the GPU engine cannot return the row number column.
     Result result = CpuEngine.execute(project(plan, values), query);
     Rows rows = new Rows(schema, query.budget());
     add(result, columns, rows);

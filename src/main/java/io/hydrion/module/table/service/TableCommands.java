@@ -110,7 +110,7 @@ public final class TableCommands {
             .complexity("O(N), N = columns; to convert values, N = rows")
             .summary("Adds, drops, renames or converts a column of a table.")
             .event("table.alter")
-            // DROP skips DENYOOM.
+            // Dropping a column is allowed even when memory is full, so it has no DENYOOM flag.
             .flagsBy(call -> (call.argc() == 4 ? WRITE : WRITE | DENYOOM) | TOP_LEVEL_ONLY)
             .run(refusing(changes::alter)),
         row("TABLE.APPLY", 4, "table", SINCE, WRITE | DENYOOM)

@@ -30,7 +30,7 @@ final class TableReplies {
     CSV
   }
 
-  /** Names a result's columns and writes its values. */
+  /** Writes a query result's column names and values as a reply in the given format. */
   static void write(Result result, Format format, Budget budget, RespWriter out) {
     try {
       switch (format) {
@@ -122,7 +122,8 @@ final class TableReplies {
       case F32 -> {
         float value = (float) column.doubles()[row];
         if (Float.isFinite(value)) {
-          out.real(Float.toString(value)); // formatting as a double would add spurious digits
+          // Formatting a float as a double would add spurious digits.
+          out.real(Float.toString(value));
         } else {
           out.real(value);
         }

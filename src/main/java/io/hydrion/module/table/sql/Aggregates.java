@@ -82,7 +82,9 @@ final class Aggregates {
 
   private Aggregates() {}
 
-  /** A function that Calcite neither expands nor simplifies. */
+  /**
+   * An aggregate function of our own, declared so that Calcite neither expands nor simplifies it.
+   */
   private static final class Own extends SqlAggFunction {
     final Kind ours;
 

@@ -98,7 +98,8 @@ final class Names {
           @Override
           public @Nullable SqlNode visit(SqlCall call) {
             if (!isMeant.equals(ALL) && call.isA(Set.of(SqlKind.FILTER, SqlKind.WITHIN_GROUP))) {
-              return qualify(call); // FILTER and WITHIN GROUP refer to input rows
+              // Names in FILTER and WITHIN GROUP mean input columns, never select aliases.
+              return qualify(call);
             }
             return call.isA(SqlKind.QUERY) ? call : super.visit(call);
           }
@@ -146,7 +147,8 @@ final class Names {
       }
       items.add(alias == null ? value : SqlValidatorUtil.addAlias(value, alias));
     }
-    select.getSelectList().clear(); // modify in place: the validator refers to this list
+    // Modify the select list in place, because Calcite's validator holds a reference to it.
+    select.getSelectList().clear();
     select.getSelectList().addAll(items);
     if (select.getWhere() != null) {
       select.setWhere(qualify(select.getWhere(), common::contains));

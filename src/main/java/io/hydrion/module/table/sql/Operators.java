@@ -333,7 +333,8 @@ final class Operators implements SqlOperatorTable {
     } else if (call.getOperator().equals(SqlLibraryOperators.DATE_TRUNC)) {
       call.setOperator(DATE_TRUNC);
       if (call.operand(1) instanceof SqlIntervalQualifier unit) {
-        // The parser mistakes a column with a name such as "day" for a unit.
+        // Turn DATE_TRUNC's second argument back into a column: Calcite's parser mistakes a name
+        // such as "day" for a time unit.
         call.setOperand(1, new SqlIdentifier(unit.getStartUnit().name(), unit.getParserPosition()));
       }
     } else if (call.getOperator().equals(SqlStdOperatorTable.TIMESTAMP_ADD)) {

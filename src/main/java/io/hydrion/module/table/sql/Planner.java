@@ -447,7 +447,8 @@ final class Planner {
     CalciteCatalogReader catalog = new CalciteCatalogReader(schema, List.of(), types, config());
     SqlValidator validator = new Validator(catalog, types, VALIDATOR, check);
     SqlNode valid = validator.validate(parsed);
-    valid.accept(new Groupings()); // check again, now that the group keys are normalized
+    // Check the grouping sets again, now that validation has normalized their keys.
+    valid.accept(new Groupings());
     HepPlanner planner = planner(SUBQUERIES);
     RelOptCluster cluster = RelOptCluster.create(planner, Literals.builder(types));
     cluster.setMetadataQuerySupplier(Metadata::new);

@@ -63,7 +63,10 @@ final class Relations {
    */
   private static final int REPEATED_MAX = 5000;
 
-  /** The levels that EXCEPT ALL or INTERSECT ALL adds to a plan, besides its own. */
+  /**
+   * The extra plan depth that translating EXCEPT ALL or INTERSECT ALL adds, beyond the one level of
+   * any operator.
+   */
   private static final int SET_OPERATION_DEPTH = 7;
 
   private final Map<String, Plan> tables;
@@ -270,7 +273,10 @@ final class Relations {
     return keys.getFirst();
   }
 
-  /** The expressions that a plan's columns are computed by. */
+  /**
+   * Returns the expressions that compute a plan's output columns if it is a projection, and plain
+   * column references otherwise.
+   */
   private static List<Expression> sources(Plan input) {
     return input instanceof Plan.Project project ? project.expressions() : input.columns();
   }

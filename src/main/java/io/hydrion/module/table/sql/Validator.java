@@ -90,7 +90,9 @@ final class Validator extends SqlValidatorImpl {
   @Override
   protected void inferUnknownTypes(RelDataType type, SqlValidatorScope scope, SqlNode node) {
     if (node instanceof SqlCall call && Operators.isArithmetic(call)) {
-      inferParameters(scope, call); // first, or Calcite types the ? in "date + ?" as a date
+      // Infer parameter types before Calcite does, since it would type the ? in "date + ?" as a
+      // date.
+      inferParameters(scope, call);
     }
     if (!(node instanceof SqlDynamicParam)) {
       super.inferUnknownTypes(type, scope, node);

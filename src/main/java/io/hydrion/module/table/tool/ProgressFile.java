@@ -18,7 +18,7 @@ final class ProgressFile implements ByteSource {
   private final FileChannel channel;
   private final long length;
   private final PrintStream out;
-  // Set by the launcher script.
+  // The launcher script sets this property if the output is a terminal.
   private final boolean isTerminal = Boolean.getBoolean("hydrion.terminal");
   private @Nullable String pass;
   private long percent;

@@ -43,7 +43,7 @@ public final class TableTool extends Tool {
   }
 
   @Parameters(index = "0", paramLabel = "load", description = "the action")
-  // "load" is the only action, so it is never read.
+  // This field is never read, because "load" is the only action that the command line accepts.
   @SuppressWarnings({"UnusedVariable", "FieldCanBeLocal"})
   private Action action = Action.LOAD;
 

@@ -66,7 +66,10 @@ public final class LabelIndex implements KeyListener {
    */
   private final Map<Partition, Indexed> byPartition = new ConcurrentHashMap<>();
 
-  /** The partitions that are being replaced. */
+  /**
+   * The keyspace partitions that are being replaced. Their label indexes are dropped afterwards,
+   * unless they were only swapped.
+   */
   private final Set<Partition> leaving = ConcurrentHashMap.newKeySet();
 
   private boolean isListening;

@@ -25,8 +25,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class SeriesLinks implements TimeSeries.Destinations {
   /**
-   * The base number of samples that compaction rules may reread for one change. The limit also
-   * allows a few full reads of the largest bucket.
+   * The fixed part of the limit on how many samples compaction rules may reread to recompute their
+   * buckets after one change to a time series. The full limit adds a few times the sample count of
+   * the largest bucket.
    */
   private static final long READS_FREE = 2_000_000;
 
@@ -51,7 +52,10 @@ final class SeriesLinks implements TimeSeries.Destinations {
     this.argument = argument;
   }
 
-  /** The series at a key that has been looked up, and that must exist. */
+  /**
+   * Returns the time series that a keyspace entry holds. Fails with an error reply if the key does
+   * not exist.
+   */
   static TimeSeries existing(Request request, Entry entry) {
     TimeSeries series = request.db().object(entry, TimeSeries.class);
     if (series != null) {

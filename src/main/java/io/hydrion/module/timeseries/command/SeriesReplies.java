@@ -17,8 +17,8 @@ final class SeriesReplies {
   private SeriesReplies() {}
 
   /**
-   * Writes each timestamp with its values. The list stores those values as {@code width}
-   * consecutive samples.
+   * Writes an array of rows, each with a timestamp and {@code width} values. In the input list,
+   * every {@code width} consecutive samples form one row.
    */
   static void samples(SampleList samples, int width, RespWriter out) {
     out.array(samples.size() / width);

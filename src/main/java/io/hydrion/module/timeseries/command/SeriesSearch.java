@@ -171,7 +171,8 @@ public final class SeriesSearch {
     Consumer<Match> to =
         match -> {
           budget.reserve(MATCH_BYTES + 2L * (match.key.length() + match.labels.packed().length));
-          matches.put(match.key, match); // for a migrating key, the later reply is newer
+          // A migrating key may be reported by two nodes. Keep the later reply, which is newer.
+          matches.put(match.key, match);
         };
     if (fanOut != null) {
       fanOut.run(command, budget).forEach(each -> read(each, budget, to));

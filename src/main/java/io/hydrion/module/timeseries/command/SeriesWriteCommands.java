@@ -41,8 +41,8 @@ final class SeriesWriteCommands {
       ", or either current or new value is NaN and DUPLICATE_POLICY is MAX/MIN/SUM";
 
   /**
-   * The base number of samples that compaction rules may re-read because of out-of-order samples in
-   * one TS.MADD: about a second of work.
+   * The fixed part of the limit on how many samples compaction rules may reread in one TS.MADD, to
+   * recompute buckets after out-of-order samples. It amounts to about a second of work.
    */
   private static final long READS_FREE = 1 << 24;
 
@@ -185,7 +185,8 @@ final class SeriesWriteCommands {
     TimeSeries series = SeriesArguments.newSeries(request, options);
     series.add(time, value, DuplicatePolicy.LAST, new SeriesLinks(context, request, 1));
     request.db().setObject(entry, series, Partition.NEVER);
-    // Notify the LabelIndex of the new series, because it ignores sample events.
+    // Send a key change notification so that the LabelIndex learns of the new series. The index
+    // ignores the notification for an added sample.
     request.db().invalidate(entry);
     return series;
   }

@@ -28,8 +28,8 @@ import java.util.List;
  */
 final class SimilaritySearch {
   /**
-   * The number of work steps charged to the {@link Budget} at each periodic check of a vector
-   * search.
+   * The amount of CPU work, in {@link Budget} steps, that a vector search reports at each of its
+   * periodic cancellation checks.
    */
   private static final int CHECK_STEPS = 2000;
 

@@ -112,7 +112,8 @@ final class VectorArguments {
         vector[j] = (float) real(INVALID_VECTOR);
       }
     }
-    // Redis accepts non-finite components, so they are allowed in replayed commands.
+    // Reject NaN and infinite components, except in replayed or replicated commands: those may come
+    // from Redis, which accepts such components.
     for (float component : vector) {
       require(Float.isFinite(component) || request.isCopying(), INVALID_VECTOR);
     }

@@ -49,7 +49,7 @@ final class LzfCompressor {
     base += len;
     int end = off + len;
     int i = off;
-    int o = 1; // leaves space for a run's control byte before the run
+    int o = 1; // Reserve output byte 0 for the control byte of the first LZF literal run.
     int literals = 0;
     while (i < end) {
       int n = 0;

@@ -49,7 +49,9 @@ public final class RdbInput {
   private int end;
   private int at;
 
-  /** Whether the last length was a special one that identifies a string's encoding. */
+  /**
+   * Whether the last RDB length field held a string encoding (integer or LZF) instead of a length.
+   */
   private boolean isEncoded;
 
   /** How many bytes of the file have not been fetched. */
@@ -58,7 +60,7 @@ public final class RdbInput {
   /** The file offset at which the read buffer starts. */
   private long dropped;
 
-  /** The checksum of everything up to {@code summed}. */
+  /** The running checksum of the RDB input up to buffer index {@code summed}. */
   private long sum;
 
   private int summed;
@@ -193,8 +195,9 @@ public final class RdbInput {
   }
 
   /**
-   * Grows the buffer by one step towards a read of {@code n} bytes. The steps are chosen so that
-   * the last one starts from a quarter of the final size.
+   * Grows the read buffer by at most a factor of four, towards the size needed to read {@code n}
+   * bytes. Intermediate sizes are chosen so that the last growth starts from a quarter of the final
+   * size.
    */
   private void grow(int n) {
     int from = keptFrom();
@@ -429,8 +432,8 @@ public final class RdbInput {
       throw new RdbFormatException("invalid LZF compressed string");
     }
     OutputStream to = destination.open(missing);
-    // The buffer has one byte more than an input chunk can expand to, so a truncated string never
-    // fills it and is detected.
+    // Make the output buffer one byte larger than an LZF input chunk can fill. Lzf.expand requires
+    // the last chunk to fill the buffer, so truncated input is then always rejected.
     byte[] out = new byte[(int) Math.min(missing, Lzf.DISTANCE_MAX + PIECE + 1)];
     for (int kept = 0; left > 0; ) {
       int piece = (int) Math.min(left, PIECE / Lzf.RATIO_MAX);
@@ -487,8 +490,8 @@ public final class RdbInput {
     if (out == null) {
       throw NoMemoryException.forWork(expanded);
     }
-    // Only if no string is pinned, because that would keep all compressed chunks in the read
-    // buffer.
+    // Decompress a long string in chunks to keep the read buffer small. This is pointless while
+    // hold() pins an earlier string, because consumed chunks then stay in the buffer.
     if (n > PIECE && holds == 0) {
       expandInPieces(n, ByteBuffer.wrap(out, 0, (int) expanded).slice());
     } else {

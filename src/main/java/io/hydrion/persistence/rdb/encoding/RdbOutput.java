@@ -24,10 +24,12 @@ public final class RdbOutput {
   /** The largest buffer that {@link #clear} keeps for reuse. */
   private static final int KEPT_MAX = 1 << 20;
 
-  /** Takes the output as soon as the array is full. */
+  /** Receives the encoded RDB bytes whenever the output buffer is full. */
   @FunctionalInterface
   public interface Drain {
-    /** Takes the first bytes of an array, which is overwritten afterwards. */
+    /**
+     * Consumes the first {@code length} bytes of the array. The caller reuses the array afterwards.
+     */
     void take(byte[] a, int length);
   }
 

@@ -60,7 +60,7 @@ record ObjectShape(LuaString[] names, int[] order) {
       int count) {
     LuaString[] names = new LuaString[count];
     int[] order = new int[count];
-    // A table grows by doubling; this is its field count when it last doubles.
+    // Compute how many fields the Lua table holds when its capacity doubles for the last time.
     int half = Integer.highestOneBit(count - 1);
     LuaTable table = state.newTable();
     for (int i = 0; i < count; i++) {

@@ -21,7 +21,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Makes the nodes of a function from its syntax tree. */
 final class InterpreterBuilder {
-  /** Frames of the JVM between a call and the first statement. */
+  /**
+   * The number of JVM stack frames that the interpreter uses between a Lua call and the called
+   * function's first statement.
+   */
   private static final int CALL_FRAMES = 5;
 
   private final Syntax.Function function;
@@ -233,7 +236,10 @@ final class InterpreterBuilder {
     return node;
   }
 
-  /** Builds a left-nested expression; {@code left} is its left part, if already built. */
+  /**
+   * Builds the interpreter node for an expression that can be chained, such as {@code a + b} or
+   * {@code a.b}. {@code left} is the node for its left operand, or null if that is not built yet.
+   */
   private ExpressionNode buildOn(Expression e, @Nullable ExpressionNode left) {
     return switch (e) {
       case Syntax.Index i -> index(i, left);

@@ -70,7 +70,7 @@ final class Parser {
     return block;
   }
 
-  /** Reads a block whose local variables stay visible. */
+  /** Parses a Lua block without ending the scope of its local variables. */
   private Block openBlock() {
     enterLevel();
     List<Statement> statements = new ArrayList<>();

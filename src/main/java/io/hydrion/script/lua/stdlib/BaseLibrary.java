@@ -314,7 +314,8 @@ public final class BaseLibrary {
         LuaArguments.isNone(args, 0) ? "collect" : LuaArguments.string(args, 0).toString();
     return switch (option) {
       case "count" -> state.heldBytes() / 1024.0;
-      // True if a step of this size would have finished a garbage collection cycle.
+      // collectgarbage("step", n) collects nothing here, but reports a finished cycle if n KiB
+      // covers all the memory that the program holds.
       case "step" -> LuaArguments.integer(args, 1, 0) * 1024 >= state.heldBytes();
       case "collect", "stop", "restart" -> 0.0;
       case "setpause", "setstepmul" -> 200.0;

@@ -233,7 +233,10 @@ public final class FormatConversion {
     return pad(a, at, at, at + length, false);
   }
 
-  /** Writes one byte; as in Lua, a zero byte ends the text, so that nothing after it is seen. */
+  /**
+   * Writes one byte for {@code %c}, padded to the field width, and returns the end offset. As in
+   * Lua 5.1, a zero byte is dropped together with any padding after it.
+   */
   int putByte(byte[] a, int at, int value) {
     a[at] = (byte) value;
     int end = pad(a, at, at, at + 1, false);

@@ -9,7 +9,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Implements Lua's {@code string.format}. */
 final class StringFormat {
-  /** Strings of at least this length are copied whole, ignoring the width. */
+  /**
+   * The string length from which {@code %s} without a precision appends its argument to the result
+   * unchanged, ignoring the field width.
+   */
   private static final int LONG_TEXT = 100;
 
   private static final byte[] RETURN = Bytes.of("\\r");

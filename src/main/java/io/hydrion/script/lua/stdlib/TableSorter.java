@@ -31,7 +31,10 @@ final class TableSorter {
   private final LuaTable table;
   private final @Nullable LuaFunction order;
 
-  /** The elements at their 1-based indexes, plus the values just before and after them. */
+  /**
+   * A working copy of the Lua table being sorted, from {@code t[0]} to {@code t[n+1]}. Only the
+   * elements 1 to n are to be sorted.
+   */
   private final @Nullable Object[] elements;
 
   private int steps;

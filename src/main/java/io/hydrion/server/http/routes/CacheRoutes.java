@@ -52,7 +52,8 @@ public final class CacheRoutes implements Routes {
 
   private static byte[] key(HttpServerRequest request) {
     String path = request.path();
-    if (path.length() <= PREFIX.length()) { // the router also passes on the path without the slash
+    // The route also matches "/cache" and "/cache/", which name no key.
+    if (path.length() <= PREFIX.length()) {
       throw new HttpException(404);
     }
     return PathCommand.decode(path.substring(PREFIX.length()), false);

@@ -41,8 +41,9 @@ public final class ClusterRoutes implements Routes {
 
   private void members(RoutingContext context) {
     if (!gateway.backend().settings().get(Directives.CLUSTER_ENABLED)) {
-      // HELLO already tells every user that cluster mode is off, so this reveals nothing. Running
-      // the CLUSTER commands would add to the server's error statistics.
+      // Report that cluster mode is off without running the CLUSTER commands, whose failure would
+      // add to the error statistics. Skipping their ACL check is safe, because HELLO tells every
+      // user the mode.
       throw new HttpException(400, Errors.CLUSTER_DISABLED);
     }
     Exchange exchange = Exchange.begin(context, gateway);

@@ -145,7 +145,9 @@ final class MessageStream implements LocalConnection.User {
       addAsText(messages, events);
     }
     long overhead = MESSAGE_BYTES + (long) events.array().length - messages.length;
-    int length = messages.length; // so that the callback does not retain the message array
+    // Copy the length to a local variable, so that the write callback does not retain the message
+    // array.
+    int length = messages.length;
     overheadBytes.addAndGet(overhead);
     response
         .write(events.toBuffer())

@@ -45,7 +45,8 @@ public final class MetricsRoutes implements Routes {
     Exchange exchange = Exchange.begin(context, gateway);
     exchange.run(
         new OutputBuffer(256)
-            .command("INFO", "modules") // a short section, only to check the INFO permission
+            // Request a short INFO section only to check that the user may run INFO.
+            .command("INFO", "modules")
             .command("SLOWLOG", "LEN")
             .command("SLOWLOG", "GET", "1")
             .command("LATENCY", "LATEST"),

@@ -122,8 +122,8 @@ public final class RedisRoutes implements Routes {
   }
 
   /**
-   * Estimates the JSON size of the replies, to presize the buffer. Growing a large buffer would
-   * evict keys a second time.
+   * Estimates the JSON size of the replies, so that the output buffer is allocated only once. Each
+   * allocation of a large buffer may evict keys to free memory.
    */
   private static long jsonBytes(OutputBuffer replies, boolean isBase64) {
     return replies.length() + (isBase64 ? replies.length() / 3 : 0) + 64L;

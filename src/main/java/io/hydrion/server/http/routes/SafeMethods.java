@@ -47,7 +47,8 @@ final class SafeMethods {
     return command != null
         && command.has(CommandFlags.READONLY)
         && !command.has(CommandFlags.MAY_REPLICATE)
-        // Even a read-only script can log and keep the server busy.
+        // Scripts are never safe for HTTP GET: even a read-only one can write to the server log and
+        // keep the server busy.
         && !command.group().equals("scripting");
   }
 }

@@ -127,7 +127,8 @@ public final class StoreRoutes implements Routes {
   private void probe(RoutingContext context) {
     // Use the raw path: the router decodes parameters as UTF-8, but a key may be binary.
     String[] path = context.request().path().split("/", 5);
-    // The route matched only the normalized path, not the raw one.
+    // Check the raw path's segments, because the router matched the normalized path, which may
+    // differ.
     if (path.length < 5 || !path[3].equals("filter")) {
       throw new HttpException(404);
     }
@@ -206,8 +207,8 @@ public final class StoreRoutes implements Routes {
 
   private static HttpException refusal(String error) {
     return switch (error) {
-      // Of the commands that these routes run, only SELECT parses an integer, so that error means
-      // an unknown store.
+      // A "not an integer" error also means an unknown store: in these routes it can only come from
+      // SELECT, when its argument is neither a store name nor a number.
       case NO_STORE, Errors.DB_INDEX, Errors.NOT_INTEGER -> new HttpException(404, NO_STORE);
       default ->
           new HttpException(

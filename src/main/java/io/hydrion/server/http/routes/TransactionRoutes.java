@@ -112,7 +112,9 @@ public final class TransactionRoutes implements Routes {
     if (command.get("value") instanceof POJONode node
         && node.getPojo() instanceof JsonBody.RawString raw) {
       if (values.array().length < raw.body().length()) {
-        values.resize(raw.body().length()); // large enough for all values in the request
+        // Grow the buffer once to the size of the request body, which is enough for all the values
+        // in it.
+        values.resize(raw.body().length());
       }
       JsonCommandParser.bulk(raw, values);
     } else {

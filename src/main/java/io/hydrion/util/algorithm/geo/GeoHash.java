@@ -38,7 +38,10 @@ public final class GeoHash {
     return encode(longitude, latitude, STEPS);
   }
 
-  /** The number of the cell that contains a position. */
+  /**
+   * Returns the geohash of the grid cell that contains a position, with {@code steps} bits per
+   * coordinate.
+   */
   static long encode(double longitude, double latitude, int steps) {
     return encode(longitude, latitude, LATITUDE_MAX, LATITUDES, steps);
   }
@@ -105,7 +108,10 @@ public final class GeoHash {
     return -LATITUDE_MAX + row * part(steps) * LATITUDES;
   }
 
-  /** 2^-steps: multiplying by it is exact, as dividing by 2^steps is. */
+  /**
+   * Returns 2^-steps, so that a division by 2^steps can be replaced by a multiplication with the
+   * same result.
+   */
   private static double part(int steps) {
     return Double.longBitsToDouble((long) (Double.MAX_EXPONENT - steps) << 52);
   }

@@ -68,12 +68,15 @@ public final class GeoPolygon {
     return longitude;
   }
 
-  /** The latitude of the center. */
+  /** The latitude of the polygon's center. */
   public double latitude() {
     return latitude;
   }
 
-  /** Whether a ray from the position to the east crosses an odd number of edges. */
+  /**
+   * Whether the polygon contains a position, that is, whether a ray from the position to the east
+   * crosses an odd number of edges.
+   */
   public boolean contains(double x, double y) {
     boolean inside = false;
     double previousX = vertices[vertices.length - 2];

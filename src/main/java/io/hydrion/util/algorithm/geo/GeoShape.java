@@ -52,7 +52,7 @@ public final class GeoShape {
   private int cellCount;
   private int steps;
 
-  /** Sets the center. */
+  /** Sets the center of the search shape. */
   public void center(double ofLongitude, double ofLatitude) {
     longitude = ofLongitude;
     latitude = ofLatitude;

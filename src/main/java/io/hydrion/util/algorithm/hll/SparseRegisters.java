@@ -33,13 +33,19 @@ public final class SparseRegisters {
   /** The highest register value that the sparse encoding can represent. */
   public static final int VALUE_MAX = 32;
 
-  /** The length of the runs when all registers are 0, in bytes. */
+  /**
+   * The size in bytes of a sparse HyperLogLog's run-length encoded registers when all of them are
+   * 0.
+   */
   public static final int EMPTY_LENGTH = 2;
 
   private static final int SHORT_ZEROS_MAX = 64;
   private static final int VALUES_MAX = 4;
 
-  /** How many runs to check for merging with equal neighbors. */
+  /**
+   * How many runs of a sparse HyperLogLog to check for merging with an adjacent run of the same
+   * value.
+   */
   private static final int JOIN_STEPS = 5;
 
   private static final long BYTES = 0x0101010101010101L;
@@ -48,7 +54,7 @@ public final class SparseRegisters {
 
   private SparseRegisters() {}
 
-  /** Writes one run of zeros. */
+  /** Writes the registers of an empty sparse HyperLogLog, as a single run of zeros. */
   static void putEmpty(ByteBuffer a, int at) {
     putZeros(a, at, HyperLogLog.REGISTERS);
   }
@@ -114,7 +120,7 @@ public final class SparseRegisters {
       while (at + 8 <= end) {
         long runs = Buffers.getLong(a, at);
         if ((runs & ~(runs >>> 1) & 0x40 * BYTES) != 0) {
-          break; // these eight bytes include a two-byte run
+          break; // the eight-bytes-at-once fast path cannot decode a two-byte run
         }
         long values = runs >>> 7 & BYTES;
         long lengths = runs & (0x3f * BYTES ^ values * 0x3c);

@@ -10,9 +10,9 @@ import java.util.Arrays;
  */
 public final class Regex {
   /*
-   * The expression is a program (RegexParser) whose instructions are states. All states that are
-   * possible at a position of the text are kept in a list, from which the list for the next
-   * position follows.
+   * RegexParser compiles the expression to a program in which each instruction is an NFA state. The
+   * matcher keeps a list of the states that are active at the current text position, and computes
+   * the next position's list from it.
    */
 
   /** Opcode: consumes a byte that is in the character set whose index is in {@link #first}. */
@@ -40,7 +40,10 @@ public final class Regex {
   static final int WORD_EDGE = 4;
   static final int NO_WORD_EDGE = 5;
 
-  /** A match that takes more steps than this fails: some tens of milliseconds. */
+  /**
+   * The maximum number of NFA state visits per search, which take some tens of milliseconds. A
+   * search that needs more reports no match.
+   */
   public static final long STEPS_MAX = 10_000_000;
 
   private final int size;
@@ -116,12 +119,15 @@ public final class Regex {
     return new RegexParser(a, off, len, ignoresCase).parse();
   }
 
-  /** The number of states, to which the memory and the time per byte are proportional. */
+  /**
+   * The number of NFA states. The regex's memory and its matching time per byte are proportional to
+   * it.
+   */
   public int size() {
     return size;
   }
 
-  /** The steps that the last {@link #isIn} has taken. */
+  /** The work done by the last {@link #isIn} call, counted roughly in NFA state visits. */
   public long steps() {
     return steps;
   }
@@ -151,7 +157,10 @@ public final class Regex {
     }
   }
 
-  /** Computes the states after the byte at a position; true when one of them is a match. */
+  /**
+   * Advances the active NFA states over the byte at a text position. Returns true if an accepting
+   * state is reached.
+   */
   private boolean advance(int at) {
     int c = text[at];
     int[] now = states;

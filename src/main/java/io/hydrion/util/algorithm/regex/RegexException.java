@@ -8,7 +8,7 @@ public final class RegexException extends RuntimeException {
     super(message, null, false, false);
   }
 
-  /** The expression needs too many states. */
+  /** The regular expression is too large: it would compile to too many NFA states. */
   public static RegexException tooLarge() {
     return new RegexException("invalid regular expression: Out of memory");
   }

@@ -518,7 +518,7 @@ final class RegexParser {
   private void write(Repeat repeat) {
     int from = size;
     for (int i = 0; i < repeat.least && (i == 0 || size > from); i++) {
-      write(repeat.part); // a part that emits no instructions is not repeated
+      write(repeat.part); // the loop ends early if the subexpression emits no instructions
     }
     if (repeat.most == ENDLESS) {
       int split = add(Regex.SPLIT, size + 1, 0);

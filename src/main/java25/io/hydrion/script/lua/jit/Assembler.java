@@ -13,7 +13,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Emits the bytecode of one method, and collects the constants of its class. */
 class Assembler {
-  /** A public method or constructor that compiled code calls, found when this class is loaded. */
+  /**
+   * A public Java method or constructor that compiled Lua code calls. Methods are looked up by
+   * reflection at class loading time.
+   */
   record Callee(ClassDesc owner, String name, MethodTypeDesc type, boolean isStatic) {
     static Callee of(Class<?> owner, String name, Class<?>... parameters) {
       try {
@@ -46,7 +49,7 @@ class Assembler {
 
   final CodeBuilder code;
 
-  /** The values of the class's constants, in the order of its fields. */
+  /** The constants of the generated class, in the order of the static fields that hold them. */
   final List<Object> constants;
 
   Assembler(CodeBuilder code, List<Object> constants) {

@@ -60,7 +60,10 @@ final class ClassWriter {
   private final Syntax.Function function;
   private final List<Object> constants = new ArrayList<>();
 
-  /** Whether the method takes its arguments in an array. */
+  /**
+   * Whether the generated method takes the Lua function's arguments in an array rather than as
+   * separate parameters.
+   */
   private final boolean isArray;
 
   private final MethodTypeDesc runType;

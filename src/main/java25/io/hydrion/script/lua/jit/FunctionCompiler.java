@@ -29,8 +29,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class FunctionCompiler extends ExpressionCompiler {
   /**
-   * The stack cost of a compiled function in the units of {@link LuaState#enter}: a base cost, plus
-   * one unit per group of local variables.
+   * The base number of stack frames that a compiled Lua function counts towards the depth limit in
+   * {@link LuaState#enter}. One more is counted per {@link #VARIABLES_PER_FRAME} local variables.
    */
   private static final int FRAMES = 8;
 
@@ -320,8 +320,9 @@ final class FunctionCompiler extends ExpressionCompiler {
   }
 
   /**
-   * Pushes the table or key of an assignment target. Unless it must be read late, it comes from the
-   * local in which it was saved before the right-hand side was evaluated.
+   * Emits code that pushes the table or key of an assignment target {@code t[k]}. If {@code
+   * isReadLate}, it is evaluated now, after the right-hand side, as in Lua 5.1. Otherwise it is
+   * loaded from the local in which it was saved earlier.
    */
   private void targetPart(Expression part, boolean isReadLate, int saved) {
     if (isReadLate) {
@@ -425,7 +426,10 @@ final class FunctionCompiler extends ExpressionCompiler {
     code.goto_(start).labelBinding(end);
   }
 
-  /** Leaves the loop when the counter is past its limit, in the direction of the step. */
+  /**
+   * Emits code that exits a numeric {@code for} loop when the counter has passed its limit in the
+   * direction of the step.
+   */
   private void checkEnd(Expression step, int counter, int limit, int by, Label end) {
     if (step instanceof Syntax.Constant c && c.value() instanceof Double d) {
       code.dload(counter).dload(limit);

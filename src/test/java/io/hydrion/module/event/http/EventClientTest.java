@@ -40,8 +40,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The client for HTTP and gRPC: the same store in two ways. */
-@Timeout(value = 180, threadMode = ThreadMode.SEPARATE_THREAD) // also ends who waits for a future
+/** Tests that the event store client behaves the same over HTTP and gRPC. */
+// Also stops a test that is blocked on a future.
+@Timeout(value = 180, threadMode = ThreadMode.SEPARATE_THREAD)
 class EventClientTest {
   private static final int WAIT_SECONDS = 60;
 
@@ -72,7 +73,7 @@ class EventClientTest {
     return client.read(which, 10).join().stream().map(EventClientTest::text).toList();
   }
 
-  /** Events as they come, and the end as text. */
+  /** A subscriber that records each event, and the end of the subscription, as text. */
   private static final class Listener implements Flow.Subscriber<Event> {
     private final BlockingQueue<String> heard = new LinkedBlockingQueue<>();
     private final long first;
@@ -205,7 +206,7 @@ class EventClientTest {
       List<CompletableFuture<AppendResult>> all = new ArrayList<>();
       List<CompletableFuture<AppendResult>> refused = new ArrayList<>();
       for (int i = 0; i < 3000; i++) {
-        all.add(client.append("a", event("" + i), i)); // is refused unless all before were taken
+        all.add(client.append("a", event("" + i), i)); // fails unless all earlier appends succeeded
         if (i % 500 == 0) {
           refused.add(client.append("a", event("late " + i), i + 7));
           refused.add(client.append("a", event("wrong"), -7));
@@ -235,7 +236,10 @@ class EventClientTest {
     }
   }
 
-  /** The socket once stayed open in one of 25 tries, so that only a timeout ended the call. */
+  /**
+   * Regression test: in about one of 25 tries the socket used to stay open, so that only a timeout
+   * ended the gRPC call.
+   */
   @Test
   @Integration
   void closingTheServer_endsAnOpenGrpcCall(@TempDir Path directory) {

@@ -29,8 +29,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Whatever a call consists of, it ends with a status that blames the client. An input is a byte for
- * the method, a byte with options, a line with more headers, and the body.
+ * Fuzzes the gRPC service: no call may end with an internal server error. Each input consists of a
+ * method byte, an options byte, a line of extra headers, and the body.
  */
 @Tag("fuzz")
 class GrpcFuzzTest {
@@ -57,7 +57,8 @@ class GrpcFuzzTest {
                   "/no/such"))
           .toList();
 
-  // The options. With neither of the first two, the body has its own framing.
+  // The bits of a fuzz input's options byte. Without FRAME or COMPRESS, the body must contain its
+  // own gRPC framing.
   private static final int FRAME = 1;
   private static final int COMPRESS = 2;
   private static final int SMALL_PIECES = 4;
@@ -110,16 +111,18 @@ class GrpcFuzzTest {
         call(9, Proto.SnapshotRequest.newBuilder().setStreamId("s")),
         call(10, Proto.SnapshotRequest.newBuilder().setStreamId("s")),
         call(7, Proto.DeleteRequest.newBuilder().setStreamId("s").setExpectedVersion(-2)),
-        call(0, 0, "", frame(one, true)), // compressed, but it does not say how
+        call(0, 0, "", frame(one, true)), // compressed, but without a grpc-encoding header
         call(4, FRAME, "+json", Bytes.EMPTY),
         call(4, 0, "-web-text", Bytes.of("!!!!!!!!")),
         call(14, 0, "", Bytes.EMPTY),
-        call(14, 0, "", Bytes.of("\0\0\0\0\1\1" + "\377".repeat(10))), // malformed, then too long
+        // A malformed message, then an oversized one.
+        call(14, 0, "", Bytes.of("\0\0\0\0\1\1" + "\377".repeat(10))),
         call(14, 0, "", Bytes.of("\0\0\0\0\1\1" + "\0".repeat(10))),
         call(11, FRAME, "", Bytes.of("\n\25eventstore.EventStore")),
         call(12, FRAME, "", Bytes.EMPTY),
-        call(14, FRAME, "", Bytes.of("\72\1*")), // list the services
-        call(14, FRAME, "", Bytes.of("\42\25eventstore.EventStore"))); // the file with a symbol
+        call(14, FRAME, "", Bytes.of("\72\1*")), // gRPC reflection: list the services
+        // gRPC reflection: find a symbol's file.
+        call(14, FRAME, "", Bytes.of("\42\25eventstore.EventStore")));
   }
 
   private static byte[] frame(byte[] message, boolean compresses) throws IOException {

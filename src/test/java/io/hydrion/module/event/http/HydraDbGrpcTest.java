@@ -38,7 +38,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** The rows of HydraDB, by gRPC. */
+/** Tests the event store's gRPC API. */
 @Timeout(180)
 class HydraDbGrpcTest {
   private static final int WAIT_SECONDS = 60;
@@ -69,9 +69,9 @@ class HydraDbGrpcTest {
   }
 
   /**
-   * Calls a method with a request of these fields.
+   * Starts a gRPC call with a request that has the given fields.
    *
-   * @param events gets each message
+   * @param events receives each response message
    */
   private Future<GrpcClientResponse<DynamicMessage, DynamicMessage>> begin(
       Consumer<Object> events, String name, Object... fields) {
@@ -96,7 +96,10 @@ class HydraDbGrpcTest {
     return SocketAddress.inetSocketAddress(http.server.httpPort(), "127.0.0.1");
   }
 
-  /** All messages of a call that ends, its status, and the text of that if there is one. */
+  /**
+   * Runs a gRPC call to completion. Returns all response messages, followed by the status and the
+   * status message, if any.
+   */
   private List<Object> call(String name, Object... fields) {
     List<Object> all = new ArrayList<>();
     var response =
@@ -270,7 +273,7 @@ class HydraDbGrpcTest {
     assertThat(call("ReadStream", "stream_id", "a", "from_version", 38L)).hasSize(3).endsWith("OK");
   }
 
-  /** The status of a call with these messages. */
+  /** Sends raw messages in a gRPC call and returns the call's status. */
   private String status(String method, String encoding, byte[]... messages) {
     return await(
             client
@@ -307,7 +310,7 @@ class HydraDbGrpcTest {
   void grpc_health_ownAndStandard() {
     assertThat(field((DynamicMessage) call("Health").getFirst(), "status")).isEqualTo("ok");
     assertThat(raw("grpc.health.v1.Health", "Check", new byte[0]).getBytes())
-        .containsExactly(8, 1); // SERVING
+        .containsExactly(8, 1); // the protobuf encoding of the status SERVING
   }
 
   @Test
@@ -315,7 +318,7 @@ class HydraDbGrpcTest {
     http.server.client().call("CONFIG", "SET", "replica-serve-stale-data", "no");
     http.server.client().call("REPLICAOF", "127.0.0.1", Integer.toString(TestPorts.free()));
     assertThat(raw("grpc.health.v1.Health", "Check", new byte[0]).getBytes())
-        .containsExactly(8, 2); // NOT_SERVING
+        .containsExactly(8, 2); // the protobuf encoding of the status NOT_SERVING
     assertThat(call("Health").getFirst()).isEqualTo("UNAVAILABLE");
   }
 
@@ -336,7 +339,9 @@ class HydraDbGrpcTest {
         .contains("eventstore.proto", "SubscribeToStream", "AppendMany", "expected_version");
   }
 
-  /** Calls a service that the tests have no messages for. */
+  /**
+   * Calls a gRPC service with raw bytes, for services whose message types the tests do not have.
+   */
   private Buffer raw(String serviceName, String method, byte[] message) {
     return await(
         client
@@ -357,7 +362,7 @@ class HydraDbGrpcTest {
         .containsExactly("UNAUTHENTICATED", "WRONGPASS invalid or missing auth token");
   }
 
-  /** A message of these fields: name, value, name, value. */
+  /** Builds a protobuf message from alternating field names and values. */
   private static DynamicMessage message(Descriptor type, Object... fields) {
     DynamicMessage.Builder message = DynamicMessage.newBuilder(type);
     for (int i = 0; i < fields.length; i += 2) {

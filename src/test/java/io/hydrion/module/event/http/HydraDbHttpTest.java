@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The rows of HydraDB, by HTTP. */
+/** Tests the event store's HTTP API. */
 @Timeout(60)
 class HydraDbHttpTest {
   private final HttpServerFixture http = new HttpServerFixture();
@@ -41,7 +41,7 @@ class HydraDbHttpTest {
     return http.post("/streams/" + stream, "{" + fields + "}");
   }
 
-  /** The lines of a response, each without the time. */
+  /** Returns the lines of an NDJSON response with their timestamps removed. */
   private List<String> lines(String path) {
     HttpResponse<String> response = http.send(http.request(path));
     assertThat(response.headers().firstValue("content-type")).hasValue("application/x-ndjson");
@@ -191,7 +191,10 @@ class HydraDbHttpTest {
     return new BufferedReader(new InputStreamReader(response.body(), StandardCharsets.UTF_8));
   }
 
-  /** The next message: its id, and the id of the event. */
+  /**
+   * Reads the next server-sent event, and returns its SSE ID and the ID of the stored event that it
+   * carries.
+   */
   private static String next(BufferedReader stream) throws IOException {
     String line = stream.readLine();
     while (!line.startsWith("id: ")) {

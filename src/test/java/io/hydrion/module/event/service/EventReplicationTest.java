@@ -81,7 +81,7 @@ class EventReplicationTest {
     Hydrion primary = start("primary");
     Hydrion replica = start("replica");
     Hydrion last = start("last");
-    append(replica, "of its own", 0, 5); // which the copy replaces
+    append(replica, "of its own", 0, 5); // the full sync replaces these events
     int count = TestEffort.times(200);
     append(primary, "a", 0, count);
     append(primary, "gone", 0, 10);
@@ -144,7 +144,7 @@ class EventReplicationTest {
 
     assertThat(run(replica, "REPLICAOF", "NO", "ONE")).startsWith("OK");
     assertThat(run(replica, "EVENT.APPEND", "a", "data", "VERSION", "20")).contains("20", "20");
-    append(primary, "a", 20, 25); // what nobody else has is lost, as with keys
+    append(primary, "a", 20, 25); // unreplicated events are lost, just like keys
     append(replica, "a", 20, 30);
     follow(primary, replica);
     awaitSame(replica, primary);

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Events that are pushed to clients. */
+/** Tests event subscriptions over RESP. */
 class EventSubscriptionsTest {
   private static final int WAIT_MILLIS = 20_000;
 
@@ -53,7 +53,10 @@ class EventSubscriptionsTest {
     writer.call("EVENT.APPEND", stream, data);
   }
 
-  /** The next message: its kind, what was subscribed to, and the rest. */
+  /**
+   * Reads the next pushed message, which consists of its type, the subscription's name and the
+   * payload.
+   */
   private List<?> next() throws IOException {
     String message = reader.reply(WAIT_MILLIS);
     assertThat(message).isNotNull();
@@ -140,7 +143,7 @@ class EventSubscriptionsTest {
     }
     reader.send("EVENT.SUBSCRIBE", "a");
     next();
-    assertThat(nextData()).endsWith("x0"); // and then it reads nothing
+    assertThat(nextData()).endsWith("x0"); // the subscriber now stops reading
     append("a", data + count);
     String clients = Bytes.string((byte[]) writer.call("CLIENT", "LIST", "TYPE", "pubsub"));
     String waiting = clients.replaceAll("(?s).* omem=(\\d+).*", "$1");

@@ -11,7 +11,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The rows of HydraDB, through RESP. */
+/** Tests the event store's RESP commands. */
 class EventsTest extends CommandTest {
   @TempDir Path directory;
 
@@ -24,7 +24,7 @@ class EventsTest extends CommandTest {
     return List.of(position, version);
   }
 
-  /** An event as a reply in RESP2. */
+  /** Builds the expected RESP2 reply for an event. */
   private List<Object> event(
       long position, String stream, long version, String id, String type, String data) {
     return List.of(

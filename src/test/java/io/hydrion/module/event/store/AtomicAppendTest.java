@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Appends of several events. */
+/** Tests that appending several events in one call is atomic. */
 class AtomicAppendTest {
   private static final Path FILE = TestStore.DIR.resolve("00000000000000000000.0.events");
 
@@ -42,7 +42,7 @@ class AtomicAppendTest {
   void refusedAppend_leavesNothing_andARetryIsADuplicate() throws IOException {
     assertThat(test.done(append(0, "1", "2"))).isEqualTo(new AppendResult(1, 1, false));
     assertThat(test.done(append(0, "1", "2"))).isEqualTo(new AppendResult(1, 1, true));
-    // All in one turn.
+    // The following appends are all committed in one batch.
     var late = append(1, "3", "4");
     var partlyOld = append(2, "3", "2", "4");
     var partlyNew = append(2, "2", "3");

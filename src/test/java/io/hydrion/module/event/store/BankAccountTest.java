@@ -11,7 +11,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The example of the library. */
+/** Runs the bank account example of the event store library. */
 @Integration
 class BankAccountTest {
   @TempDir Path directory;

@@ -14,11 +14,17 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
-/** What a subscriber of a cluster gets again, and that it misses nothing. */
+/**
+ * Tests that a cluster-wide event subscriber misses no event, and which events it may receive
+ * twice.
+ */
 class ClusterFeedTest {
   private final Map<String, TestStore> nodes = new HashMap<>();
 
-  /** The node of each stream, whose name is one letter and its own slot. */
+  /**
+   * Maps each event stream to the node that owns it. Stream names are single letters, and each has
+   * its own slot.
+   */
   private final Map<String, String> owners = new TreeMap<>();
 
   private final TestStore first = join("first");

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** A store whose files are damaged, or whose disk is full. */
+/** Tests an event store whose files are damaged or whose disk is full. */
 class DamageTest {
   private static final Path FILE = TestStore.DIR.resolve("00000000000000000000.0.events");
   private static final int RECORD_HEAD = 40;
@@ -62,7 +62,7 @@ class DamageTest {
     test.append("well", "0");
     test.append("hit", "lost");
     test.append("hit", "last");
-    for (int i = 1; i <= later; i++) { // 30 close the file
+    for (int i = 1; i <= later; i++) { // 30 more events fill the segment file
       test.append("well", "" + i);
     }
     List<String> well = read("well");
@@ -150,7 +150,7 @@ class DamageTest {
       test.store.close();
       test.open(SyncPolicy.everyWrite());
       assertThat(test.store.isDamaged()).isEqualTo(isDamaged);
-      damage(at, 1); // as from a backup
+      damage(at, 1); // undoes the damage, like restoring a backup
     }
   }
 

@@ -7,9 +7,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 
-/** What an event store must do, said as simply as can be: a list that is searched. */
+/** A simple reference model of the event store, implemented as a list with linear search. */
 final class EventModel {
-  /** What may be asked of a store. */
+  /** The kinds of write operations on an event store. */
   enum Action {
     APPEND,
     DELETE,
@@ -17,16 +17,19 @@ final class EventModel {
   }
 
   /**
-   * Something that was asked of the store.
+   * One operation on the event store.
    *
-   * @param version the one to expect; of a snapshot, the last one in it
+   * @param version the expected version or, for a snapshot, the last version that it covers
    */
   record Step(Action action, String stream, String id, long version, String data) {}
 
-  /** Something that has a position, which is its place in the list. */
+  /** An accepted operation. Its index in the model's list is its position in the event log. */
   record Entry(Step step, long version) {}
 
-  /** What comes of a step: a place or a refusal. */
+  /**
+   * The outcome of an operation: either its position and version, or the reason why it was
+   * rejected.
+   */
   record Outcome(AppendResult where, Reason reason) {}
 
   final List<Entry> entries = new ArrayList<>();
@@ -80,7 +83,7 @@ final class EventModel {
     return new Outcome(new AppendResult(entries.size() - 1, version, false), null);
   }
 
-  /** What a reader sees, as {@link TestStore#text} says it. */
+  /** Returns the events that a reader should see, formatted as by {@link TestStore#text}. */
   List<String> read(Selection which) {
     List<String> seen = new ArrayList<>();
     for (int i = 0; i < entries.size(); i++) {
@@ -97,7 +100,7 @@ final class EventModel {
     return seen;
   }
 
-  /** The data of the snapshot that is loaded; null without one. */
+  /** Returns the data of an event stream's current snapshot, or null if it has none. */
   String snapshot(String stream) {
     return entries.reversed().stream()
         .filter(e -> e.step.action == Action.SNAPSHOT && e.step.stream.equals(stream))

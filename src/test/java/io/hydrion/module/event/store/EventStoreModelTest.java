@@ -10,7 +10,7 @@ import io.hydrion.testing.TestSeed;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 
-/** Random work on a store, whose disk fails, loses power, or whose process is killed. */
+/** Runs random operations on an event store under disk errors, power cuts and process kills. */
 class EventStoreModelTest {
   private final int runCount = TestEffort.times(15);
   private static final int LIVES = 4;

@@ -16,7 +16,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** A store gets out of a full disk by itself, and says so when it can't free something. */
+/**
+ * Tests that an event store recovers from a full disk by itself, and reports when it cannot free
+ * space.
+ */
 class FullDiskTest {
   private static final String SECRET = "secret".repeat(40);
 
@@ -32,9 +35,9 @@ class FullDiskTest {
     test.disk.setCapacity(capacity);
     test.append("kept", "k");
     while (append() == null) {
-      // until it is full
+      // Keep appending until the disk is full.
     }
-    test.disk.setCapacity(test.disk.used()); // somebody else takes the rest
+    test.disk.setCapacity(test.disk.used()); // another process uses up the remaining space
     assertThat(test.store.isWritable()).isFalse();
   }
 
@@ -91,7 +94,7 @@ class FullDiskTest {
     test.disk.setCapacity(Long.MAX_VALUE);
     test.done(test.store.delete("big", -1));
     test.clock.advanceMillis(1000);
-    test.store.runOnce(); // finds room, so that the last file is left alone
+    test.store.runOnce(); // the store now has space, so it leaves its last file alone
     test.disk.setCapacity(0);
     assertThatThrownBy(() -> test.done(test.store.scavenge())).hasMessageContaining("No space");
     assertThat(test.disk.list(TestStore.DIR)).doesNotContain("events.temp");

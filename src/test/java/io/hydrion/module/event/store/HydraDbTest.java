@@ -32,9 +32,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * What HydraDB's users rely on, a row of its description after the other, in the library. {@code
- * HydraDbHttpTest} and {@code HydraDbGrpcTest} have the rows about these, {@code EventClientTest}
- * its client, {@code BankAccountTest} its example, and {@code StressTest} its tools.
+ * Tests the features of the embedded event store. {@code EventHttpTest} and {@code EventGrpcTest}
+ * cover its network APIs, {@code EventClientTest} its client, {@code BankAccountTest} its example,
+ * and {@code StressTest} its tools.
  */
 class HydraDbTest {
   private final TestStore test;
@@ -43,7 +43,7 @@ class HydraDbTest {
     test = TestStore.open();
   }
 
-  // ---- append
+  // ---- appending events
 
   @Test
   void append_returnsPositionAndVersion() {
@@ -74,7 +74,7 @@ class HydraDbTest {
     assertThat(test.store.read(Selection.stream("a", 0), 2).getFirst().data()).isEqualTo(data);
   }
 
-  // ---- expected version
+  // ---- appends with an expected version
 
   @Test
   void expectedVersion_any_isNeverWrong() {
@@ -122,7 +122,7 @@ class HydraDbTest {
     return catchThrowableOfType(AppendException.class, () -> test.append(stream, id, expected));
   }
 
-  // ---- idempotency
+  // ---- idempotent appends
 
   @Test
   void idempotency_duplicateReturnsTheOriginalsPlace_beforeTheVersionIsLookedAt() {
@@ -166,7 +166,7 @@ class HydraDbTest {
     assertThat(test.append("a", "")).isEqualTo(new AppendResult(1, 1, false));
   }
 
-  // ---- read
+  // ---- reading events
 
   @Test
   void read_givesWhatWasAppended() throws IOException {
@@ -206,7 +206,7 @@ class HydraDbTest {
     assertThat(listener.isComplete).isTrue();
   }
 
-  // ---- subscribe
+  // ---- subscriptions
 
   @Test
   void subscribe_catchesUp_andGoesOnLive() {
@@ -268,7 +268,7 @@ class HydraDbTest {
     assertThat(listener.error).isInstanceOf(IllegalArgumentException.class);
   }
 
-  // ---- delete
+  // ---- deleting event streams
 
   @Test
   void delete_hidesTheStreamAtOnce() throws IOException {
@@ -457,7 +457,7 @@ class HydraDbTest {
     assertThat(syncs[0]).isEqualTo(1);
   }
 
-  // ---- format
+  // ---- file format
 
   @Test
   void format_tornTail_isCutOffAndAppendingGoesOn() throws IOException {
@@ -541,9 +541,12 @@ class HydraDbTest {
     assertThat(test.append("s3", "3").isDuplicate()).isTrue();
   }
 
-  // ---- figures
+  // ---- throughput
 
-  /** A tenth of what HydraDB claims, so that a busy machine passes; benchmarks/events has more. */
+  /**
+   * Requires only a tenth of the target append rates, so that a busy machine passes. See
+   * benchmarks/events for real measurements.
+   */
   @Test
   @Nightly
   void figures_appendsTakeWhatIsClaimed(@TempDir Path directory) throws IOException {
@@ -560,7 +563,10 @@ class HydraDbTest {
     }
   }
 
-  /** Appends so many events at once, some times over; returns the best number a second. */
+  /**
+   * Runs several rounds of {@code count} concurrent appends, and returns the best rate in events
+   * per second.
+   */
   private static double bestRate(EventStore store, int count) {
     double best = 0;
     for (int round = 0; round < 5; round++) {
@@ -575,7 +581,7 @@ class HydraDbTest {
     return best;
   }
 
-  // ---- library
+  // ---- use as a standalone library
 
   @Test
   void library_opensADirectory_andFindsItsEventsAgain(@TempDir Path directory) throws IOException {

@@ -16,7 +16,10 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
-/** Streams are deleted, or leave and come back, and no file keeps what they had. */
+/**
+ * Tests that after a purge, no file contains old data of event streams that were deleted, or were
+ * migrated away and back.
+ */
 class PurgeTest {
   private final TestStore one = TestStore.open();
 
@@ -54,7 +57,10 @@ class PurgeTest {
     }
   }
 
-  /** Each move copies the stream's history, so a longer run would take cubic time. */
+  /**
+   * Moves an event stream back and forth. Each move copies its whole history, so a longer run would
+   * take cubic time.
+   */
   private static void moveBackAndForth(TestStore first, TestStore second, Random random)
       throws IOException {
     TestStore owner = first;

@@ -28,13 +28,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 
 /**
- * Random work on a store: what it answers, and what it finds after a crash, is compared with a
- * model.
+ * Runs random operations on an event store, and compares the results and the state after a crash
+ * with a model.
  */
 final class RandomWork {
   private static final Duration INTERVAL = Duration.ofMillis(100);
 
-  /** How many entries had been acknowledged at a time. */
+  /** The number of entries that had been acknowledged at a given time. */
   private record Acknowledged(long millis, int count) {}
 
   private final Random random;
@@ -45,13 +45,19 @@ final class RandomWork {
   private Listener listener;
   private int listenedFrom;
 
-  /** Whether nobody knows what the disk has: the store must be opened anew. */
+  /**
+   * Whether a failure has left the disk in an unknown state, so that the event store must be
+   * reopened.
+   */
   private boolean hasFailed;
 
-  /** What failed last in the life before. */
+  /** The last disk operation that failed before the most recent restart. */
   private String lastFailed = "";
 
-  /** When a sync failed, from when on nothing is promised; 0: never. */
+  /**
+   * The time at which an fsync failed, after which durability is no longer guaranteed, or 0 if none
+   * has failed.
+   */
   private long syncFailedMillis;
 
   RandomWork(long seed, boolean isEncrypted) {
@@ -65,7 +71,10 @@ final class RandomWork {
     return durability + ", last failure: " + lastFailed;
   }
 
-  /** A life of the store: it begins with what is on the disk, and ends somehow. */
+  /**
+   * Opens the event store from disk and runs random operations until it is closed, is killed or
+   * loses power.
+   */
   void live(boolean hasCuts, boolean hasFaults) throws IOException {
     durability =
         switch (random.nextInt(3)) {
@@ -96,7 +105,7 @@ final class RandomWork {
         isClosed = !hasFailed;
       }
     } catch (PowerCut e) {
-      // The end of this life.
+      // The simulated power cut ends this run of the event store.
     } catch (IOException e) {
       if (test.disk.lastFailed().isEmpty()
           || e instanceof LogDamageException
@@ -118,7 +127,7 @@ final class RandomWork {
     test.store.subscribe(Selection.all(listenedFrom)).subscribe(listener);
   }
 
-  // ---- working
+  // ---- random operations
 
   private void step() throws IOException {
     if (test.disk.lastFailed().startsWith("SYNC ") && syncFailedMillis == 0) {
@@ -190,7 +199,7 @@ final class RandomWork {
     };
   }
 
-  /** Lets some things be appended at once. */
+  /** Submits a few random write operations as one batch. */
   private void append() {
     List<Step> steps = new ArrayList<>();
     List<CompletableFuture<AppendResult>> futures = new ArrayList<>();
@@ -207,7 +216,10 @@ final class RandomWork {
     }
   }
 
-  /** What nobody was told of may be on the disk or not: it is at the end of the model. */
+  /**
+   * Compares an operation's outcome with the model. An unacknowledged operation may or may not be
+   * on disk, so it goes at the end of the model.
+   */
   private void compare(Step step, CompletableFuture<AppendResult> future) {
     Outcome outcome = future.isDone() ? outcome(future) : null;
     if (outcome != null && outcome.reason() == Reason.NOT_WRITTEN) {
@@ -231,9 +243,9 @@ final class RandomWork {
     }
   }
 
-  // ---- checking
+  // ---- comparing with the model
 
-  /** Opens a copy of the disk that does not fail, and looks at what is there. */
+  /** Opens the event store on a fault-free copy of the disk and verifies its contents. */
   private void check(boolean keepsAll, boolean hasStarted) throws IOException {
     if (hasStarted) {
       checkListener();
@@ -263,7 +275,10 @@ final class RandomWork {
     return 2 * durability.interval().toMillis();
   }
 
-  /** A subscriber was told of each event once, in order, and of none that was not acknowledged. */
+  /**
+   * Asserts that the subscriber received each event exactly once and in order, and received no
+   * unacknowledged event.
+   */
   private void checkListener() {
     if (listener.error != null && !(listener.error instanceof PowerCut)) {
       assertThat(lastFailed).isNotEmpty();

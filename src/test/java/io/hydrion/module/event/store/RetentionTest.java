@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
 
-/** Streams that keep only some of their events. */
+/** Tests event streams with a retention limit. */
 class RetentionTest {
   private final TestStore test = TestStore.open();
 
@@ -176,7 +176,7 @@ class RetentionTest {
     retain(0, 1000);
     append(0, 1);
     for (int i = 0; i < 30; i++) {
-      test.append("other", "o" + i); // so that the first file stays
+      test.append("other", "o" + i); // live events keep the first file from being deleted
     }
     append(1, 50);
     Predicate<EventRecord> erasing =

@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-/** Backward reads and filters. */
+/** Tests backward and filtered reads of events. */
 class SelectionTest {
   private final TestStore test = TestStore.open();
 
@@ -37,7 +37,8 @@ class SelectionTest {
                       -1))
               .version();
       for (int n = random.nextInt(20) == 0 ? 60 : random.nextInt(2); n > 0; n--) {
-        test.done(test.store.saveSnapshot(stream, version, Bytes.EMPTY)); // they leave gaps
+        // Snapshots leave gaps between event positions.
+        test.done(test.store.saveSnapshot(stream, version, Bytes.EMPTY));
       }
       if (random.nextInt(150) == 0) {
         test.done(test.store.delete(stream, -1));

@@ -19,9 +19,14 @@ import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-/** A store that follows another one has the same, whatever happens to either. */
+/**
+ * Tests that a replica event store has the same contents as its source, whatever happens to either.
+ */
 class StoreCopyTest {
-  /** What the original has told of: the position behind it, and the records. */
+  /**
+   * A batch of records that the source store has published for replication, and the position after
+   * them.
+   */
   private record Piece(long end, byte[] bytes) {}
 
   private final TestStore original;
@@ -43,7 +48,7 @@ class StoreCopyTest {
     new StoreReplication(to.store).applyRecords(records, 0, records.length, mayLeaveOut);
   }
 
-  /** Follows all that has been told, and forgets it. */
+  /** Applies all pending batches to the replica event store and clears the list. */
   private void catchUp() throws IOException {
     for (Piece piece : told) {
       follow(copy, piece.bytes, false);
@@ -121,14 +126,14 @@ class StoreCopyTest {
     assertSame(original, whole);
   }
 
-  /** A file that had nothing but old snapshots leaves a hole in the positions. */
+  /** Removing a file that contains only obsolete snapshots leaves a gap in the event positions. */
   @Test
   @Integration
   void copy_ofWhatWasScavenged_mayHaveLongHoles() throws IOException {
     TestStore first = TestStore.open();
     first.openLarge();
     first.append("s1", "before");
-    int snapshots = 320_000; // 300,000 fill a file
+    int snapshots = 320_000; // 300,000 snapshots fill a segment file
     for (int i = 0; i < snapshots; i++) {
       first.store.saveSnapshot("s1", 0, Bytes.EMPTY);
       if (i % 10_000 == 0) {

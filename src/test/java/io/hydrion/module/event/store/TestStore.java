@@ -20,11 +20,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Flow;
 
-/** A store on a simulated disk that does nothing on its own: each call is carried out at once. */
+/**
+ * An event store on a simulated disk, without background threads. Each call is executed
+ * synchronously.
+ */
 final class TestStore {
   static final Path DIR = Path.of("/events");
 
-  /** Short files and parts of the index, so that a few events make many. */
+  /** Small sizes for segment files and index parts, so that a few events produce many of each. */
   static final int SEGMENT = 2000;
 
   private static final int RECENT = 7;
@@ -40,7 +43,7 @@ final class TestStore {
     disk = new SimulatedDisk(random);
   }
 
-  /** One that is open, with each write synced. */
+  /** Opens a test event store that syncs after every write. */
   static TestStore open() throws IOException {
     TestStore made = new TestStore(new Random(1));
     made.open(SyncPolicy.everyWrite());
@@ -51,7 +54,10 @@ final class TestStore {
     store = new EventStore(DIR, durability, environment(disk, SEGMENT, RECENT));
   }
 
-  /** As above, with long files and parts of the index, for many events. */
+  /**
+   * Opens the event store with large segment files and index parts, for tests with many events.
+   * Every write is synced.
+   */
   void openLarge() throws IOException {
     store = new EventStore(DIR, SyncPolicy.everyWrite(), environment(disk, 12 << 20, 1 << 17));
   }
@@ -67,7 +73,7 @@ final class TestStore {
         () -> Long.MAX_VALUE);
   }
 
-  /** Ends the process at once, and begins another. */
+  /** Simulates killing the process, and then reopens the event store. */
   void kill(SyncPolicy durability) throws IOException {
     disk = disk.afterKill();
     open(durability);
@@ -85,10 +91,10 @@ final class TestStore {
     return append(stream, id, EventStore.ANY_VERSION);
   }
 
-  /** Lets the store do what was asked for, and returns what came of it. */
+  /** Runs the event store's pending work and returns the future's result. */
   <T> T done(CompletableFuture<T> future) {
     while (store.runOnce()) {
-      // there may be more
+      // Keep going until no work is pending.
     }
     try {
       return future.getNow(null);
@@ -97,7 +103,7 @@ final class TestStore {
     }
   }
 
-  /** Gives another store the records that it lacks, as to a replica. */
+  /** Copies the missing records to another event store, as replication would. */
   void replicateTo(TestStore replica) throws IOException {
     StoreReplication source = new StoreReplication(store);
     for (StoreReplication.Records page = source.records(replica.store.end());
@@ -107,7 +113,7 @@ final class TestStore {
     }
   }
 
-  /** Gives another store a stream, as when its slot moves. */
+  /** Transfers an event stream to another event store, as a slot migration would. */
   void moveTo(TestStore owner, String stream) throws IOException {
     new StoreReplication(owner.store)
         .adopt(
@@ -116,7 +122,7 @@ final class TestStore {
                 .bytes());
   }
 
-  /** Why something is refused; null where it is not. */
+  /** Returns the reason why an append was rejected, or null if it succeeded. */
   Reason refusal(CompletableFuture<AppendResult> future) {
     try {
       done(future);
@@ -152,7 +158,7 @@ final class TestStore {
         + (event.isDeletion() ? "deleted" : event.isTruncation() ? "truncated" : event.id());
   }
 
-  /** Notes what it is told. */
+  /** A subscriber that records the events, error and completion that it receives. */
   static final class Listener implements Flow.Subscriber<Event> {
     final List<String> events = new ArrayList<>();
     Flow.Subscription subscription;

@@ -18,8 +18,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What the program prints, and what it leaves behind. */
-@Timeout(value = 120, threadMode = ThreadMode.SEPARATE_THREAD) // also ends who waits for a future
+/** Tests the output of {@code hydrion stress} and the data that it leaves behind. */
+// Also stops a test that is blocked on a future.
+@Timeout(value = 120, threadMode = ThreadMode.SEPARATE_THREAD)
 class StressTest {
   @TempDir Path directory;
   private final ByteArrayOutputStream printed = new ByteArrayOutputStream();

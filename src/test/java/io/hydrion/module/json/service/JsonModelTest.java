@@ -22,7 +22,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** Random commands do to a document what plain code does to a tree of Jackson's. */
+/**
+ * Applies random JSON commands to a document, and compares it with a Jackson tree that is changed
+ * in the same way.
+ */
 @Integration
 class JsonModelTest extends StoreServers {
   private static final JsonNodeFactory NODES = JsonNodeFactory.instance;
@@ -34,7 +37,9 @@ class JsonModelTest extends StoreServers {
   private final ObjectNode model = NODES.objectNode();
   private HydrionClient client;
 
-  /** A member of the model, by its name or else its index. */
+  /**
+   * A location in the reference JSON tree: an object member by name, or an array element by index.
+   */
   private record Place(JsonNode parent, @Nullable String name, int index) {
     JsonNode get() {
       return name == null ? parent.get(index) : parent.get(name);
@@ -92,7 +97,7 @@ class JsonModelTest extends StoreServers {
     change(path.toString(), places, value(random.nextInt(4) == 0 ? 600 / places.size() : 3));
   }
 
-  /** Extends a path so that it still has a match. */
+  /** Appends a random step to a JSONPath such that the path still matches something. */
   private List<Place> step(List<Place> places, StringBuilder path) {
     List<Place> choices = members(places.getFirst().get());
     Place chosen = choices.get(random.nextInt(choices.size()));
@@ -225,7 +230,10 @@ class JsonModelTest extends StoreServers {
         : IntStream.range(0, of.size()).mapToObj(i -> new Place(of, null, i)).toList();
   }
 
-  /** A value with about this many scalars, in few members or in many. */
+  /**
+   * Generates a random JSON value with about the given number of scalars, spread over few or many
+   * members.
+   */
   private JsonNode value(int scalars) {
     if (scalars <= 1) {
       return switch (random.nextInt(6)) {

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Documents in files, on replicas, in tables, and at their limits. */
+/** Tests JSON documents with persistence, replication and tables, and at their limits. */
 class JsonValueTest extends StoreServers {
   private static final String COSTLY = "too costly";
 
@@ -45,7 +45,9 @@ class JsonValueTest extends StoreServers {
     check(client, "DEBUG DIGEST", digest);
   }
 
-  /** Large enough for a snapshot to save it without the lock. */
+  /**
+   * Creates a JSON document large enough that a snapshot saves it without holding the shard lock.
+   */
   private static void fill(HydrionClient client) {
     succeed(
         client,
@@ -129,7 +131,7 @@ class JsonValueTest extends StoreServers {
   private static String payload(int version, String content) {
     RdbOutput payload = new RdbOutput(false);
     payload.u8(7);
-    payload.length(0x45e25238df912c00L | version); // ReJSON-RL
+    payload.length(0x45e25238df912c00L | version); // the module type ID of ReJSON-RL
     payload.length(5);
     payload.string(Bytes.of(content), 0, content.length());
     payload.length(0);

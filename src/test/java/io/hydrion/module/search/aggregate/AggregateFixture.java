@@ -24,7 +24,10 @@ import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Hashes in a list, in place of an index, and a budget that counts. */
+/**
+ * Runs aggregations over a list of hashes instead of a search index, and tracks the memory that
+ * they reserve.
+ */
 final class AggregateFixture {
   static final Map<String, Attribute> SCHEMA =
       Map.of(
@@ -58,7 +61,7 @@ final class AggregateFixture {
     return this;
   }
 
-  /** Splits at blanks, except between backticks. */
+  /** Splits text at spaces, except between backticks. */
   static List<String> words(String text) {
     return WORD.matcher(text).results().map(m -> m.group(m.group(1) == null ? 0 : 1)).toList();
   }
@@ -78,7 +81,10 @@ final class AggregateFixture {
     return start(parse(words(steps)).plan(SCHEMA::get, List.of(yields)));
   }
 
-  /** The rows pass through their encoding, as if they came from another node. */
+  /**
+   * Starts an aggregation. Its input rows are encoded and decoded, as if they came from another
+   * node.
+   */
   AggregateRun start(AggregatePlan plan) {
     pulled = 0;
     List<Load> loads = plan.loads();
@@ -109,7 +115,10 @@ final class AggregateFixture {
     };
   }
 
-  /** The whole reply in RESP2 as a text, or a minus and the error. All memory must be back. */
+  /**
+   * Runs an aggregation and returns its RESP2 reply as text, or "-" followed by the error. Asserts
+   * that all memory was released.
+   */
   String run(String steps, String... yields) {
     return run(words(steps), yields);
   }

@@ -15,7 +15,10 @@ import java.util.SplittableRandom;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Whatever comes in: a reply or a {@link CommandError}, and all memory is given back. */
+/**
+ * Fuzzes FT.AGGREGATE. Any input must yield a reply or a {@link CommandError}, and release all
+ * memory.
+ */
 @Tag("fuzz")
 class AggregateFuzzTest {
   private static final List<String> ATOMS =

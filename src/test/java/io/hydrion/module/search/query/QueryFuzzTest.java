@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Whatever a query says, it is refused with an error, or runs to its end. */
+/** Fuzzes search queries. Any query must either be rejected with an error or run to completion. */
 class QueryFuzzTest {
   private static final IndexDefinition DEFINITION =
       IndexDefinition.of(
@@ -52,7 +52,7 @@ class QueryFuzzTest {
     }
   }
 
-  /** The error, or else an empty text. */
+  /** Runs a search query and returns its error message, or an empty string on success. */
   private static String run(String text, int dialect) {
     QueryOptions options = new QueryOptions(dialect, 2, 200);
     options.parameters.put("x", "12");

@@ -10,7 +10,10 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 
-/** A module's data, given as integers, doubles and strings. Lists among them are flattened. */
+/**
+ * Fake RDB input for a module, built from integers, doubles and strings. Nested lists are
+ * flattened.
+ */
 record ListedItems(String moduleName, int version, Deque<Object> items) implements ModuleInput {
   static ListedItems of(String moduleName, int version, Object... items) {
     ListedItems in = new ListedItems(moduleName, version, new ArrayDeque<>());

@@ -22,7 +22,10 @@ import org.junit.jupiter.api.Test;
 class RedisIndexDefinitionsTest {
   private static final List<Object> PLAIN_RULE = List.of("HASH\0", 0, 0, 0, 0, 0, 1.0, 0);
 
-  /** An index of version 24 with all options, and fields of all types but vectors. */
+  /**
+   * A serialized RediSearch index definition (version 24) with all options, and with all field
+   * types except vectors.
+   */
   private static final List<Object> EVERYTHING =
       List.of(
           List.of(1, "i\0", 0x1 | 0x8 | 0x80 | 0x100 | 0x200, 4),

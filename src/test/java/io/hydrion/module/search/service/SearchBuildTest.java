@@ -12,11 +12,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** What queries see while an index is built or changed. */
+/** Tests what queries see while a search index is being built or altered. */
 class SearchBuildTest extends SearchServers {
   /**
-   * Runs a query right after a change, and checks whether the scan is still under way afterwards.
-   * The transaction keeps the background threads out, so only a query that waits can finish it.
+   * Runs a query right after an index change, and checks whether the index's key scan is still
+   * running afterwards. The transaction locks out the background threads, so only a query that
+   * waits for the scan can finish it.
    */
   private static Object afterChange(
       HydrionClient client, String change, String query, boolean isScanning) {

@@ -25,7 +25,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Queries that use columns and shortlists, against equivalent ones that cannot. */
+/**
+ * Compares search queries that use the column and top-N optimizations with equivalent queries that
+ * cannot use them.
+ */
 class SearchColumnsTest extends SearchServers {
   private final Random random = new Random(TestSeed.get());
 
@@ -115,7 +118,10 @@ class SearchColumnsTest extends SearchServers {
     }
   }
 
-  /** A path is read from the key, so a FILTER on it makes the reference query read every key. */
+  /**
+   * Compares a random aggregation with an unoptimized reference. The reference has a FILTER on a
+   * document path, which forces it to read every key.
+   */
   private void compareAggregations(HydrionClient client, String command, String root) {
     String steps =
         any(
@@ -143,7 +149,10 @@ class SearchColumnsTest extends SearchServers {
         run(client, command + "LOAD 6 %snumber AS n %1$srare AS r".formatted(root)));
   }
 
-  /** A GROUPBY reads batches only if it is the first step. */
+  /**
+   * Compares batched with row-by-row grouping. GROUPBY reads rows in batches only if it is the
+   * first step.
+   */
   private void compareGroups(HydrionClient client, String command) {
     Supplier<String> attribute = () -> any(" @g", " @s", " @n", " @r");
     String steps =
@@ -162,7 +171,9 @@ class SearchColumnsTest extends SearchServers {
     check(client, command + steps, expected);
   }
 
-  /** A search with scores ranks every match. */
+  /**
+   * Compares a sorted search with the same search using WITHSCORES, which has to rank every match.
+   */
   private void compareSearches(HydrionClient client, String command) {
     String search = command + "NOCONTENT SORTBY " + any("n ", "r ") + direction() + limit();
     List<?> scored = (List<?>) requireNonNull(run(client, search + " WITHSCORES"));
@@ -183,7 +194,10 @@ class SearchColumnsTest extends SearchServers {
     return " LIMIT " + random.nextInt(3) + " " + random.nextInt(1, 40);
   }
 
-  /** The path cannot be evaluated on the costly document, so reading that key fails the query. */
+  /**
+   * One document is too costly to evaluate the JSONPath on, so the query fails if it reads that
+   * key.
+   */
   @Test
   void onlyTheKeysOfReturnedRows_areRead() {
     HydrionClient client = start("a").client();
@@ -202,7 +216,10 @@ class SearchColumnsTest extends SearchServers {
     assertThat(run(client, load + "GROUPBY 1 @g")).hasToString("[2, [g, a], [g, b]]");
   }
 
-  /** Each document has its number twice: in an attribute, and in a field that only the key has. */
+  /**
+   * Each document stores its number in both an indexed and an unindexed field, which reveals
+   * results that mix two versions of a key.
+   */
   @Test
   @Integration
   void concurrentWrites_neitherShortenASortedReport_norMixTwoVersionsOfAKey() throws Exception {

@@ -26,7 +26,10 @@ class SearchCommandsTest extends SearchServers {
   private static final String DENIED =
       "-NOPERM User does not have the required permissions to query the index";
 
-  /** Runs lines of a command, an arrow and its reply; three dots at its end stand for any rest. */
+  /**
+   * Runs lines of the form {@code command -> expected reply}. A reply that ends in "..." is matched
+   * as a prefix.
+   */
   private static void play(HydrionClient client, String transcript) {
     for (String line : transcript.lines().toList()) {
       int arrow = line.lastIndexOf(" -> ");

@@ -27,7 +27,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Indexes in snapshots and logs, and their graphs in files. */
+/**
+ * Tests the persistence of search indexes in snapshots and append logs, and of their vector graphs
+ * in files.
+ */
 class SearchCopiesTest extends SearchServers {
   @ParameterizedTest
   @ValueSource(

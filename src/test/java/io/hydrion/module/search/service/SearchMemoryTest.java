@@ -18,7 +18,7 @@ import java.util.Random;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** What indexes take, and what vector queries find. */
+/** Tests the memory use of search indexes and the recall of vector queries. */
 class SearchMemoryTest extends SearchServers {
   private static double bytes(HydrionClient client, String index) {
     settle(client, index);
@@ -123,7 +123,10 @@ class SearchMemoryTest extends SearchServers {
     assertThat(total(client, "texts", "*")).isEqualTo(28);
   }
 
-  /** The share of the ten nearest among the first so many vectors that queries find. */
+  /**
+   * Returns the fraction of the ten true nearest neighbors that queries find among the first {@code
+   * among} vectors.
+   */
   private static double recall(HydrionClient client, List<float[]> vectors, int among) {
     Random random = new Random(7);
     long found = 0;

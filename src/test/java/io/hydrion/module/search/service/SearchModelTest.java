@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Every kind of query against a naive scan, whatever happens to the keys. */
+/** Compares every kind of search query with a naive scan, under all kinds of key changes. */
 class SearchModelTest extends SearchServers {
   @Test
   void recordedSession_getsTheRepliesOfRedis() throws IOException {
@@ -147,7 +147,8 @@ class SearchModelTest extends SearchServers {
   }
 
   /**
-   * Each document always matches by its tag, and its number decides whether it matches the range.
+   * Every document always matches the query's tag, so only its changing number decides whether it
+   * matches the range.
    */
   @Test
   @Integration
@@ -160,7 +161,7 @@ class SearchModelTest extends SearchServers {
             + " L2",
         "OK");
     Random random = new Random(TestSeed.get());
-    for (int i = 0; i < 40; i++) { // the first twenty stay as they are
+    for (int i = 0; i < 40; i++) { // the first 20 documents are never changed
       CommandTest.run(
           client, "HSET", "k" + i, "id", "i" + i, "n", "1", "v", SearchModel.blob(vector(random)));
     }

@@ -16,7 +16,7 @@ import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 
-/** For tests of search on servers of their own. */
+/** The base class for search tests that start their own servers. */
 abstract class SearchServers extends StoreServers {
   static final String VECTORS =
       "FT.CREATE vectors PREFIX 1 v: SCHEMA n NUMERIC v VECTOR HNSW 8 TYPE FLOAT32 DIM 16"
@@ -26,7 +26,7 @@ abstract class SearchServers extends StoreServers {
     return new SearchModel(TestSeed.get(), isJson, keys, words -> CommandTest.run(client, words));
   }
 
-  /** A field of FT.INFO. */
+  /** Returns a numeric field of the FT.INFO reply. */
   static double figure(HydrionClient client, String index, String field) {
     List<?> info = (List<?>) requireNonNull(run(client, "FT.INFO " + index));
     return Double.parseDouble(info.get(info.indexOf(field) + 1).toString());
@@ -65,7 +65,9 @@ abstract class SearchServers extends StoreServers {
     return vectors;
   }
 
-  /** Writes documents with eight of a thousand words, a number and a tag. */
+  /**
+   * Writes documents that each have a number, a tag, and eight words from a vocabulary of 1,000.
+   */
   static void writeTexts(HydrionClient client, int from, int to) {
     Random random = new Random(from);
     for (int i = from; i < to; i++) {

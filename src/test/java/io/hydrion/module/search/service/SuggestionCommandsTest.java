@@ -49,7 +49,7 @@ class SuggestionCommandsTest {
         config.set("appendonly", "yes").build(), List.of(new Suggestions()), null);
   }
 
-  /** Runs lines of a command, an arrow and its reply. */
+  /** Runs lines of the form {@code command => expected reply}. */
   private static void check(Hydrion server, String transcript) {
     for (String line : transcript.lines().toList()) {
       String[] sides = line.split(" => ");

@@ -31,7 +31,7 @@ class SuggestionDictionaryTest {
         .toList();
   }
 
-  /** The fewest edits that make a text begin with a prefix; 2 for more than one. */
+  /** Returns the minimum number of edits that make the text start with the prefix, capped at 2. */
   private static int typos(String text, String prefix) {
     int same = 0;
     while (same < prefix.length() && text.regionMatches(0, prefix, 0, same + 1)) {

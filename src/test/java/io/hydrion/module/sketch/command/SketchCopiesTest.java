@@ -23,7 +23,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Sketches in logs, snapshots and chunks, on replicas and on disk. */
+/**
+ * Tests that sketches survive append logs, snapshots, chunked dumps, replication and the disk tier.
+ */
 class SketchCopiesTest extends StoreServers {
   private static final String UNKNOWN = "1 of 'TSDB-TYPE' version 108";
 
@@ -129,7 +131,7 @@ class SketchCopiesTest extends StoreServers {
     Hydrion server = start("a", "rdb-key-save-delay 20000");
     HydrionClient client = server.client();
     commands.create(client);
-    for (int i = 0; i < 4; i++) { // more than a snapshot copies
+    for (int i = 0; i < 4; i++) { // more data than a snapshot will copy in memory
       check(client, "CMS.INITBYDIM large" + i + " 1000000 2", "OK");
     }
     Object digest = digest(server);
@@ -166,8 +168,9 @@ class SketchCopiesTest extends StoreServers {
   @Test
   void fileWithUnknownTypes_isRefused_unlessTheyAreSkipped() throws IOException {
     byte[] file = fileOfRedis();
-    file[Bytes.string(file).indexOf("\3716\17\20\10") + 4] += 100; // the version of its time series
-    Bytes.putLong(file, file.length - Long.BYTES, 0); // no checksum
+    // Gives the time series an unknown version.
+    file[Bytes.string(file).indexOf("\3716\17\20\10") + 4] += 100;
+    Bytes.putLong(file, file.length - Long.BYTES, 0); // a checksum of zero is not verified
     Files.write(Files.createDirectory(directory.resolve("a")).resolve("dump.rdb"), file);
     assertThatThrownBy(() -> start("a", "save 3600 1")).hasStackTraceContaining(UNKNOWN);
 

@@ -14,7 +14,7 @@ import java.util.Random;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** Sketches under limits of memory, work and permissions, and with hostile input. */
+/** Tests sketches under memory, CPU and ACL limits, and with hostile input. */
 class SketchLimitsTest extends StoreServers {
   private static final String TOO_MUCH = "-" + SketchAccess.TOO_MUCH_WORK;
 

@@ -9,7 +9,10 @@ import java.util.List;
 import java.util.Locale;
 import org.junit.jupiter.api.Test;
 
-/** What other clients learn of sketches. */
+/**
+ * Tests that other clients are notified of changes to sketches, for example through WATCH and
+ * keyspace notifications.
+ */
 class SketchSignalsTest extends CommandTest {
   @Test
   void everyChange_failsAWatch_andIsPublished() throws IOException {

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Statistics, frames and regular expressions over many rows. */
+/** Tests statistical aggregates, window frames and regular expressions on large tables. */
 @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class AnalyticsTest {
   private static final int ROWS = 3 * RowGroup.ROWS;
@@ -42,7 +42,10 @@ class AnalyticsTest {
     return Duck.rows(CpuEngine.execute(plan, query));
   }
 
-  /** Many groups are merged in partitions, and few at once. */
+  /**
+   * Covers both ways of merging the threads' results: many groups are merged partition by
+   * partition, and few groups in one step.
+   */
   @ParameterizedTest
   @ValueSource(ints = {3, 10_000})
   @Integration
@@ -71,7 +74,7 @@ class AnalyticsTest {
     }
   }
 
-  /** Row by row, each of these would take 10^10 steps. */
+  /** Evaluating any of these window frames separately for each row would take 10^10 steps. */
   @Test
   @Integration
   void wideFrames_takeNoQuadraticTime() {
@@ -103,7 +106,7 @@ class AnalyticsTest {
     assertThatThrownBy(() -> rows(sql, small, separator)).hasMessageContaining("bytes of memory");
   }
 
-  /** Each would take hours; the first within one row. */
+  /** Without a timeout, each of these queries would run for hours, the first on a single row. */
   @ParameterizedTest
   @ValueSource(
       strings = {
@@ -117,7 +120,7 @@ class AnalyticsTest {
         .hasMessageContaining("took longer");
   }
 
-  /** A look at it takes two nanoseconds. */
+  /** A clock that advances by two nanoseconds each time it is read. */
   private static final class TickingClock implements Clock {
     private long nanos;
 

@@ -161,7 +161,7 @@ class CpuEngineTest {
   @Test
   void joinWithKeysThatFillARange_findsEachRow_whateverTheirOrder() {
     Schema schema = Schema.builder().column("key", Type.I64).nullable("twice", Type.I64).build();
-    int size = 100_003; // a prime: the steps below meet each key once
+    int size = 100_003; // a prime size makes the loop visit each key exactly once
     for (int missing = 0; missing < 2; missing++) {
       Table dimension = Table.empty(schema);
       Rows rows = new Rows(schema);
@@ -231,7 +231,7 @@ class CpuEngineTest {
     }
   }
 
-  /** In the written order, the first join would have 3.4 billion rows. */
+  /** Without join reordering, the first join would produce 3.4 billion rows. */
   @Test
   void joinOnFewValues_isNotComputedFirst() {
     Plan b = new Plan.Project(scan(), scan().columns(), List.of("b", "bPart"));

@@ -19,14 +19,15 @@ import java.util.function.LongUnaryOperator;
 import org.junit.jupiter.api.Test;
 
 /**
- * A large join on sparse keys, which is partitioned, gives what the same join on dense keys gives.
+ * Tests that a large partitioned join on sparse keys returns the same result as the equivalent join
+ * on dense keys.
  */
 @Integration
 class PartitionedJoinTest {
   private static final int ROWS = 2_200_000;
   private static final long SPREAD = 4_294_967_311L;
 
-  /** Too little for a single hash table of the sparse keys. */
+  /** A memory limit that is too small to hold all sparse join keys in a single hash table. */
   private static final long MEMORY_BYTES = 220_000_000;
 
   private static Plan table(String name, int size, LongUnaryOperator keys) {
@@ -62,7 +63,10 @@ class PartitionedJoinTest {
     return PlanTest.rows(CpuEngine.execute(plan, query));
   }
 
-  /** Keys are NULL, missing and repeated, and one is frequent enough to fill its buffer. */
+  /**
+   * The join keys include NULLs, unmatched keys and duplicates. One key is frequent enough to fill
+   * its partition's buffer.
+   */
   @Test
   void allKindsOfJoins() {
     Plan left = table("l", ROWS + 100_000, i -> i % 10 == 0 ? 5 : i);

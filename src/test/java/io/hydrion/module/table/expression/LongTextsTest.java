@@ -16,7 +16,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * All rows of a batch may share one long text, so the batch's size bounds no time and no memory.
+ * Tests expressions on long strings. All rows of a batch may share one long string, so the batch
+ * size limits neither time nor memory.
  */
 class LongTextsTest {
   private static final int ROWS = 8;

@@ -62,7 +62,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Streams as Arrow's own library reads and writes them. */
+/** Tests compatibility with the Arrow streams that the official Arrow library reads and writes. */
 class ArrowTest {
   static byte[] write(Table table) throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
@@ -140,7 +140,7 @@ class ArrowTest {
     }
   }
 
-  /** Two rows in layouts that our writer does not use. */
+  /** Returns a two-row Arrow stream with column layouts that our own writer does not produce. */
   static byte[] streamOfArrow() throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     try (BufferAllocator allocator = new RootAllocator();
@@ -206,7 +206,7 @@ class ArrowTest {
         .isEqualTo("u,d\n18446744073709551615,-123.25\n,\n");
   }
 
-  /** Two batches, each with a dictionary's codes and with texts. */
+  /** Returns an Arrow file of two batches, each with dictionary-encoded and plain text columns. */
   private static byte[] fileOfArrow(CodecType type) throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     try (BufferAllocator allocator = new RootAllocator();
@@ -246,7 +246,8 @@ class ArrowTest {
           byte[] bytes = new byte[(int) plain.writerIndex()];
           plain.getBytes(0, bytes);
           plain.close();
-          boolean isKept = bytes.length == 1; // as writers do where nothing is gained
+          // Arrow writers skip compression when it gains nothing.
+          boolean isKept = bytes.length == 1;
           byte[] packed =
               isKept ? bytes : (type == CodecType.ZSTD ? Codec.ZSTD : Codec.LZ4).encode(bytes);
           ArrowBuf buffer = allocator.buffer(Long.BYTES + (long) packed.length);
@@ -335,7 +336,7 @@ class ArrowTest {
       try {
         read(bytes, TestFiles.open(whole).schema());
       } catch (TableException refused) {
-        // That is right, unlike a NoMemoryException.
+        // Rejecting the damaged file is correct, whereas a NoMemoryException would be a bug.
       } catch (RuntimeException | OutOfMemoryError e) {
         throw new AssertionError("seed " + seed + ", change " + i, e);
       }

@@ -105,7 +105,10 @@ class CsvTest {
     assertThat(read("a,b\n1,\"" + longer + "\"")).isEqualTo(List.of(row(1L, longer)));
   }
 
-  /** The values of a column, their type, and how they are written afterwards. */
+  /**
+   * Each test case gives a CSV column's values, the type that should be inferred, and how the
+   * values are written back.
+   */
   @ParameterizedTest
   @CsvSource(
       delimiter = '>',

@@ -20,10 +20,10 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Whatever bytes TABLE.LOAD gets: a table that can be read, or an error for the client. */
+/** Fuzzes TABLE.LOAD. Any input must yield either a readable table or an error reply. */
 @Tag("fuzz")
 class LoadFuzzTest {
-  /** Far more than the few kilobytes of an input can need. */
+  /** The memory limit for one load, far more than a fuzz input of a few kilobytes should need. */
   private static final long MEMORY_MAX = 64 << 20;
 
   private static final long NANOS_MAX = 10_000_000_000L;
@@ -69,7 +69,7 @@ class LoadFuzzTest {
     loadAsItIs(file);
   }
 
-  /** Loads into a new table, and into one whose columns have other types. */
+  /** Loads the input into a new table, and into an existing table with different column types. */
   private static void loadAsItIs(byte[] stream) {
     Schema own;
     try {
@@ -95,7 +95,7 @@ class LoadFuzzTest {
     } catch (TableException e) {
       return;
     }
-    // Replicas and the next start read what the log has got.
+    // Check that the logged form of the rows is readable, since replicas and restarts depend on it.
     byte[] head = TableLog.definition(new TableLog.Definition(schema));
     Table table = TableLog.read(List.of(head, insertion.finish()), query::check);
     assertThat(table.nextRow()).isEqualTo(insertion.rows());

@@ -27,7 +27,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Files as DuckDB writes them. */
+/** Tests reading Parquet files written by DuckDB. */
 class ParquetTest {
   static final String ALL_TYPES =
       """
@@ -120,7 +120,10 @@ class ParquetTest {
         .hasMessage("row 35793, column 1 (v): 2147520000 is out of range for I32");
   }
 
-  /** A length of 2^31 - 1, or of half that, as a varint and as a plain integer. */
+  /**
+   * Injects bogus lengths of 2^31 - 1, or half of that, into a Parquet file, as varints and as
+   * plain integers.
+   */
   @ParameterizedTest
   @ValueSource(strings = {"\376\377\377\377\17", "\377\377\377\377\7", "\377\377\377\177", "\377"})
   @Integration
@@ -133,7 +136,7 @@ class ParquetTest {
         try {
           load(bytes);
         } catch (TableException refused) {
-          // That is right, unlike a NoMemoryException.
+          // Rejecting the damaged file is correct, whereas a NoMemoryException would be a bug.
         }
       }
     }

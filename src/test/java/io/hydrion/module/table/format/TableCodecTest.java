@@ -58,7 +58,10 @@ class TableCodecTest {
     }
   }
 
-  /** RESTORE takes any bytes with a matching checksum, so the reader itself must notice. */
+  /**
+   * RESTORE accepts any payload with a valid checksum, so the table decoder itself must detect
+   * damage.
+   */
   @Test
   @Integration
   void damagedBytes_areRefusedOrHarmless() throws IOException {
@@ -84,7 +87,10 @@ class TableCodecTest {
     assertThat(read).isPositive();
   }
 
-  /** The server must not take from a client what it would refuse in its own snapshot. */
+  /**
+   * The server must not accept data from a client that it would later refuse to load from its own
+   * snapshot.
+   */
   @ParameterizedTest
   @ValueSource(ints = {1, RowGroup.ROWS})
   void nullInAColumnThatIsNotNull_isRefused(int size) throws IOException {

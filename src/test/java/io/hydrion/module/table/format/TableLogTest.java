@@ -38,7 +38,7 @@ class TableLogTest {
     return rows;
   }
 
-  /** A table of insertions with so many rows each. */
+  /** Builds a table's change log with one insertion for each of the given row counts. */
   private static List<byte[]> log(int... sizes) {
     List<byte[]> log = new ArrayList<>(List.of(TableLog.definition(new Definition(SCHEMA))));
     int first = 0;
@@ -103,7 +103,7 @@ class TableLogTest {
   void successors_leaveTheirPredecessorAlone() {
     Table first = read(log(4, 5));
     List<String> before = contents(first.snapshot());
-    // Twice: only the first one can continue in place.
+    // Derive two new versions from the same table, because only the first can append in place.
     for (int i = 0; i < 2; i++) {
       assertThat(contents(next(first, log(4, 5, 6).getLast()).snapshot()))
           .isEqualTo(contents(read(log(15)).snapshot()));

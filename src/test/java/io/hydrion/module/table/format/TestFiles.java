@@ -21,7 +21,7 @@ public final class TestFiles {
     return TableFile.open(ByteSource.of(file), LoadOptions.NONE, query.budget(), query::check);
   }
 
-  /** The table that a file becomes, as CSV. */
+  /** Loads a file into a table and returns the table as CSV. */
   static String csv(TableFile file) throws IOException {
     TableLog.Insertion insertion = new TableLog.Insertion(Query.unlimited());
     file.read(file.schema(), insertion::add);

@@ -21,9 +21,9 @@ import java.util.List;
 import org.junit.jupiter.api.condition.OS;
 
 /**
- * The driver that tests of the GPU engine use: an emulator, made of the same sources as the kernels
- * by g++, or with {@code -Dhydrion.gpu=true} the real one. Such tests need the tag {@code gpu},
- * which gives them a JVM that has not looked for a driver yet.
+ * Provides the CUDA driver for GPU tests. By default this is an emulator that g++ compiles from the
+ * kernel sources; {@code -Dhydrion.gpu=true} selects the real driver. GPU tests need the tag {@code
+ * gpu}, which runs them in a JVM that has not yet looked for a driver.
  */
 final class CudaDriver {
   private static final Path SOURCES = Path.of("gpu");
@@ -32,13 +32,16 @@ final class CudaDriver {
 
   private CudaDriver() {}
 
-  /** Loads the emulator under the driver's name, so that the binding is linked against it. */
+  /**
+   * Loads the emulator under the CUDA driver's library name, so that the Java binding links against
+   * it.
+   */
   @SuppressWarnings("restricted")
   static synchronized void install() {
     if (isLoaded) {
       return;
     }
-    Path folder = Path.of("target/gpu").toAbsolutePath(); // of ./hydrion build gpu
+    Path folder = Path.of("target/gpu").toAbsolutePath(); // the output of ./hydrion build gpu
     if (isEmulated()) {
       assumeTrue(
           OS.LINUX.isCurrentOs() && System.getProperty("os.arch").equals("amd64"),
@@ -57,7 +60,7 @@ final class CudaDriver {
     return !Boolean.getBoolean("hydrion.gpu");
   }
 
-  /** Whether this JVM can find a driver. */
+  /** Returns whether this JVM can find a CUDA driver. */
   @SuppressWarnings("restricted")
   static boolean exists() {
     try (Arena arena = Arena.ofConfined()) {
@@ -67,7 +70,7 @@ final class CudaDriver {
     }
   }
 
-  /** Gives the emulated device less memory, or more. */
+  /** Sets the memory size of the emulated GPU. */
   static void setMemory(long bytes) {
     set("emulatorSetMemory", bytes);
   }
@@ -76,7 +79,7 @@ final class CudaDriver {
     set("emulatorSetProcessors", processors);
   }
 
-  /** Decides the order of the emulator's threads and blocks. */
+  /** Sets the seed that determines the order in which the GPU emulator runs threads and blocks. */
   static void setSeed(long seed) {
     set("emulatorSetSeed", seed);
   }
@@ -89,7 +92,10 @@ final class CudaDriver {
     }
   }
 
-  /** Breaks a kernel, an atomic function or a function of the driver, and repairs all others. */
+  /**
+   * Makes the named kernel, atomic function or driver function of the GPU emulator faulty, and
+   * restores all others.
+   */
   static void setBroken(String name) throws Throwable {
     try (Arena arena = Arena.ofConfined()) {
       function("emulatorBreak", FunctionDescriptor.ofVoid(ValueLayout.ADDRESS))
@@ -97,7 +103,7 @@ final class CudaDriver {
     }
   }
 
-  /** What a function of the emulator has counted. */
+  /** Reads one of the GPU emulator's counters by calling the named function. */
   static long count(String name) throws Throwable {
     return (long) function(name, FunctionDescriptor.of(ValueLayout.JAVA_LONG)).invokeExact();
   }
@@ -108,14 +114,17 @@ final class CudaDriver {
     return Linker.nativeLinker().downcallHandle(address, type);
   }
 
-  /** Builds the emulator, and beside it what gpu/build would. */
+  /**
+   * Compiles the GPU emulator, and creates stand-ins for the files that gpu/build would produce.
+   */
   private static Path build() {
     try {
       Path folder = Files.createTempDirectory("hydrion-gpu");
       Path to = folder.resolve("emulator.so");
-      folder.toFile().deleteOnExit(); // after the file in it: the last comes first
+      folder.toFile().deleteOnExit(); // deleteOnExit runs in reverse order, so the folder goes last
       to.toFile().deleteOnExit();
-      // The emulator has the kernels in it, and looks only at the magic number of their binary.
+      // The kernels are compiled into the emulator, which checks only the magic number of the
+      // kernel binary.
       Files.write(folder.resolve("kernels.fatbin"), HexFormat.of().parseHex("50ed55ba"))
           .toFile()
           .deleteOnExit();
@@ -129,7 +138,7 @@ final class CudaDriver {
               "-fPIC",
               "-shared",
               "-Wl,-soname," + NAME,
-              "-U_FORTIFY_SOURCE", // its longjmp refuses to change stacks
+              "-U_FORTIFY_SOURCE", // the fortified longjmp refuses to switch stacks
               "-Wno-unknown-pragmas",
               "-o",
               to.toString(),
@@ -143,7 +152,7 @@ final class CudaDriver {
     }
   }
 
-  /** What a command prints when it fails, else nothing. */
+  /** Runs a command and returns its output if it fails, or an empty string if it succeeds. */
   private static String run(String... command) throws IOException {
     Process process = new ProcessBuilder(List.of(command)).redirectErrorStream(true).start();
     String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);

@@ -79,7 +79,7 @@ class GpuCodecTest {
     }
   }
 
-  /** The last size exceeds the buffer for copies. */
+  /** The largest test size exceeds the staging buffer for GPU transfers. */
   @ParameterizedTest
   @ValueSource(ints = {0, 1, 2, 127, 128, 129, 2047, 2048, 2049, 16_385, 524_289})
   void sizes(int size) {

@@ -60,7 +60,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What kernels compute is what the interpreter computes. */
+/** Tests that GPU kernels compute the same results as the reference interpreter. */
 @Tag("gpu")
 class GpuEngineTest {
   private final int runCount = TestEffort.times(6);
@@ -81,7 +81,7 @@ class GpuEngineTest {
     }
   }
 
-  // ---- each way to compute, with sizes around its limits
+  // ---- each GPU algorithm, with sizes around its limits
 
   private static final Schema NUMBERS =
       Schema.builder()
@@ -131,7 +131,10 @@ class GpuEngineTest {
         .isEqualTo(PlanTest.canonical(PlanTest.rows(expected)));
   }
 
-  /** Groups have 9 cells here: 455 fit into shared memory, one of them being that of NULL. */
+  /**
+   * With 9 aggregate cells per group, 455 groups fit into the GPU's shared memory, including the
+   * group for NULL.
+   */
   @ParameterizedTest
   @ValueSource(ints = {1, 30, 31, 32, 453, 454, 455, 4094, 4095, 4096})
   void groups(int groups) {
@@ -148,7 +151,7 @@ class GpuEngineTest {
     assertSame(groups(new Scan("t", numbers(9000, i -> i % 3000 * 1_000_003)), "k", "id"));
   }
 
-  /** More groups than the hash table has room for at first. */
+  /** Uses more groups than the hash table's initial capacity. */
   @Test
   void groups_thatOutgrowTheirTable() {
     Plan scan = new Scan("t", numbers(280_000, i -> i * 1_000_003));
@@ -213,7 +216,10 @@ class GpuEngineTest {
     }
   }
 
-  /** The sum of each value fits into 64 bits, and that of their matches does not. */
+  /**
+   * The sum of the input rows fits into 64 bits, but overflows once the join has repeated each row
+   * for all its matches.
+   */
   @Test
   void joins_withSeveralMatches_doNotOverflowSums() {
     Plan left = new Scan("t", numbers(2, i -> 1));
@@ -238,7 +244,7 @@ class GpuEngineTest {
     Plan some = filter(new Scan("t", numbers(rows, i -> i % 50)), "x > 0 OR k IS NULL");
     assertSameOrder(some);
     assertSameOrder(new Limit(some, 5, 100));
-    // For the last two, the device only filters.
+    // For the last two expressions, the GPU runs only the filter.
     for (String text : List.of("x * 2 + k", "d / k", "CAST(k AS TEXT)", "SQRT(d)")) {
       Expression value = ExpressionParser.parse(text, some::column);
       Plan plan = new Project(some, List.of(value, some.column("id")), List.of("v", "id"));
@@ -262,7 +268,7 @@ class GpuEngineTest {
   @Test
   void auto_needsNoMoreHeapThanTheCpu() {
     Plan join = join(pinnedScan(100), JoinKind.LEFT, "k", 20_000, i -> i);
-    assertSame(join); // after the self-test
+    assertSame(join); // lets the GPU's self-test run first
     long before = engine.status().fallbacks().get(GpuStatus.Cause.MEMORY);
     long least = 1 << 16;
     while (!fits(join, least, Choice.CPU)) {
@@ -292,7 +298,7 @@ class GpuEngineTest {
         LongStream.range(0, 1000)
             .<Object>mapToObj(i -> LongStream.range(i, i + 1001).toArray())
             .toList();
-    CudaDriver.setMemory(used + (9 << 20)); // the cache has room for three quarters of them
+    CudaDriver.setMemory(used + (9 << 20)); // three quarters of the arrays fit in the GPU cache
     try (Device device = Driver.open()) {
       DeviceMemory memory = new DeviceMemory(device);
       IdentityHashMap<Object, Long> addresses = memory.load(arrays, false, () -> {});
@@ -313,13 +319,13 @@ class GpuEngineTest {
     }
   }
 
-  /** Rows with equal keys come in the order in which their warps have run. */
+  /** Rows with equal sort keys are returned in the order in which their CUDA warps ran. */
   @Test
   void emulator_shufflesBlocksAndWarps_byItsSeed() {
     assumeTrue(CudaDriver.isEmulated(), "the emulator has a seed");
     Plan scan = new Scan("t", numbers(8 * Scratch.ROWS, i -> 0));
     Plan first = new Limit(new Sort(scan, List.of(SortKey.ascending(scan.column("k")))), 0, 1);
-    assertSame(pinned(1)); // after the self-test
+    assertSame(pinned(1)); // lets the GPU's self-test run first
     List<Long> ids = new ArrayList<>();
     for (int i = 0; i < 12; i++) {
       CudaDriver.setSeed(1000 + i % 6);
@@ -427,7 +433,7 @@ class GpuEngineTest {
         .hasMessage("SUM of I64 is out of range for I64");
   }
 
-  // ---- the choice of the device
+  // ---- choosing between GPU and CPU
 
   @Test
   void largeTables_areOnTheDevice() {
@@ -522,7 +528,7 @@ class GpuEngineTest {
   void deviceWithoutMemory_isUsedAgainWhenThereIsSome() throws Throwable {
     assumeTrue(CudaDriver.isEmulated(), "the emulator can have less memory");
     Plan plan = pinned(50_000);
-    assertSame(pinned(1)); // after the self-test
+    assertSame(pinned(1)); // lets the GPU's self-test run first
     CudaDriver.setMemory(100_000);
     assertThatThrownBy(() -> engine.execute(plan, Query.unlimited(), Choice.GPU))
         .hasMessage("DEVICE GPU: cuMemAlloc failed: the device is out of memory");
@@ -535,11 +541,12 @@ class GpuEngineTest {
         .isEqualTo("GPU (emulator): groups of p");
   }
 
-  // ---- everything
+  // ---- random query plans
 
   @Test
   void randomPlans_giveWhatTheInterpreterGives() {
-    // A short run has fixed seeds: unlucky ones could leave too few plans to compare.
+    // Short test runs use fixed seeds, because unlucky ones could generate too few plans to
+    // compare.
     long first = TestSeed.get();
     int compared = 0;
     Map<String, Integer> refused = new HashMap<>();
@@ -577,7 +584,7 @@ class GpuEngineTest {
     return compared;
   }
 
-  /** Conditions and joins, one behind the other. */
+  /** Generates a random plan that is a chain of filters and joins. */
   private static Plan onePass(RandomPlans plans, Random random) {
     Plan plan = plans.plan(0);
     for (int step = random.nextInt(4); step > 0; step--) {

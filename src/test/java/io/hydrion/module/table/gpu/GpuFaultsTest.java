@@ -33,7 +33,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A broken device is not trusted, answers stay right, and the operator finds out. */
+/** Tests that a faulty GPU is no longer used, results stay correct, and the operator is told. */
 @Tag("gpu")
 class GpuFaultsTest {
   private static final String SUM = "TABLE.QUERY 1 t GROUPBY 0 REDUCE SUM a";
@@ -57,7 +57,7 @@ class GpuFaultsTest {
     fallbackLog.close();
   }
 
-  /** Every kernel, and every atomic function that one uses. */
+  /** Returns the names of all CUDA kernels and of the atomic functions that they use. */
   static List<String> parts() throws IOException {
     List<String> names = new ArrayList<>();
     Pattern name = Pattern.compile("(?<=KERNEL\\()\\w+|\\batomic\\w+(?=\\()");
@@ -117,7 +117,8 @@ class GpuFaultsTest {
   }
 
   private static void assertSumIsRight(HttpServerFixture http, String options) {
-    // A small table is answered at once, without the device, unless there is a cursor.
+    // Use a cursor, because otherwise a query on a small table would run immediately, without the
+    // GPU.
     List<?> reply = (List<?>) run(http, SUM + options + " WITHCURSOR COUNT 5");
     assertThat(((List<?>) reply.getFirst()).get(2)).isEqualTo(List.of(List.of(18L)));
   }

@@ -11,7 +11,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
-/** The kernels' sources and what Java knows of them fit together. */
+/** Tests that the CUDA kernel sources agree with the corresponding definitions in Java. */
 class GpuKernelsTest {
   private static final Path SOURCES = Path.of("gpu");
 

@@ -30,7 +30,10 @@ import java.util.concurrent.Executors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
-/** Random plans over random rows mean the same to the engine and to the interpreter. */
+/**
+ * Tests that the query engine and the reference interpreter return the same results for random
+ * plans over random rows.
+ */
 @Integration
 public class PlanTest {
   private final int runCount = TestEffort.times(3);
@@ -44,7 +47,8 @@ public class PlanTest {
 
   @Test
   void randomPlans_giveWhatTheInterpreterGives() {
-    // A short run has fixed seeds: unlucky ones could leave too few plans to compare.
+    // Short test runs use fixed seeds, because unlucky ones could generate too few plans to
+    // compare.
     long first = TestSeed.get();
     int compared = 0;
     for (int run = 0; run < runCount; run++) {
@@ -68,7 +72,7 @@ public class PlanTest {
       if (random.nextInt(10) == 0) {
         table = source.fill(table, model, RowGroup.ROWS + random.nextInt(3) - 1);
       }
-      // A copy of the rows through their encodings.
+      // Half of the time, use a copy of the table whose columns have been encoded.
       tables.add(random.nextBoolean() ? table : encoded(table));
       models.put(tables.getLast(), model);
     }
@@ -121,7 +125,10 @@ public class PlanTest {
     return rows;
   }
 
-  /** Rows as texts in order; floating-point numbers with the digits that can be relied on. */
+  /**
+   * Converts rows to sorted strings for comparison, rounding floating-point numbers to their
+   * reliable digits.
+   */
   public static List<String> canonical(List<List<Object>> rows) {
     List<String> texts = new ArrayList<>();
     for (List<Object> row : rows) {

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** TABLE.LOAD from the keys of one server. */
+/** Tests loading a table from a single server's keys with TABLE.LOAD. */
 class CacheTablesTest extends StoreServers {
   private Hydrion server;
   private HydrionClient client;
@@ -29,7 +29,7 @@ class CacheTablesTest extends StoreServers {
     return SqlChangesTest.sql(client, "t", statement);
   }
 
-  /** Runs a call in Lua for each i from 1 on. */
+  /** Runs a Redis command in a Lua loop, with i from 1 to {@code times}. */
   private void repeat(int times, String call) {
     String script = "for i = 1, %d do redis.call(%s) end".formatted(times, call);
     assertThat(CommandTest.run(client, "EVAL", script, "0")).isNull();
@@ -61,7 +61,10 @@ class CacheTablesTest extends StoreServers {
     assertThat(sql("SELECT COUNT(*) FROM t")).isEqualTo("[[0]]");
   }
 
-  /** A table without the fields would leave them out of all later loads. */
+  /**
+   * If no hash matches, no table may be created, because it would lack columns for the hash fields
+   * in all later loads.
+   */
   @Test
   void noHashes_makeNoTable() {
     check(client, "TABLE.LOAD t FROM HASHES u:* REPLACE", 0L);

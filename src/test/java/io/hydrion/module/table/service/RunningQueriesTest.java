@@ -20,7 +20,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** How queries that would take years are found and ended. */
+/** Tests listing and stopping table queries that would otherwise run for years. */
 class RunningQueriesTest extends CommandTest {
   private static final int WAIT_MILLIS = 30_000;
   private static final String ENDLESS =
@@ -46,7 +46,7 @@ class RunningQueriesTest extends CommandTest {
     }
   }
 
-  /** Sends a command, and waits until it is listed. */
+  /** Sends a command, and waits until it appears in the list of running queries. */
   private RawSocket start(String command) throws IOException {
     int before = queries().size();
     RawSocket socket = new RawSocket(server.port());
@@ -106,7 +106,10 @@ class RunningQueriesTest extends CommandTest {
     awaitUntil(() -> !queries().toString().contains("bytes, 0,"));
   }
 
-  /** As in a FAILOVER, after which the change would be lost. */
+  /**
+   * A table change must not be applied while writes are paused, as during a FAILOVER, because it
+   * would be lost.
+   */
   @Test
   @Integration
   void change_waitsForAPause_andIsRefusedOnAReplica() throws IOException {

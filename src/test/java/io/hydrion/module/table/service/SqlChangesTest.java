@@ -18,7 +18,10 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Statements that change tables; {@code RandomChangesTest} has what they compute. */
+/**
+ * Tests SQL statements that modify tables. {@code RandomChangesTest} checks the values that they
+ * compute.
+ */
 class SqlChangesTest extends StoreServers {
   private Hydrion server;
   private HydrionClient client;
@@ -31,7 +34,7 @@ class SqlChangesTest extends StoreServers {
     assertThat(sql("t", "INSERT INTO t VALUES (1, 'a'), (2, NULL);")).isEqualTo("2");
   }
 
-  /** The rows of a query, or any other reply. */
+  /** Runs an SQL statement, and returns the rows of a query or else the whole reply. */
   static String sql(HydrionClient by, String keys, String statement, String... parameters) {
     List<String> command = new ArrayList<>(List.of("TABLE.SQL", "" + keys.split(" ").length));
     command.addAll(List.of(keys.split(" ")));
@@ -216,7 +219,7 @@ class SqlChangesTest extends StoreServers {
     sql("n", "CREATE TABLE n AS SELECT CAST(0 AS BIGINT) AS id");
     inParallel(
         by -> {
-          for (int i = 0; i < 100; i++) { // enough to compact the table meanwhile
+          for (int i = 0; i < 100; i++) { // enough changes to trigger a compaction of the table
             assertThat(sql(by, "t", "UPDATE t SET id = id + 1 WHERE s = 'a'")).isEqualTo("1");
             assertThat(sql(by, "t", "INSERT INTO t VALUES (0, 'b')")).isEqualTo("1");
             assertThat(sql(by, "n", "INSERT INTO n SELECT MAX(id) + 1 FROM n")).isEqualTo("1");

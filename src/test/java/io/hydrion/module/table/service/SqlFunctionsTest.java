@@ -16,7 +16,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** What a comparison with DuckDB can't show of SQL's functions: the clock, parameters, bounds. */
+/**
+ * Tests the aspects of SQL functions that a comparison with DuckDB cannot cover: the clock,
+ * parameters and limits.
+ */
 class SqlFunctionsTest extends CommandTest {
   @BeforeEach
   void createTable() {
@@ -28,7 +31,7 @@ class SqlFunctionsTest extends CommandTest {
     return ValueText.format(Type.TIMESTAMP, clock.micros());
   }
 
-  /** The first row, or the error. */
+  /** Runs an SQL statement and returns its first row or its error. */
   private @Nullable Object sql(String statement, String... parameters) {
     List<String> command = new ArrayList<>(List.of("TABLE.SQL", "1", "t", statement, "PARAMS"));
     command.add("" + parameters.length);
@@ -199,7 +202,10 @@ class SqlFunctionsTest extends CommandTest {
     }
   }
 
-  /** The second execution begins on the event loop, and the match is too long to end there. */
+  /**
+   * The query's second execution starts on the event loop, but the regex match takes too long to
+   * finish there.
+   */
   @Test
   void longMatch_ofFewRows_isAnswered() {
     run("TABLE.INSERT", "t", "ROWS", "1", "3", "x".repeat(20_000), now());

@@ -26,7 +26,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Deletions, updates and changes of columns, compared with what they make of a list of rows. */
+/**
+ * Compares row deletions, updates and column changes of a table with the same operations on a plain
+ * list of rows.
+ */
 class TableChangesTest extends CommandTest {
   @TempDir Path directory;
 
@@ -39,13 +42,16 @@ class TableChangesTest extends CommandTest {
     return rows(run(command));
   }
 
-  /** The rows of a query's reply. */
+  /** Extracts the rows from the reply to a table query. */
   private static List<?> rows(@Nullable Object reply) {
     assertThat(reply).isInstanceOf(List.class);
     return (List<?>) ((List<?>) reply).get(2);
   }
 
-  /** Rows of id, n and name, whose columns may have other names and types meanwhile. */
+  /**
+   * The reference model of a table with the columns id, n and name, which the test may rename or
+   * convert to other types.
+   */
   private final class Model {
     final Random random;
     final List<List<@Nullable Object>> rows = new ArrayList<>();
@@ -89,7 +95,7 @@ class TableChangesTest extends CommandTest {
       check((long) n, command.toArray(String[]::new));
     }
 
-    /** The same as an insertion, from a file whose columns stand in another order. */
+    /** Inserts rows by loading a CSV file whose columns are in a different order. */
     void load(int n) {
       StringBuilder csv = new StringBuilder("name," + number + ",id" + (hasExtra ? ",extra" : ""));
       for (int i = 0; i < n; i++) {
@@ -235,7 +241,7 @@ class TableChangesTest extends CommandTest {
         for (int step = 0; step < TestEffort.times(10); step++) {
           model.change();
         }
-        follow(replica.client()); // a server that was restarted has another port
+        follow(replica.client()); // the primary has a new port after a restart
         awaitSame(replica.client(), model);
       }
       model.change();
@@ -295,7 +301,7 @@ class TableChangesTest extends CommandTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {3000, 20_000}) // in the tail, and in an encoded group
+  @ValueSource(ints = {3000, 20_000}) // too few and enough rows for an encoded row group
   @Integration
   void deletingMostRows_freesThem_alsoOnAReplicaAndAfterARestart(int size) throws IOException {
     Model model = new Model(new Random(1));
@@ -310,7 +316,7 @@ class TableChangesTest extends CommandTest {
       check(model.remove(n -> n < 48), "TABLE.DELETE", "t", "WHERE", "n < 48");
 
       assertThat((Long) run("MEMORY", "USAGE", "t")).isLessThan(limit);
-      // This one is logged by the new number of its row.
+      // This deletion is logged with the number that the row has after compaction.
       check(1L, "TABLE.DELETE", "t", "WHERE", "id = " + model.rows.remove(5).getFirst());
       awaitSame(replica.client(), model);
       assertThat((Long) run(replica.client(), "MEMORY", "USAGE", "t")).isLessThan(limit);

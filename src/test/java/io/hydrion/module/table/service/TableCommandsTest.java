@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Which queries run on the client's thread. */
+/** Tests which table queries run directly on the client's thread. */
 class TableCommandsTest {
   private static final String LONG = "x".repeat(300_000);
 

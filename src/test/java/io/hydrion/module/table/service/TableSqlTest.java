@@ -11,7 +11,10 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** TABLE.SQL as a client sees it; {@code SqlTest} has what statements mean. */
+/**
+ * Tests the TABLE.SQL command from a client's point of view. {@code SqlTest} covers the semantics
+ * of statements.
+ */
 class TableSqlTest extends CommandTest {
   @BeforeEach
   void createTables() {

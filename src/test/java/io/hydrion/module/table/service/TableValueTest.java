@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tables in files, on replicas, and in the memory budget. */
+/** Tests the persistence, replication and memory accounting of tables. */
 class TableValueTest {
   private static final List<String> QUERY = List.of("TABLE.QUERY", "1", "t", "SORTBY", "1", "id");
 
@@ -46,7 +46,7 @@ class TableValueTest {
     return ((List<?>) run(server, QUERY.toArray(String[]::new))).get(2);
   }
 
-  /** Creates a table of about 16 bytes a row, which do not compress. */
+  /** Creates a table with about 16 incompressible bytes per row. */
   private static void create(Hydrion server, String key, int rows) {
     change(server, "TABLE.CREATE " + key + " SCHEMA 2 id I64 n I64");
     StringBuilder csv = new StringBuilder("id,n");
@@ -111,7 +111,7 @@ class TableValueTest {
       for (int i = 0; i < 200; i++) {
         change(primary, "TABLE.DELETE t WHERE id=" + 997 * i, "TABLE.INSERT t ROWS 1 " + -i + " 0");
       }
-      // Its long lines make row groups that are not full.
+      // The long lines of this CSV file produce row groups that are only partly full.
       String inferred = "day;note\n" + ("31.1.2024;" + "x".repeat(1000) + "\n").repeat(40_000);
       assertThat(run(primary, "TABLE.LOAD", "inferred", inferred)).isEqualTo(40_000L);
       Object digest = run(primary, "DEBUG DIGEST");

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** TABLE.*, compared with what plain Java makes of the same rows. */
+/** Compares the results of the TABLE.* commands with plain Java code on the same rows. */
 class TablesTest extends CommandTest {
   @TempDir Path directory;
 
@@ -46,7 +46,7 @@ class TablesTest extends CommandTest {
     return (String) run(client, "DUMP", key);
   }
 
-  /** The rows of a query's reply. */
+  /** Runs a table query and returns the rows of its reply. */
   private @Nullable Object rows(String... command) {
     Object reply = run(command);
     assertThat(reply).as(String.join(" ", command)).isInstanceOf(List.class);
@@ -436,7 +436,7 @@ class TablesTest extends CommandTest {
     assertThat(csvOf("sales")).isEqualTo(before);
   }
 
-  /** Adds {@code rows key} to the commands of a test. */
+  /** Also supports the pseudo-command {@code rows key}, which checks a table's row count. */
   @Override
   protected void check(Object expected, String... command) {
     if (command[0].equals("rows")) {
@@ -572,7 +572,7 @@ class TablesTest extends CommandTest {
       insertion.add("1");
     }
     run(insertion.toArray(String[]::new));
-    // 5000 to the power of 5 would take years.
+    // This five-way self-join produces 5000^5 rows, and would take years.
     List<String> query = new ArrayList<>(List.of("TABLE.QUERY", "1", "t"));
     for (int i = 0; i < 4; i++) {
       query.addAll(List.of("JOIN", "t", "AS", "t" + i, "ON", "1", "a", "a"));

@@ -22,7 +22,10 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** The queries of {@code analyst-queries.sql}, which both engines get word for word. */
+/**
+ * Runs the queries in {@code analyst-queries.sql} unchanged in our engine and in DuckDB, and
+ * compares the results.
+ */
 @Integration
 class AnalystQueriesTest {
   private static final long NEW_YEAR = LocalDate.of(2024, 1, 1).toEpochDay();

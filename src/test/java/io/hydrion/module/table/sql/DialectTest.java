@@ -15,7 +15,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Statements that Calcite by itself would read differently from DuckDB (decision 152). */
+/**
+ * Tests SQL statements that unmodified Calcite would interpret differently from DuckDB (decision
+ * 152).
+ */
 class DialectTest {
   private static final String TABLES =
       "WITH t(a, b) AS (VALUES (1, 5), (2, 0), (3, 5), (4, 7)), u(a, c) AS (VALUES (1, 1), (9, 2))"
@@ -257,7 +260,7 @@ class DialectTest {
     assertThatThrownBy(() -> SqlChange.parse(sql, List.of())).isInstanceOf(TableException.class);
   }
 
-  /** The answers are those of PostgreSQL 15. */
+  /** The expected results are taken from PostgreSQL 15. */
   @ParameterizedTest
   @CsvSource(
       delimiter = '>',

@@ -79,7 +79,7 @@ public final class Duck implements AutoCloseable {
     return '"' + name + '"';
   }
 
-  /** How many rows DuckDB finds. */
+  /** Runs a query in DuckDB and returns the number of rows. */
   public int count(String sql) throws SQLException {
     int rows = 0;
     try (Statement query = connection.createStatement();
@@ -98,10 +98,10 @@ public final class Duck implements AutoCloseable {
     }
   }
 
-  /** The rows of DuckDB, as texts. */
+  /** Runs a query in DuckDB and returns the rows as strings. */
   public List<String> expected(String sql) throws SQLException {
     List<String> rows = new ArrayList<>();
-    // A statement that fails is closed.
+    // Use a new JDBC statement, because DuckDB closes a statement when its query fails.
     try (Statement query = connection.createStatement();
         ResultSet answer = query.executeQuery(sql)) {
       while (answer.next()) {
@@ -124,12 +124,12 @@ public final class Duck implements AutoCloseable {
     return rows;
   }
 
-  /** Ours. */
+  /** Runs a query in our engine and returns the rows as strings. */
   List<String> actual(String sql) {
     return rows(execute(sql));
   }
 
-  /** Our rows, as the engine has them. */
+  /** Runs a query in our engine and returns the raw result. */
   public Result execute(String sql) {
     List<Scan> scans = new ArrayList<>();
     tables.forEach((name, table) -> scans.add(new Scan(name, table)));
@@ -153,13 +153,16 @@ public final class Duck implements AutoCloseable {
     return rows;
   }
 
-  /** As we write it: six digits of a second, or none. */
+  /** Formats a timestamp as our engine does, with either six fractional digits or none. */
   private static String text(Timestamp time) {
     String text = (time + "00000").substring(0, 26);
     return text.endsWith(".000000") ? text.substring(0, 19) : text;
   }
 
-  /** Numbers with the digits that both sides agree on, whatever their types. */
+  /**
+   * Rounds a number of any type to the precision on which our engine and DuckDB agree. Other values
+   * are returned unchanged.
+   */
   static String text(String value, boolean number) {
     return number ? String.format(Locale.ROOT, "%.6e", Double.parseDouble(value) + 0.0) : value;
   }

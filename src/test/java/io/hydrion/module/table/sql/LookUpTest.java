@@ -30,7 +30,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Statements that differ only in their literals share a plan, and nobody can tell. */
+/**
+ * Tests that SQL statements that differ only in their literals share a cached plan without any
+ * effect on their results.
+ */
 class LookUpTest {
   private static final Schema SCHEMA =
       Schema.builder()
@@ -49,7 +52,9 @@ class LookUpTest {
           .column("a \"b", Type.I64)
           .build();
 
-  /** Values at and beyond the edges of the types, and what only looks like a value. */
+  /**
+   * SQL literals at and beyond the limits of their types, and strings that only look like literals.
+   */
   private static final List<String> AWKWARD =
       """
       0|-0|007|- 1|+1|--1|2147483647|2147483648|-2147483649|999999999999999999|9223372036854775807
@@ -155,7 +160,7 @@ class LookUpTest {
         };
   }
 
-  /** Mostly one that a row has. */
+  /** Returns a random literal for a column, usually a value that occurs in the table. */
   private String value(int column) {
     Vector values = rows.pages().getFirst().columns().get(column);
     int row = random.nextInt(values.size());
@@ -171,7 +176,9 @@ class LookUpTest {
     };
   }
 
-  /** False: the statement is planned as it is written. */
+  /**
+   * Compares a statement with its parameterized form. Returns false if it cannot be parameterized.
+   */
   private boolean isCompared(String sql) {
     if (Parameterized.of(sql, List.of(table)) == null) {
       return false;

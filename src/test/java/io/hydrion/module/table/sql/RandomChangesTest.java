@@ -22,7 +22,7 @@ import java.util.Random;
 import java.util.StringJoiner;
 import org.junit.jupiter.api.Test;
 
-/** Random statements change a server's tables as they change those of DuckDB. */
+/** Tests that random SQL statements modify the server's tables in the same way as DuckDB's. */
 @Integration
 class RandomChangesTest extends StoreServers {
   private static final List<String> TYPES =
@@ -111,7 +111,8 @@ class RandomChangesTest extends StoreServers {
       rows = duck.change(change.theirs());
       assertThat(sql(server, table, change.ours())).as("%s", which).isEqualTo(rows);
     } catch (SQLException e) {
-      if (!e.getMessage().contains("Out of Range")) { // DuckDB computes with narrower types
+      // DuckDB's narrower types may overflow where ours do not.
+      if (!e.getMessage().contains("Out of Range")) {
         assertThat(e.getMessage()).as("%s", which).contains("NOT NULL constraint");
         assertThat(sql(server, table, change.ours())).asString().endsWith("can't be NULL");
       }

@@ -25,14 +25,16 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Random queries as people write them: without brackets and quotes, and with names that collide.
- * Either engine may refuse one, but where both answer, the answers must be equal.
+ * Compares our engine with DuckDB on random queries written as people would, without parentheses or
+ * quotes and with colliding names. Either engine may reject a query, but if both accept it, the
+ * results must match.
  */
 @Integration
 class RandomDialectTest {
   /**
-   * Each line adds alternatives to a rule. The first alternative of a rule ends the recursion. Ties
-   * in an ORDER BY are broken by all columns, so that a LIMIT has one answer.
+   * The grammar of the random queries. Each line adds alternatives to a rule. The first alternative
+   * of a rule ends the recursion. Ties in an ORDER BY are broken by all columns, so that a LIMIT
+   * has one answer.
    */
   private static final String GRAMMAR =
       """
@@ -252,7 +254,7 @@ class RandomDialectTest {
         .replaceAll(part -> Matcher.quoteReplacement(expand(part.group(1), depth + 1)));
   }
 
-  /** The rows of t have all pairs of truth values. */
+  /** Creates the test tables. Table t contains every combination of two boolean values. */
   private void addTables(Duck duck) throws IOException, SQLException {
     Rows t =
         new Rows(

@@ -14,14 +14,15 @@ import java.util.Random;
 import java.util.regex.Pattern;
 
 /**
- * Random queries that mean the same to DuckDB and to us. Where both differ on purpose, a cast makes
- * them equal; numbers stay small enough for the types of both.
+ * Generates random queries that have the same meaning in DuckDB and in our engine. Casts bridge the
+ * intentional differences, and numbers stay small enough for both engines' types.
  */
 final class RandomSql {
   /**
-   * A column or an expression.
+   * An SQL column or expression.
    *
-   * @param isExact false for what may differ in the last digit: it is shown, but decides nothing
+   * @param isExact false if the engines may differ in the last digit; such a value may be output,
+   *     but must not affect filtering or ordering
    */
   private record Value(String sql, Kind kind, boolean isExact) {
     boolean isNumber() {
@@ -29,14 +30,17 @@ final class RandomSql {
     }
   }
 
-  /** Something to select from. */
+  /** A table expression for a FROM clause, and its columns. */
   private record Source(String sql, List<Value> columns) {}
 
   private static final String[] PATTERNS = {
     "'%a%'", "'a%'", "'%c'", "'_'", "'%r%n%'", "'_a%'", "''", "'日__'", "'%'", "'%b!%%' ESCAPE '!'"
   };
 
-  /** Names that Calcite gives to columns of its own, keywords, and some that need quotes. */
+  /**
+   * Awkward column names: names that Calcite generates internally, keywords, and names that need
+   * quoting.
+   */
   static final List<String> NAMES =
       List.of(
           "c",
@@ -69,21 +73,24 @@ final class RandomSql {
     "(NOT %s)", "(%s IS TRUE)", "(%s IS NOT TRUE)", "(%s IS FALSE)", "(%s IS NOT FALSE)"
   };
 
-  /** Other names of units. */
+  /** Abbreviations and alternative spellings of time units. */
   private static final String[] SHORT_UNITS =
       "y yr yrs years mon mons w d days h hr hrs m min mins s sec secs ms us".split(" ", -1);
 
-  /** The functions that give a field of a time. */
+  /** The SQL functions that extract a field from a timestamp. */
   private static final String[] FIELDS =
       "YEAR QUARTER MONTH WEEK DAY DAYOFMONTH DAYOFWEEK DAYOFYEAR HOUR MINUTE SECOND"
           .split(" ", -1);
 
   private static final String[] COMPARISONS = {" = ", " <> ", " < ", " <= ", " > ", " >= "};
 
-  /** A piece of a query that each side spells in its own way: ours, then DuckDB's. */
+  /**
+   * Matches a query fragment that has two spellings, the first for our engine and the second for
+   * DuckDB.
+   */
   private static final Pattern DIALECTS = Pattern.compile("«([^¦]*)¦([^»]*)»");
 
-  /** Stands for a window that is not chosen yet. */
+  /** A placeholder for an OVER clause that is generated later. */
   private static final String OVER = "¶";
 
   private static final String[] REGEXES = {
@@ -99,8 +106,9 @@ final class RandomSql {
   };
 
   /**
-   * Calls of functions: the kinds of the argument # and of the result, and the call. N is any
-   * number, and ~ marks a result that is not exact. A small integer stands for §, and a text for ¤.
+   * Templates of SQL function calls. Each line has the type of the argument #, the result type, and
+   * the call. N means any number, and ~ an inexact result. § is replaced with a small integer, and
+   * ¤ with a string.
    */
   static final List<String[]> CALLS =
 """
@@ -183,9 +191,9 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
   }
 
   /**
-   * A query.
+   * A generated SQL query.
    *
-   * @param isSorted whether every engine gives its rows in the same order
+   * @param isSorted whether every engine must return its rows in the same order
    */
   record Query(String sql, boolean isSorted) {
     String ours() {
@@ -201,7 +209,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     return "«" + ours + "¦" + theirs + "»";
   }
 
-  /** A query of nested functions. */
+  /** Generates a query with nested function calls. */
   Query functions() {
     names = 0;
     Source from = table();
@@ -212,7 +220,10 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     return new Query("SELECT " + String.join(", ", items) + " FROM " + from.sql, false);
   }
 
-  /** A query of successive {@link #CALLS}, of a table or of none. */
+  /**
+   * Generates a query from consecutive function call templates in {@link #CALLS}, with or without a
+   * table.
+   */
   Query calls(int first, int count) {
     names = 0;
     Source from = oneIn(4) ? new Source("", List.of()) : table();
@@ -245,7 +256,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     return new Value(sql, isExact ? Kind.valueOf(call[1]) : Kind.F64, isExact);
   }
 
-  /** A query with DISTINCT ON, ORDER BY ALL or a series. */
+  /** Generates a query with DISTINCT ON, ORDER BY ALL or a generated series. */
   Query shorthands() {
     names = 0;
     Source from = oneIn(2) ? table() : oneIn(2) ? series() : cross(table(), series());
@@ -287,7 +298,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
         List.of(new Value(alias + ".n", isTime ? Kind.TIMESTAMP : Kind.I64, true)));
   }
 
-  /** A query of window functions, or of statistics of groups. */
+  /** Generates a query with window functions or with statistical aggregates per group. */
   Query analytics() {
     names = 0;
     Source from = table();
@@ -302,7 +313,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     return new Query("SELECT " + key + ", " + String.join(", ", items) + rest, false);
   }
 
-  /** A query with subqueries that refer to its rows. The tables must have integers only. */
+  /** Generates a query with correlated subqueries. The tables must contain only integers. */
   Query correlated() {
     names = 0;
     Source from = oneIn(4) ? cross(table(), table()) : table();
@@ -326,7 +337,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     return new Query(sql, false);
   }
 
-  /** An INSERT, UPDATE or DELETE. */
+  /** Generates a random INSERT, UPDATE or DELETE statement. */
   Query change() {
     names = 0;
     Source target = table();
@@ -368,7 +379,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     }
   }
 
-  /** A new value for a column. */
+  /** Generates an expression to assign to a column of the given type. */
   private String assigned(Kind kind, List<Value> columns) {
     Source other = table();
     return switch (random.nextInt(12)) {
@@ -383,7 +394,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
                 default -> "";
               };
       case 5, 6 -> {
-        // Not numbers, which might outgrow their columns.
+        // Do not compute numeric values here, because they might overflow their columns.
         Value old = new Value(ofKind(columns, kind), kind, true);
         Value computed = old.isNumber() ? old : value(columns, old, 1, true);
         yield computed.kind == kind ? computed.sql : old.sql;
@@ -447,7 +458,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     };
   }
 
-  /** A subquery with the column v, and any kind of grouping. */
+  /** Generates a subquery that returns the column v and uses a random kind of grouping. */
   private String rows(List<Value> outer) {
     Source inner = table();
     if (oneIn(6)) {
@@ -562,7 +573,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     return new Source(sql, columns);
   }
 
-  /** A plain query with columns of the same kinds. */
+  /** Generates a simple query whose columns have the same types as the given ones. */
   private String sql(List<Value> like) {
     Source from = table();
     List<String> items = new ArrayList<>();
@@ -572,13 +583,14 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     return "SELECT " + String.join(", ", items) + " FROM " + from.sql;
   }
 
-  /** An order by all columns, so that it is certain which rows come first. */
+  /** Generates an ORDER BY over all columns, so that the row order is deterministic. */
   private String order(List<Value> columns) {
     List<String> keys = new ArrayList<>();
     for (int i = 0; i < columns.size(); i++) {
       String by = oneIn(2) ? "" + (i + 1) : columns.get(i).sql;
       by += any("", " ASC", " DESC") + any("", "", " NULLS FIRST", " NULLS LAST");
-      // What may differ a little comes last: it must not decide about the others.
+      // Sort by inexact columns last, so that rounding differences do not affect the order of the
+      // other columns.
       keys.add(columns.get(i).isExact ? 0 : keys.size(), by);
     }
     String order = " ORDER BY " + String.join(", ", keys);
@@ -643,9 +655,12 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     return new Source("(" + inner.sql + ") AS " + alias, columns);
   }
 
-  // ---- groups
+  // ---- GROUP BY and aggregates
 
-  /** Adds keys and aggregates to the items, and returns what follows the condition. */
+  /**
+   * Adds grouping keys and aggregates to the select list, and returns the clauses that follow
+   * WHERE.
+   */
   private String group(List<Value> columns, List<Value> items) {
     List<String> keys = new ArrayList<>();
     for (int i = 1 + random.nextInt(2); i > 0; i--) {
@@ -694,7 +709,10 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     };
   }
 
-  /** A variance, a percentile, or for a group also a list. */
+  /**
+   * Generates a statistical aggregate such as a variance or a percentile. Outside a window, it may
+   * also be a list aggregate.
+   */
   private Value statistic(List<Value> columns, boolean isOfFrame) {
     if (oneIn(3)) {
       return summary(
@@ -702,7 +720,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
           isOfFrame ? OVER : oneIn(4) ? " FILTER (WHERE " + condition(columns, 1, 0) + ")" : "");
     }
     Value of = exact(columns, 0);
-    // DuckDB interpolates in the type of the argument.
+    // Cast to DOUBLE for DuckDB, which interpolates percentiles in the type of the argument.
     String number = either("", "CAST(") + number(columns, 0).sql + either("", " AS DOUBLE)");
     String distinct = oneIn(5) ? "DISTINCT " : "";
     String filter =
@@ -712,7 +730,8 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     return switch (random.nextInt(isOfFrame ? 4 : 8)) {
       case 0, 1 -> {
         String name = any("STDDEV", "STDDEV_SAMP", "STDDEV_POP", "VARIANCE", "VAR_SAMP", "VAR_POP");
-        // Moved off the quarters, whose statistics often lie between two roundings.
+        // Divide by 7.13, because statistics of multiples of 0.25 often fall exactly on a rounding
+        // boundary.
         yield new Value(
             "(" + name + "(" + distinct + number + ")" + (isOfFrame ? OVER : filter) + " / 7.13)",
             Kind.F64,
@@ -744,7 +763,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     };
   }
 
-  /** A statistic of pairs, a most frequent or a best value, or a count of truths. */
+  /** Generates an aggregate such as CORR, MODE or ARG_MAX, or one that counts true values. */
   private Value summary(List<Value> columns, String end) {
     Value of = exact(columns, 0);
     String pair = "(" + number(columns, 0).sql + ", " + number(columns, 0).sql + ")";
@@ -754,21 +773,22 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
             any("CORR", "COVAR_POP", "COVAR_SAMP", "REGR_SLOPE", "REGR_INTERCEPT", "REGR_R2")
                 + pair
                 + end;
-        // DuckDB divides zero by zero, and what should be zero is not quite that on either side.
+        // Turn DuckDB's NaN for 0 / 0 into NULL, and add PI to hide rounding errors in results that
+        // should be zero.
         yield new Value(
             "(" + either("", "NULLIF(") + call + either("", ", 'NaN')") + " / 7.13 + PI())",
             Kind.F64,
             false);
       }
       case 2 -> {
-        // Of equally frequent values, DuckDB takes the one that it meets first.
+        // Emulate MODE for DuckDB, which would break ties by taking the first value that it sees.
         String list =
             "LIST_MIN([{n: -e.value::BIGINT, v: e.key} FOR e IN MAP_ENTRIES(HISTOGRAM(%s)%s)]).v"
                 .formatted(of.sql, end);
         yield new Value(either("MODE(" + of.sql + ")" + end, list), of.kind, true);
       }
       case 3 -> {
-        // Rows with equal keys have equal values.
+        // Derive the ARG_MAX key from the value, so that ties cannot change the result.
         String key =
             of.kind == Kind.I64
                 ? "-(" + of.sql + ")"
@@ -788,12 +808,13 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     };
   }
 
-  // ---- windows
+  // ---- window functions
 
   /**
-   * A function of a moving frame, or of a row's place.
+   * Generates a window function over a sliding frame or of a row's position.
    *
-   * @param isRows for one function of a query at most: two might order equal rows differently
+   * @param isRows whether to use a ROWS frame; at most one function per query may, because two
+   *     might order tied rows differently
    */
   private Value framed(List<Value> columns, boolean isRows) {
     Value of = exact(columns, 0);
@@ -841,7 +862,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     return new Value(call.sql.replace(OVER, window + frame + ")"), call.kind, call.isExact);
   }
 
-  /** Two bounds for a sort key of a kind. */
+  /** Generates the two bounds of a window frame for a sort key of the given type. */
   private String frame(Kind kind) {
     List<String> bounds =
         new ArrayList<>(
@@ -866,13 +887,16 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     };
   }
 
-  /** Shows whether a value is wrongly believed never to be NULL. */
+  /**
+   * Randomly wraps a value in COALESCE, which reveals whether the planner wrongly assumes that it
+   * is never NULL.
+   */
   private Value orElse(Value value) {
     String other = "COALESCE(" + value.sql + ", " + literal(value.kind) + ")";
     return oneIn(2) ? value : new Value(other, value.kind, value.isExact);
   }
 
-  /** A window function whose value does not depend on the order of equal rows. */
+  /** Generates a window function whose result does not depend on the order of tied rows. */
   private Value window(List<Value> columns) {
     if (oneIn(3) && columns.stream().anyMatch(Value::isExact)) {
       return framed(columns, false);
@@ -971,9 +995,9 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     };
   }
 
-  // ---- values
+  // ---- value expressions
 
-  /** A column of a kind, or a constant when there is none. */
+  /** Picks a random column of the given type, or a constant if there is no such column. */
   private String ofKind(List<Value> columns, Kind kind) {
     List<Value> found =
         columns.stream().filter(column -> column.isExact && column.kind == kind).toList();
@@ -1007,7 +1031,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     return value.isNumber() ? value : column;
   }
 
-  /** A number that is not taken for the place of a column. */
+  /** Generates an integer constant with a cast, so that it is not mistaken for a column ordinal. */
   private Value constant() {
     return new Value("CAST(" + literal(Kind.I64) + " AS BIGINT)", Kind.I64, true);
   }
@@ -1022,9 +1046,9 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
   }
 
   /**
-   * Something made of a column.
+   * Generates a random expression over a column.
    *
-   * @param isExact whether it must be so
+   * @param isExact whether the result must be free of rounding differences
    */
   private Value value(List<Value> columns, Value of, int depth, boolean isExact) {
     if (depth == 0) {
@@ -1144,7 +1168,9 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     };
   }
 
-  /** Looks for a text or a pattern, which may be computed. */
+  /**
+   * Generates an expression that searches a string for a literal or computed substring or pattern.
+   */
   private Value search(List<Value> columns, String a) {
     String part =
         oneIn(2)
@@ -1222,7 +1248,7 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
             "TRY_CAST(REPLACE(" + a + "::DATE::TEXT, '-1', '-3') AS DATE)", Kind.DATE, true);
   }
 
-  /** Intervals of every spelling, and the arithmetic of the calendar. */
+  /** Generates date arithmetic, using every spelling of intervals. */
   private Value calendar(List<Value> columns, Value of) {
     String a = of.sql;
     String other = ofKind(columns, of.kind);
@@ -1288,7 +1314,10 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     };
   }
 
-  /** The functions that give an F64. Where mathematics has a whole result, it must be that. */
+  /**
+   * Generates a call of a floating-point function. Results that are mathematically integers must be
+   * exact.
+   */
   private Value math(String a, boolean isExact) {
     String digit = "ABS(CAST(" + a + " AS BIGINT) % 16)";
     if (isExact || oneIn(2)) {
@@ -1342,7 +1371,10 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
     };
   }
 
-  /** A time to which DuckDB may give another type than we do. */
+  /**
+   * Wraps a date or time expression in a cast for DuckDB, which may infer a different type than our
+   * engine.
+   */
   private static Value typed(String sql, Kind kind) {
     return new Value(either("", "CAST(") + sql + either("", " AS " + kind + ")"), kind, true);
   }

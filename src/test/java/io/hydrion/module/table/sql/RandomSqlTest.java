@@ -27,9 +27,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Random queries of random tables, whose answers DuckDB gives on the same rows. */
+/** Compares the results of random queries on random tables with those of DuckDB. */
 class RandomSqlTest {
-  /** Calcite gives these names to subqueries. */
+  /**
+   * The names of the test tables, which collide with the aliases that Calcite generates for
+   * subqueries.
+   */
   private static final List<String> TABLES = List.of("q", "q1", "dt", "dt1", "ct1");
 
   @Test
@@ -67,7 +70,7 @@ class RandomSqlTest {
     compare(30, RandomSql::shorthands, random -> anyTypes(random, 1, 9, 40));
   }
 
-  /** Plans can't be compared, but the columns that they end with can. */
+  /** Query plans cannot be compared with DuckDB's, but their output columns can. */
   @Test
   void describeAndExplain_takeAnyQuery() throws IOException, SQLException {
     Random random = new Random(TestSeed.get());
@@ -85,7 +88,10 @@ class RandomSqlTest {
     }
   }
 
-  /** Each text has one of the choices for each part of a form. */
+  /**
+   * Each test string is built by picking one of the comma-separated choices from each part of the
+   * pattern.
+   */
   @ParameterizedTest
   @CsvSource(
       delimiter = '>',
@@ -161,7 +167,10 @@ class RandomSqlTest {
     return tables;
   }
 
-  /** Few distinct values, so that rows have none, one or several matches. */
+  /**
+   * Generates integer tables with few distinct values, so that a row may match zero, one or several
+   * others.
+   */
   private static List<Table> integers(Random random, int... sizes) {
     List<Table> tables = new ArrayList<>();
     for (int size : sizes) {
@@ -184,7 +193,7 @@ class RandomSqlTest {
     int rounds = TestEffort.times(1);
     int compared = 0;
     for (int round = 0; round < rounds; round++) {
-      // So that a failure of any round can be repeated as the first one.
+      // Seed each round separately, so that a failing round can be rerun on its own.
       Random random = new Random(seed + round);
       try (Duck duck = new Duck()) {
         for (Table table : tables.apply(random)) {
@@ -205,7 +214,10 @@ class RandomSqlTest {
     assertThat(compared).isGreaterThan(rounds * count * 9 / 10);
   }
 
-  /** False: a number was beyond DuckDB's types, or DuckDB has crashed. */
+  /**
+   * Compares a query's result with DuckDB's. Returns false if that was impossible because DuckDB
+   * overflowed or crashed.
+   */
   private static boolean isCompared(Duck duck, RandomSql.Query query) {
     List<String> expected;
     List<String> actual;

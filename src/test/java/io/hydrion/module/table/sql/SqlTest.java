@@ -34,7 +34,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Statements, whose answers DuckDB gives on the same rows. */
+/** Compares the results of SQL statements with those of DuckDB on the same rows. */
 class SqlTest {
   private static Duck duck;
 
@@ -387,7 +387,7 @@ class SqlTest {
         .isSameAs(late);
   }
 
-  /** Plans statements with nothing but new classes, from some entries of the class path. */
+  /** Plans SQL statements in a fresh class loader that sees only selected class path entries. */
   private interface Plans {
     void plan(String sql) throws ReflectiveOperationException;
   }
@@ -421,7 +421,10 @@ class SqlTest {
                 .hasMessageContaining("<classifier>sql</classifier>"));
   }
 
-  /** A class whose initialisation fails can't be used any more: these are the first to load any. */
+  /**
+   * Runs the deeply nested statements first, in a fresh class loader, because a stack overflow
+   * during class initialization would leave that class unusable.
+   */
   @Test
   @Integration
   void deepStatements_doNoHarmToLaterOnes() throws Exception {
@@ -494,7 +497,8 @@ class SqlTest {
   }
 
   /**
-   * Neighbours in FROM have no condition: all their pairs would be 7 to the power of 12 or more.
+   * Adjacent tables in FROM share no join condition, so joining them in the written order would
+   * produce at least 7^12 rows.
    */
   @ParameterizedTest
   @ValueSource(ints = {25, 63})

@@ -21,13 +21,13 @@ public final class Tpch {
 
   private Tpch() {}
 
-  /** The 22 queries, in their order. */
+  /** Returns the 22 TPC-H queries in order. */
   public static List<String> queries() throws IOException {
     String all = Files.readString(Path.of("benchmarks/lib/tpch.sql"));
     return List.of(all.substring(all.indexOf('\n') + 1).strip().split("\n\n"));
   }
 
-  /** Fills both engines with the tables of a scale factor. */
+  /** Loads the TPC-H tables at the given scale factor into our engine and into DuckDB. */
   public static void load(Duck duck, double scale) throws IOException, SQLException {
     for (TpchTable<?> table : TpchTable.getTables()) {
       duck.add(table.getTableName().toLowerCase(Locale.ROOT), read(table, scale));

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** The queries of TPC-H, whose answers DuckDB gives on the same rows. */
+/** Compares the results of the TPC-H queries with those of DuckDB on the same rows. */
 @Integration
 class TpchTest {
   private static final double SCALE = Double.parseDouble(System.getProperty("tpch.scale", "0.01"));

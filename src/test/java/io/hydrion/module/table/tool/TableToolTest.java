@@ -28,10 +28,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code hydrion table load}. */
+/** Tests the command-line tool {@code hydrion table load}. */
 @Timeout(120)
 class TableToolTest {
-  /** More than one piece, window and row group, with line ends in quotes. */
+  /**
+   * A CSV file with quoted line breaks that is larger than one upload chunk, read window and row
+   * group.
+   */
   private static final String LARGE =
       "n,note\n" + "1,\"a \"\"long\"\"\nnote, really\"\n".repeat(70_000);
 

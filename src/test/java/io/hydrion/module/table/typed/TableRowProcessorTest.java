@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 class TableRowProcessorTest {
   @TempDir Path folder;
 
-  /** Returns the compiler's messages. */
+  /** Compiles Java source code and returns the compiler's messages. */
   private String compile(String source) throws IOException {
     Path file = Files.writeString(folder.resolve("Shop.java"), source);
     ByteArrayOutputStream messages = new ByteArrayOutputStream();

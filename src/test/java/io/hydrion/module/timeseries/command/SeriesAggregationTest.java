@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** NaN samples, and several aggregators in one query. */
+/** Tests time series aggregation with NaN samples, and with several aggregators in one query. */
 class SeriesAggregationTest extends SeriesServers {
   private static final List<String> NAMES =
       List.of("countnan", "countall", "count", "min", "sum", "first", "last", "avg", "p50", "twa");

@@ -34,7 +34,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Time series in Redis's files, in snapshots, on replicas and on disk. */
+/** Tests time series with Redis's RDB files, snapshots, replication and the disk tier. */
 class SeriesCopiesTest extends SeriesServers {
   private static final int FOOT = 10;
 
@@ -45,7 +45,7 @@ class SeriesCopiesTest extends SeriesServers {
     }
   }
 
-  /** The numbers and strings of each series in a server's snapshot, by key. */
+  /** Returns the serialized contents of each time series in a server's RDB snapshot, by key. */
   private Map<String, String> saved(String server) throws IOException {
     Map<String, String> saved = new TreeMap<>();
     RdbPayloads.Sink sink =
@@ -95,7 +95,7 @@ class SeriesCopiesTest extends SeriesServers {
         """);
     Map<String, String> ours = saved("ours");
     Map<String, String> theirs = saved("redis");
-    // Redis does not clear the unused space of a plain chunk.
+    // Ignore the unused space of an uncompressed chunk, because Redis does not zero it.
     ours.compute("plain", (key, hex) -> hex.substring(0, hex.length() - 2 * 4080));
     theirs.compute("plain", (key, hex) -> hex.substring(0, hex.length() - 2 * 4080));
     assertThat(ours).hasSize(3).isEqualTo(theirs);
@@ -154,7 +154,10 @@ class SeriesCopiesTest extends SeriesServers {
     assertThat(refused).isGreaterThan(dump.length);
   }
 
-  /** A series whose counts and state are given, in the order in which they are read. */
+  /**
+   * Builds a serialized time series with the given counts and state. The parameters are in the
+   * order in which the loader reads them.
+   */
   private static byte[] payload(long labels, long rules, long bucket, long chunks, long samples) {
     Object[] items = {
       "k",

@@ -16,7 +16,10 @@ import java.util.TreeMap;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Random commands, compared with naive lists of samples, bit for bit and across restarts. */
+/**
+ * Compares random time series commands with plain lists of samples, bit for bit and across
+ * restarts.
+ */
 @Integration
 class SeriesModelTest extends SeriesServers {
   private static final List<String> AGGREGATORS =
@@ -29,7 +32,10 @@ class SeriesModelTest extends SeriesServers {
 
   private final SplittableRandom random = new SplittableRandom(TestSeed.get());
 
-  /** "ruled" has a rule for each aggregator, and "kept" has a retention. */
+  /**
+   * The expected samples of each time series. "ruled" has a compaction rule for each aggregator,
+   * and "kept" has a retention period.
+   */
   private final Map<String, NavigableMap<Long, Double>> model =
       Map.of("ruled", new TreeMap<>(), "kept", new TreeMap<>());
 

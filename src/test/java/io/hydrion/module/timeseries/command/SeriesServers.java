@@ -11,11 +11,12 @@ import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.StoreServers;
 import java.util.List;
 
-/** What the tests of time series stand on. */
+/** The base class of the time series tests. */
 abstract class SeriesServers extends StoreServers {
   /**
-   * Runs commands, separated by semicolons or lines. Each may be followed by {@code =>} and its
-   * reply as text, or the start of that and an ellipsis; else it must not fail.
+   * Runs commands separated by semicolons or newlines. A command may be followed by {@code =>} and
+   * its expected reply, or by a prefix of the reply and an ellipsis. Any other command must simply
+   * succeed.
    */
   static void script(HydrionClient client, String script) {
     for (String step : script.strip().split("; |\n", -1)) {
@@ -41,7 +42,7 @@ abstract class SeriesServers extends StoreServers {
     return String.valueOf(info.get(info.indexOf(name) + 1));
   }
 
-  /** Adds so many samples of the value 1, at the times from 1 on. */
+  /** Adds {@code count} samples with the value 1, at timestamps starting from 1. */
   static void fill(HydrionClient client, String key, int count) {
     String lua = "for i = 1, %d do redis.call('TS.ADD', KEYS[1], i, 1) end".formatted(count);
     assertThat(CommandTest.run(client, "EVAL", lua, "1", key)).isNull();

@@ -21,7 +21,7 @@ import java.util.Random;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** What the transcript of vector sets cannot show. */
+/** Tests the behavior of vector sets that the recorded command transcript cannot cover. */
 class VectorSetCommandsTest extends StoreServers {
   private final RandomVectorSets random = new RandomVectorSets(TestSeed.get());
 

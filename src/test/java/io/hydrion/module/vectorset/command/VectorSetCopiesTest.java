@@ -24,7 +24,9 @@ import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-/** Vector sets in logs, snapshots and dumps, on replicas and in Redis. */
+/**
+ * Tests that vector sets survive append logs, snapshots, DUMP, replication and transfer to Redis.
+ */
 class VectorSetCopiesTest extends StoreServers {
   private static final String DIGESTS = "DEBUG DIGEST-VALUE " + String.join(" ", KEYS);
 
@@ -153,7 +155,10 @@ class VectorSetCopiesTest extends StoreServers {
     List<?> call(String search) throws IOException;
   }
 
-  /** Without the other server's links, a walk would find next to nothing. */
+  /**
+   * Asserts that searching for a stored vector usually finds it. This would fail if the HNSW links
+   * from the other server had been lost.
+   */
   private static void assertMostFindThemselves(HydrionClient client, Searcher searcher)
       throws IOException {
     for (String key : KEYS) {

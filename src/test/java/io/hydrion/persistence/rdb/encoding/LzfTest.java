@@ -44,7 +44,9 @@ class LzfTest {
     assertThat(new LzfCompressor().compress(ByteBuffer.wrap(in), 0, in.length)).isBetween(1, 200);
   }
 
-  /** Whatever comes in, the end is the exception or exactly as many bytes as were promised. */
+  /**
+   * For any input, decompression must either throw or produce exactly the declared number of bytes.
+   */
   @Test
   void damaged_isRefusedOrExpandsWithinBounds() {
     Random random = new Random(7);

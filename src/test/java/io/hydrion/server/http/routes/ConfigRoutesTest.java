@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code /config} on a server outside a cluster. */
+/** Tests the HTTP route {@code /config} on a standalone server. */
 class ConfigRoutesTest {
   private static String nodes(String... hosts) {
     List<ClusterFile.Member> members =

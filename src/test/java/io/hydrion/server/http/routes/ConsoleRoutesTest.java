@@ -15,7 +15,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
-/** What the console needs of the HTTP port. ConsoleTest has it in a browser. */
+/** Tests the HTTP routes that the web console needs. ConsoleTest tests the console in a browser. */
 class ConsoleRoutesTest {
   private static final Pattern FILE = Pattern.compile("(?:console|\\.)/([a-z-]+\\.(js|css|svg))");
 

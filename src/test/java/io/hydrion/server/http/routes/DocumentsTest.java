@@ -10,7 +10,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Cached documents. */
+/** Tests the HTTP routes for cached documents. */
 @Timeout(60)
 class DocumentsTest {
   private static final HttpServerFixture HTTP = new HttpServerFixture();

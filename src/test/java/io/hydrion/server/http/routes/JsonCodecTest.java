@@ -15,7 +15,7 @@ import java.io.IOException;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-/** Commands from JSON and replies to JSON, against Jackson. */
+/** Tests parsing commands from JSON and writing replies as JSON, with Jackson as the reference. */
 class JsonCodecTest {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final String[] PIECES = {
@@ -119,7 +119,7 @@ class JsonCodecTest {
     assertThat(JSON.readTree(out.toBytes()).asText()).isEqualTo("a\ufffd\ufffdb\ufffd\ufffd\ufffd");
   }
 
-  /** Scripts may nest replies deeper than a stack of calls would allow. */
+  /** Scripts can nest replies so deeply that a recursive writer would overflow the stack. */
   @Test
   void deepReplies_takeNoStack() {
     byte[] replies = Bytes.of("*1\r\n".repeat(200_000) + ":1\r\n");

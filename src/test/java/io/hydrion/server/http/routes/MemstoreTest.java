@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What memstore's users rely on, a row of its description after the other. */
+/** Tests transactions over the HTTP route {@code POST /v1/execute}. */
 @Timeout(120)
 class MemstoreTest {
   private static final HttpServerFixture HTTP = new HttpServerFixture();
@@ -106,7 +106,10 @@ class MemstoreTest {
         .isEqualTo("200 {\"results\":[\"1\",\"1\"]}");
   }
 
-  /** Writers set keys of several shards to one value; nobody may ever see two values. */
+  /**
+   * Each transaction sets keys in several shards to the same value, so no reader may ever see two
+   * different values.
+   */
   @Test
   void transactions_areAtomicAndSerializable_acrossShards() throws Exception {
     List<String> keys = List.of("a", "b", "c", "d", "e");
@@ -147,7 +150,7 @@ class MemstoreTest {
     }
   }
 
-  // ---- sharding, journal
+  // ---- shard count and persistence
 
   @Test
   void sharding_numberOfShards_mayChangeAtARestart(@TempDir Path directory) {

@@ -22,12 +22,12 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Subscriptions and MONITOR as server-sent events. */
+/** Tests Pub/Sub subscriptions and MONITOR over server-sent events. */
 @Timeout(60)
 class MessageStreamTest {
   private final HttpServerFixture http = new HttpServerFixture();
 
-  /** The lines of a stream, until it is closed. */
+  /** Opens a stream of server-sent events and returns a reader for its lines. */
   private BufferedReader open(String path) throws IOException, InterruptedException {
     return open(path, "json");
   }
@@ -100,7 +100,10 @@ class MessageStreamTest {
     }
   }
 
-  /** What waits for it counts no more, or keys would be evicted for it. */
+  /**
+   * A closed subscriber's queued messages must stop counting as used memory, or keys would be
+   * evicted because of them.
+   */
   @ParameterizedTest
   @CsvSource({
     "client-output-buffer-limit, pubsub 2mb 0 0, client_output_buffer_limit_disconnections",

@@ -10,7 +10,10 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** The metrics, as Prometheus reads them and as the dashboards of redis_exporter expect them. */
+/**
+ * Tests that the metrics are in valid Prometheus format and match what redis_exporter's dashboards
+ * expect.
+ */
 @Timeout(60)
 class MetricsRoutesTest {
   private static final Pattern SAMPLE =
@@ -18,7 +21,9 @@ class MetricsRoutesTest {
           "(redis_\\w+?)(_sum|_count)?"
               + "(\\{\\w+=\"[^\"\\n]*\"(,\\w+=\"[^\"\\n]*\")*\\})? -?\\d+(\\.\\d+)?(E-?\\d+)?");
 
-  /** Every metric in the two dashboards, except those that only a replica has. */
+  /**
+   * The metrics that the two redis_exporter dashboards use, except those that only replicas have.
+   */
   private static final List<String> ON_DASHBOARDS =
       List.of(
           "redis_blocked_clients ",

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Commands over HTTP, as Upstash documents them. */
+/** Tests Redis commands over HTTP against the behavior that Upstash documents for its REST API. */
 @Timeout(60)
 class RedisRoutesTest {
   private static final HttpServerFixture HTTP = new HttpServerFixture("io-threads", "2");

@@ -12,7 +12,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Named stores over HTTP, and in {@code /metrics}. */
+/** Tests named stores over HTTP and in {@code /metrics}. */
 class StoreRoutesTest {
   private final HttpServerFixture http =
       new HttpServerFixture(
@@ -27,7 +27,10 @@ class StoreRoutesTest {
     http.close();
   }
 
-  /** Sends a method, a path and perhaps a body, in which single quotes stand for double ones. */
+  /**
+   * Sends an HTTP request given as method, path and optional body. Single quotes are replaced with
+   * double quotes.
+   */
   private String send(String line) {
     String[] words = (line.replace('\'', '"') + " ").split(" ", 3);
     HttpRequest.Builder request =

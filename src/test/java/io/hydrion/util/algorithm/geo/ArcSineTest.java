@@ -8,7 +8,10 @@ import java.math.MathContext;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
-/** Against sines of forty digits: the number must lie between those of the neighbours' middles. */
+/**
+ * Tests that the arcsine is correctly rounded: the input must lie between the 40-digit sines of the
+ * midpoints between the result and its neighboring doubles.
+ */
 class ArcSineTest {
   private static final MathContext DIGITS = new MathContext(40);
 

@@ -7,7 +7,10 @@ import io.hydrion.testing.TestSeed;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
-/** Numbers of places beside halving by hand, shapes beside distances without short cuts. */
+/**
+ * Compares geohashes with a naive bisection, and shape matching with unoptimized distance
+ * calculations.
+ */
 class GeoShapeTest {
   private final long seed = TestSeed.get();
   private final SplittableRandom random = new SplittableRandom(seed);
@@ -84,7 +87,7 @@ class GeoShapeTest {
     }
   }
 
-  /** Half of the places lie about as far away as the radius. */
+  /** Returns a random location, which half of the time is about one radius from the center. */
   private long near(long middle, double radius) {
     if (random.nextBoolean()) {
       return GeoHash.encode(longitude(), latitude());

@@ -10,7 +10,9 @@ import java.util.Arrays;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
-/** Both layouts beside an array with one register a byte. */
+/**
+ * Compares the sparse and dense HyperLogLog encodings with a plain array of one byte per register.
+ */
 class HyperLogLogTest {
   private static final int HEADROOM = 64 * 1024;
 
@@ -20,7 +22,7 @@ class HyperLogLogTest {
   @Test
   void hash_knownElements_asMurmurHash64A() {
     byte[] text = Bytes.of("xabcdefghijklmnop");
-    // Taken from the registers that a real server shows for these elements.
+    // The expected values come from the HyperLogLog registers of a real Redis for these elements.
     assertThat(HyperLogLog.index(HyperLogLog.hash(ByteBuffer.wrap(Bytes.of("1")), 0, 1)))
         .isEqualTo(7527);
     assertThat(HyperLogLog.rank(HyperLogLog.hash(ByteBuffer.wrap(Bytes.of("1")), 0, 1)))
@@ -110,7 +112,10 @@ class HyperLogLogTest {
     }
   }
 
-  /** A search from any earlier place finds the same place. */
+  /**
+   * Asserts that searching the sparse registers finds the same position from any earlier starting
+   * point.
+   */
   private void assertPlacesHold(byte[] a, int end) {
     for (int i = 0; i < 1000; i++) {
       int index = random.nextInt(HyperLogLog.REGISTERS);

@@ -23,7 +23,7 @@ class RegexTest {
     return Regex.compile(a, 0, a.length, ignoresCase).isIn(Bytes.of(text), 0, text.length());
   }
 
-  /** The answers are those of Redis's ARGREP. */
+  /** The expected results are those of Redis's ARGREP command. */
   @ParameterizedTest
   @CsvSource(
       quoteCharacter = '"',
@@ -78,7 +78,10 @@ class RegexTest {
         .hasMessage("invalid regular expression: " + reason);
   }
 
-  /** Expressions that take other engines for ever, and such as would be huge. */
+  /**
+   * Tests regular expressions that cause catastrophic backtracking in other engines, or that would
+   * compile to a huge size.
+   */
   @Test
   void hostileExpression_endsSoon() {
     assertThat(matches("^(a*)*(a|aa)*$", "a".repeat(100_000) + "b")).isFalse();
@@ -87,7 +90,10 @@ class RegexTest {
     assertThatThrownBy(() -> matches("(".repeat(2000), "")).hasMessageContaining("memory");
   }
 
-  /** Where syntax and meaning are the same, Java's expressions find the same. */
+  /**
+   * Compares random regular expressions with java.util.regex, using only syntax that means the same
+   * in both.
+   */
   @Test
   @Integration
   void randomExpression_matchesAsInJava() {
@@ -108,8 +114,11 @@ class RegexTest {
   }
 
   /**
-   * @param forJava the same with some counts written out. Java ends a repetition at an empty match,
-   *     even below its minimum, and so misses a match if the group has an anchor.
+   * A generated regular expression.
+   *
+   * @param forJava the same expression with some counted repetitions expanded. Java ends a
+   *     repetition at an empty match, even below its minimum, and so misses a match if the group
+   *     has an anchor.
    */
   private record Expression(String text, String forJava) {
     static Expression of(String text) {

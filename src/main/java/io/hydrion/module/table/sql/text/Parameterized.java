@@ -41,7 +41,10 @@ public record Parameterized(String text, List<String> parameters) {
   private static final Pattern TIME =
       Pattern.compile(DAY.pattern() + " ([01]\\d|2[0-3]):[0-5]\\d:[0-5]\\d(\\.\\d{1,6})?");
 
-  /** A number with up to this many digits is the same double however it is converted. */
+  /**
+   * The maximum digits of an F64 literal that is replaced by a parameter. Up to this length, both
+   * forms convert to the same double.
+   */
   private static final int DOUBLE_DIGITS = 15;
 
   /**
@@ -191,7 +194,9 @@ public record Parameterized(String text, List<String> parameters) {
 
     private boolean value(Type type) {
       if (type.kind() == Type.Kind.BOOL) {
-        return accept("TRUE", "FALSE"); // keep boolean literals: they need only two cached plans
+        // Do not replace boolean literals with parameters: their two values need only two cached
+        // plans.
+        return accept("TRUE", "FALSE");
       }
       int start = peek().start;
       String value =
