@@ -74,7 +74,7 @@ public class DispatchBenchmark {
             NativeMemory.open());
     worker = engine.backend().newWorker();
     session = new Session(1, new Nowhere(), new SessionAddresses("jmh:0", "jmh:0", true, false), 0);
-    session.setAuthenticated(true);
+    session.auth().setAuthenticated(true);
     String value = "v".repeat(64);
     for (int i = 0; i < keys; i++) {
       run(Bytes.of(set(i, value)));

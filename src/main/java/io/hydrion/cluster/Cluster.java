@@ -959,7 +959,7 @@ public final class Cluster implements AutoCloseable {
   /** Redirects clients blocked on keys whose slots are now served elsewhere. */
   private void redirectWaiting() {
     for (Session session : sessions.all()) {
-      BlockedClient waiter = session.waiter();
+      BlockedClient waiter = session.waiting().waiter();
       if (waiter != null && !waiter.keys.isEmpty()) {
         int slot = slot(waiter.keys.get(0));
         String error = interceptor.refuseWaiting(session, slot);

@@ -66,7 +66,7 @@ abstract sealed class ClusterInterceptor implements CommandInterceptor
     if (!(request.session().cluster().forwarding() instanceof Forwarder forwarder)) {
       return check(request, view);
     }
-    if (request.mayOffload() && !request.isRetry()) {
+    if (request.suspension().mayOffload() && !request.suspension().isRetry()) {
       if (forwarder.hasAbandonedWait()) {
         return Errors.CLUSTER_DOWN; // the client has disconnected, so never run its held command
       }
@@ -136,7 +136,7 @@ abstract sealed class ClusterInterceptor implements CommandInterceptor
     ClusterState.Epoch known = request.session().cluster().peerEpoch();
     return known != null
         && known.number() > view.topology().epoch()
-        && request.mayOffload()
+        && request.suspension().mayOffload()
         && request.clock().nanos() - known.sinceNanos() < OUTDATED_NANOS_MAX;
   }
 

@@ -398,6 +398,6 @@ public final class ClusterStores {
     worker.effects().begin();
     command.forEach(worker.effects().begin(0, command.size())::word);
     worker.effects().append();
-    worker.request().countChanges(1);
+    worker.request().propagation().countChanges(1);
   }
 }

@@ -65,7 +65,7 @@ public final class FanOut {
    * @throws CommandError in a transaction or script, which cannot wait for other nodes
    */
   public FanOut(Cluster cluster, Request request) {
-    if (!request.mayBlock()) {
+    if (!request.suspension().mayBlock()) {
       throw new CommandError(
           "ERR '%s' spans all shards of a cluster, so it cannot run in a transaction or script"
               .formatted(request.command().fullName()));
@@ -82,7 +82,7 @@ public final class FanOut {
    */
   public static boolean canRunLocally(Request request, Cluster cluster) {
     TopologyView view = cluster.view();
-    return !request.mayBlock()
+    return !request.suspension().mayBlock()
         && view.isUp()
         && view.hasAllSlots()
         && view.topology().moves().isEmpty();

@@ -57,7 +57,7 @@ final class GroupInterceptor extends ClusterInterceptor {
       return checkNested(request, view);
     } else if (session.isSentinel()) {
       return group.isInformed()
-              || request.isRetry()
+              || request.suspension().isRetry()
               || !request.command().has(CommandTrait.SENTINEL_DISCOVERY)
           ? null
           : Errors.CLUSTER_DOWN;
@@ -68,7 +68,7 @@ final class GroupInterceptor extends ClusterInterceptor {
       return WITNESS;
     } else if (serves
         || !usesData(request)
-        || (request.isRetry() && request.command().has(CommandTrait.EXTERNAL_STATE))) {
+        || (request.suspension().isRetry() && request.command().has(CommandTrait.EXTERNAL_STATE))) {
       return null;
     } else if (!cluster.hasJoined()) {
       return Errors.LOADING;

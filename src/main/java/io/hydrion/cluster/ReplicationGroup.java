@@ -216,7 +216,8 @@ public final class ReplicationGroup {
    */
   private void disconnect(boolean sendsReplies, Predicate<Session> which) {
     for (Session session : context.sessions().all()) {
-      CommandSpec running = session.isServedInBackground() ? session.lastCommand() : null;
+      CommandSpec running =
+          session.waiting().isServedInBackground() ? session.activity().lastCommand() : null;
       if (session.isRespClient()
           && which.test(session)
           && (running == null || !running.has(CommandFlags.ADMIN))) {

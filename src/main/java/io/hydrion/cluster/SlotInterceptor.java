@@ -127,7 +127,7 @@ final class SlotInterceptor extends ClusterInterceptor {
         && cluster.hasMajority()) {
       return null;
     }
-    if (request.isRetry() && request.command().has(CommandTrait.EXTERNAL_STATE)) {
+    if (request.suspension().isRetry() && request.command().has(CommandTrait.EXTERNAL_STATE)) {
       return null; // the command has already taken effect; MOVED would make the client repeat it
     }
     if (request.command().keySpecs().isEmpty() && proxy.awaitsFeeds(request)) {
@@ -139,11 +139,11 @@ final class SlotInterceptor extends ClusterInterceptor {
       // checked when EXEC began.
       return null;
     }
-    if (cluster.isStarting() && !request.isRetry() && needsClusterState(request)) {
+    if (cluster.isStarting() && !request.suspension().isRetry() && needsClusterState(request)) {
       return Errors.LOADING;
     }
     Transaction transaction = request.session().transaction();
-    if (proxy.serves(request.session()) && !isCalledByScript && !request.isRetry()) {
+    if (proxy.serves(request.session()) && !isCalledByScript && !request.suspension().isRetry()) {
       if (transaction != null && transaction.hasFailed()) {
         return null; // EXEC will report that the transaction was aborted
       } else if (view.hasAllSlots()
@@ -189,7 +189,7 @@ final class SlotInterceptor extends ClusterInterceptor {
       return Errors.LOADING;
     } else if (verdict.isDown()
         && !hasLease
-        && request.mayOffload()
+        && request.suspension().mayOffload()
         && cluster.quorum().isInGracePeriod()) {
       return NO_LEASE;
     }

@@ -62,8 +62,8 @@ public final class CatalogChanges {
       List<CatalogEntry> next = plan.apply(catalog.entries());
       request.worker().keyChanges().deliver();
       catalog.replace(next);
-      request.logAsSent();
-      request.countChanges(1);
+      request.propagation().logAsSent();
+      request.propagation().countChanges(1);
       out.ok();
     } else {
       inCluster(
@@ -96,7 +96,7 @@ public final class CatalogChanges {
       RespWriter out,
       String what,
       Function<Cluster, Consumer<RespWriter>> change) {
-    if (!request.mayBlock()) {
+    if (!request.suspension().mayBlock()) {
       throw new CommandError(
           "ERR the " + what + " of a cluster cannot be changed in a transaction");
     }

@@ -53,7 +53,7 @@ public final class Offload {
    */
   public static <T> void run(
       Request request, RespWriter out, Supplier<T> task, BiConsumer<T, RespWriter> replies) {
-    if (!request.mayBlock()) {
+    if (!request.suspension().mayBlock()) {
       replies.accept(task.get(), out);
       return;
     }

@@ -33,7 +33,7 @@ public final class Authorization {
 
   private static @Nullable Denial check(
       Session session, Request request, int database, AclLog.Context context) {
-    User user = session.account();
+    User user = session.auth().account();
     if (user == null || !session.isLimited()) {
       return null;
     }
@@ -98,7 +98,7 @@ public final class Authorization {
 
   /** The error for a refused command, without a code. */
   public static String describe(Denial denial, Session session, Request request) {
-    return denial.describe(session.user(), request.command().fullName(), "");
+    return denial.describe(session.auth().user(), request.command().fullName(), "");
   }
 
   /**
@@ -114,7 +114,7 @@ public final class Authorization {
    * naming them.
    */
   public static KeyPermission keys(Request request, int database, boolean writes) {
-    User user = request.session().account();
+    User user = request.session().auth().account();
     return user == null || request.isReplaying()
         ? KeyPermission.ALL
         : user.keys(request.command(), request, database, writes);
@@ -127,7 +127,7 @@ public final class Authorization {
    * @throws CommandError if the client may not run the named command at all
    */
   public static KeyPermission keysOf(Request request, String name) {
-    User user = request.session().account();
+    User user = request.session().auth().account();
     if (user == null || !user.isLimited()) {
       return KeyPermission.ALL;
     }
@@ -162,7 +162,7 @@ public final class Authorization {
    * changed after the first check.
    */
   static void requireDatabases(Request request) {
-    User user = request.session().account();
+    User user = request.session().auth().account();
     if (user != null
         && user.isLimited()
         && !request.isReplaying()
@@ -173,7 +173,7 @@ public final class Authorization {
 
   /** The databases that a report may show to the client. */
   public static IntPredicate visibleDatabases(Request request) {
-    User user = request.session().account();
+    User user = request.session().auth().account();
     return database -> user == null || user.maySee(database);
   }
 }

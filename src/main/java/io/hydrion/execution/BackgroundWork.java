@@ -81,7 +81,7 @@ public final class BackgroundWork {
             session,
             command,
             retained != null,
-            request.shardSet(),
+            request.locks().shardSet(),
             request.redacted(),
             context.clock().nanos(),
             context.budget().work().reservation(Part.WAITING));
@@ -89,7 +89,7 @@ public final class BackgroundWork {
     job.memory.add(Math.max(command.memory(), request.memory().takeHandedOver()));
     Thread thread = Thread.ofVirtual().name("hydrion-background").unstarted(() -> run(job, work));
     session.setHalt(Session.Halt.BLOCKED);
-    session.setBackgroundThread(thread);
+    session.waiting().setBackgroundThread(thread);
     running.add(thread);
     thread.start();
     if (closed) {
@@ -152,7 +152,7 @@ public final class BackgroundWork {
     try {
       worker.out().setResp3(job.session.isResp3());
       request.point(job.command, job.session);
-      request.setRetry();
+      request.suspension().setRetry();
       request.setRedacted(job.redacted);
       reply = executor.finish(worker, request, job.shards, then, writes);
       more = request.suspension().work();
@@ -163,7 +163,7 @@ public final class BackgroundWork {
       // Release the command's reserved memory before replying, so that it is available for the
       // client's next command.
       job.memory.close();
-      job.session.setBackgroundThread(null);
+      job.session.waiting().setBackgroundThread(null);
       Blocking.release(
           job.session, reply, worker.appender().takePosition(), worker.takePendingReplies());
       context.clientMemory().update(job.session);
@@ -174,7 +174,7 @@ public final class BackgroundWork {
 
   /** Interrupts the work that a client waits for, which makes the pending I/O fail. */
   public void interrupt(Session session) {
-    Thread thread = session.backgroundThread();
+    Thread thread = session.waiting().backgroundThread();
     if (thread != null) {
       thread.interrupt();
     }

@@ -85,12 +85,12 @@ public final class Blocking {
             session,
             wait.command(),
             wait.keys(),
-            request.shardSet(),
+            request.locks().shardSet(),
             deadline,
             wait.timeoutReply(),
             order.getAndIncrement());
     session.setHalt(Session.Halt.BLOCKED);
-    session.setWaiter(waiter);
+    session.waiting().setWaiter(waiter);
     waiters.add(waiter);
     if (waiter.memory() > BlockedClient.UNCOUNTED_MAX) {
       context.clientMemory().update(session);
@@ -171,7 +171,7 @@ public final class Blocking {
    * @return false when the client is not blocked
    */
   public boolean unblock(Worker worker, Session session, boolean withError) {
-    BlockedClient waiter = session.waiter();
+    BlockedClient waiter = session.waiting().waiter();
     if (waiter == null) {
       return false;
     }
@@ -187,7 +187,7 @@ public final class Blocking {
 
   /** Ends the wait of a client, if it is blocked, with an error. */
   public void refuse(Session session, String error) {
-    BlockedClient waiter = session.waiter();
+    BlockedClient waiter = session.waiting().waiter();
     if (waiter != null && end(waiter, out -> out.error(error))) {
       countFailure(waiter);
     }
@@ -202,7 +202,7 @@ public final class Blocking {
 
   /** Ends the wait of a client, if it is blocked, as if it had timed out. */
   public void timeOut(Session session) {
-    BlockedClient waiter = session.waiter();
+    BlockedClient waiter = session.waiting().waiter();
     if (waiter != null) {
       end(waiter, waiter.timeoutReply);
     }
@@ -216,7 +216,7 @@ public final class Blocking {
     out.setErrorListener(context.telemetry().errors()::count);
     out.setResp3(waiter.session.isResp3());
     reply.accept(out);
-    waiter.session.setWaiter(null);
+    waiter.session.waiting().setWaiter(null);
     release(waiter.session, out.toBytes(), 0, null);
     return true;
   }
@@ -270,11 +270,11 @@ public final class Blocking {
    * @return false when it is not blocked, or its wait is just being ended
    */
   public boolean forget(Session session) {
-    BlockedClient waiter = session.waiter();
+    BlockedClient waiter = session.waiting().waiter();
     if (waiter == null || !finish(waiter)) {
       return false;
     }
-    session.setWaiter(null);
+    session.waiting().setWaiter(null);
     return true;
   }
 
@@ -297,7 +297,7 @@ public final class Blocking {
     for (BlockedClient waiter : waiting) {
       OwnedBytes reply = executor.serve(worker, waiter);
       if (reply != null) {
-        waiter.session.setWaiter(null);
+        waiter.session.waiting().setWaiter(null);
         release(
             waiter.session, reply, worker.appender().position(), worker.takeServedUnconfirmed());
       } else if (there && !existsNow(shard, key, entry)) {

@@ -39,7 +39,7 @@ public final class ClientInfo {
     boolean resizing = sessions.isReplyBufferResizing();
     long peak =
         session.buffers().replyPeak(request.now(), resizing ? sessions.replyPeakResetMillis() : -1);
-    long queued = session.queuedBytes() + session.namesBytes();
+    long queued = session.memory().queuedBytes() + session.memory().namesBytes();
     long memory = IDLE_BYTES + session.buffers().queryCapacity + arguments + queued + pending;
     StringBuilder to = new StringBuilder();
     to.append("id=").append(session.id());
@@ -48,8 +48,8 @@ public final class ClientInfo {
     to.append(" fd=").append(session.output().descriptor());
     // As in Redis, a label is checked and shown only up to its first zero byte.
     to.append(" name=").append(Printable.upToZero(session.labels().name()));
-    to.append(" age=").append(Math.max(0, seconds - session.createdMillis() / 1000));
-    to.append(" idle=").append(Math.max(0, seconds - session.lastActiveMillis() / 1000));
+    to.append(" age=").append(Math.max(0, seconds - session.activity().createdMillis() / 1000));
+    to.append(" idle=").append(Math.max(0, seconds - session.activity().lastActiveMillis() / 1000));
     to.append(" flags=").append(flags(session));
     to.append(" db=").append(session.database());
     to.append(" sub=").append(session.subscriptions().channelCount());
@@ -60,7 +60,7 @@ public final class ClientInfo {
     to.append(" qbuf=").append(input);
     to.append(" qbuf-free=").append(inputFree);
     to.append(" argv-mem=").append(arguments);
-    to.append(" multi-mem=").append(session.queuedBytes());
+    to.append(" multi-mem=").append(session.memory().queuedBytes());
     to.append(" rbs=").append(bufferSize(peak));
     to.append(" rbp=").append(peak);
     to.append(" obl=").append(self ? request.worker().out().length() : 0);
@@ -68,17 +68,18 @@ public final class ClientInfo {
     to.append(" omem=").append(pending);
     to.append(" tot-mem=").append(memory);
     to.append(" events=").append(pending > 0 ? "rw" : "r");
-    to.append(" cmd=").append(name(self ? request.worker().running() : session.lastCommand()));
-    to.append(" user=").append(session.user());
+    to.append(" cmd=")
+        .append(name(self ? request.worker().running() : session.activity().lastCommand()));
+    to.append(" user=").append(session.auth().user());
     to.append(" redir=").append(Tracker.redirectOf(session));
     to.append(" resp=").append(session.isResp3() ? 3 : 2);
     to.append(" lib-name=").append(Printable.upToZero(session.labels().libraryName()));
     to.append(" lib-ver=").append(Printable.upToZero(session.labels().libraryVersion()));
     to.append(" io-thread=").append(session.output().ioThread());
-    to.append(" tot-net-in=").append(session.totals().inputBytes);
-    to.append(" tot-net-out=").append(session.totals().allOutputBytes());
+    to.append(" tot-net-in=").append(session.activity().inputBytes);
+    to.append(" tot-net-out=").append(session.activity().allOutputBytes());
     long uncounted = self ? request.worker().commandsInBatch() : 0;
-    to.append(" tot-cmds=").append(session.totals().allCommands() + uncounted);
+    to.append(" tot-cmds=").append(session.activity().allCommands() + uncounted);
     return to.toString();
   }
 

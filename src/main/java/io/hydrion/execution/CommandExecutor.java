@@ -191,7 +191,7 @@ public final class CommandExecutor {
   public boolean forward(Request request, String refusal) {
     CommandInterceptor current = interceptor;
     boolean isPassedOn =
-        current != null && request.mayOffload() && current.forward(request, refusal);
+        current != null && request.suspension().mayOffload() && current.forward(request, refusal);
     boolean runsAgain = request.session().halt() == Session.Halt.POSTPONED;
     if (isPassedOn && !runsAgain && request.command().has(CommandFlags.LOCKS_QUEUED)) {
       Transactions.discard(context, request.session());
@@ -202,7 +202,9 @@ public final class CommandExecutor {
   /** Whether another server can run a command that the interceptor has refused. */
   public boolean mayForward(Request request, String refusal) {
     CommandInterceptor current = interceptor;
-    return current != null && request.mayOffload() && current.mayForward(request, refusal);
+    return current != null
+        && request.suspension().mayOffload()
+        && current.mayForward(request, refusal);
   }
 
   // ---- client commands
@@ -222,9 +224,9 @@ public final class CommandExecutor {
     } else if (!command.hasOneKey()) {
       return runUnderMany(worker, request, restrictions);
     }
-    if (!locks.hold(request.shardOfKey(1))) {
+    if (!locks.hold(request.locks().shardOfKey(1))) {
       return Outcome.BUSY;
-    } else if (command.has(CommandFlags.FOLLOWS_LINKS) && request.mayFollowDistantLinks()) {
+    } else if (command.has(CommandFlags.FOLLOWS_LINKS) && request.locks().mayFollowDistantLinks()) {
       return runUnderMany(worker, request, restrictions);
     }
     if (serverFlags.restrictions() != restrictions) {
@@ -244,7 +246,7 @@ public final class CommandExecutor {
 
   private Outcome runUnderMany(Worker worker, Request request, int restrictions) {
     HeldLocks locks = worker.locks();
-    if (request.hasFlag(CommandFlags.LONG) && request.mayOffload()) {
+    if (request.hasFlag(CommandFlags.LONG) && request.suspension().mayOffload()) {
       String refusal = refusal(worker, request);
       if (refusal == null) {
         LongCommands.Batch longBatch = longCommands.begin(request);
@@ -277,7 +279,7 @@ public final class CommandExecutor {
   private static boolean hasBecomeLong(Request request) {
     CommandSpec command = request.command();
     return command.has(CommandTrait.REPLACEABLE_CODE)
-        && request.mayOffload()
+        && request.suspension().mayOffload()
         && (command.flags(request) & CommandFlags.LONG) != 0;
   }
 
@@ -300,7 +302,7 @@ public final class CommandExecutor {
     Transaction transaction = request.session().transaction();
     return transaction != null && request.command().has(CommandFlags.LOCKS_QUEUED)
         ? Transactions.shards(worker, request.session(), transaction)
-        : request.shardSet();
+        : request.locks().shardSet();
   }
 
   /**
@@ -310,7 +312,7 @@ public final class CommandExecutor {
    * @param request the nested command, from {@link Worker#beginNested}
    */
   public void runNested(Worker worker, Request request, RespWriter out) {
-    long missing = request.shardSet() & ~worker.locks().held();
+    long missing = request.locks().shardSet() & ~worker.locks().held();
     if (missing != 0) {
       worker.locks().holdMore(missing);
     }
@@ -358,7 +360,7 @@ public final class CommandExecutor {
       }
       out.setResp3(waiter.session.isResp3());
       request.point(waiter.command, waiter.session);
-      request.setRetry();
+      request.suspension().setRetry();
       CommandInterceptor current = interceptor;
       // Check for a client pause again: a timer may retry the command long after the write that
       // made its key ready.
@@ -508,7 +510,9 @@ public final class CommandExecutor {
       return;
     }
     context.reclaim().get().assist(worker, request.byteCount());
-    worker.locks().awaitAll(request.shardSet(), request.hasFlag(CommandFlags.UNDECLARED_KEYS));
+    worker
+        .locks()
+        .awaitAll(request.locks().shardSet(), request.hasFlag(CommandFlags.UNDECLARED_KEYS));
     try {
       if (stores.isUsed()) {
         worker.storeRules().begin(request);

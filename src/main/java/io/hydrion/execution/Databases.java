@@ -28,7 +28,7 @@ public final class Databases {
     for (int i = 0; i < keyspace.shardCount(); i++) {
       Partition partition = keyspace.shard(i).partition(db.index());
       if (partition != null) {
-        listeners.partitionReplaced(i, db.index(), partition, null, db);
+        listeners.partitionReplaced(i, db.index(), partition, null, db.signals());
         worker.stats().dirty += partition.size();
         worker.stats().lazyFreed += lazily ? partition.size() : 0;
         keyspace.shard(i).drop(db.index());
@@ -36,7 +36,7 @@ public final class Databases {
       }
     }
     keyspace.catalog().flush(db.index());
-    listeners.keysReplaced(Replacement.FLUSH, db);
+    listeners.keysReplaced(Replacement.FLUSH, db.signals());
   }
 
   /** Deletes a store with all its keys. */
@@ -61,15 +61,15 @@ public final class Databases {
       Shard shard = keyspace.shard(i);
       Partition first = shard.partition(one);
       Partition second = shard.partition(other);
-      listeners.partitionReplaced(i, one, first, second, db);
+      listeners.partitionReplaced(i, one, first, second, db.signals());
       if (!isFullSync) {
-        listeners.partitionReplaced(i, other, second, first, db);
+        listeners.partitionReplaced(i, other, second, first, db.signals());
       }
       shard.swap(one, other);
       allReady(worker, i, one);
       allReady(worker, i, other);
     }
-    listeners.keysReplaced(isFullSync ? Replacement.FULL_SYNC : Replacement.SWAP, db);
+    listeners.keysReplaced(isFullSync ? Replacement.FULL_SYNC : Replacement.SWAP, db.signals());
     worker.stats().dirty++;
   }
 

@@ -250,7 +250,7 @@ public final class Effects {
   void changed(Request request) {
     appender.setAwaited(true);
     if (!isNamed) {
-      begin(request.effectDatabase(), request.argc())
+      begin(request.propagation().effectDatabase(), request.argc())
           .name(request)
           .arguments(request, 1, request.argc());
     }
@@ -340,7 +340,7 @@ public final class Effects {
       prepare(request);
       int before = targets;
       setTargets(before & Journal.READERS);
-      begin(request.effectDatabase(), request.argc())
+      begin(request.propagation().effectDatabase(), request.argc())
           .name(request)
           .arguments(request, 1, request.argc());
       setTargets(before);

@@ -61,7 +61,7 @@ final class HandlerRunner {
       commit(worker);
     }
     boolean failed = out.takeErrors();
-    boolean isRetry = request.isRetry();
+    boolean isRetry = request.suspension().isRetry();
     if (!isRetry) {
       worker.stats().commands++;
     }
@@ -151,7 +151,11 @@ final class HandlerRunner {
     long elapsed =
         worker
             .timer()
-            .called(request.command(), request.byteCount() + replied, began, request.isRetry());
+            .called(
+                request.command(),
+                request.byteCount() + replied,
+                began,
+                request.suspension().isRetry());
     if (elapsed != CommandTimer.IN_RUN) {
       observe(worker, request, elapsed, replied);
     }
@@ -205,7 +209,7 @@ final class HandlerRunner {
   private void track(Request request) {
     if (!request.suspension().waits() || request.suspension().work() != null) {
       tracking.ran(request.client(), request.command(), request);
-    } else if (!request.isRetry()) {
+    } else if (!request.suspension().isRetry()) {
       tracking.blocks(request.client(), request.command(), request);
     }
   }
@@ -237,7 +241,7 @@ final class HandlerRunner {
     if (telemetry.hotKeys().isActive() && !worker.isCalledByScript()) {
       telemetry.hotKeys().ran(command, request, elapsedNanos, request.respLength() + replyBytes);
     }
-    if (!request.isRetry()) {
+    if (!request.suspension().isRetry()) {
       telemetry.feedMonitors(worker, command, request, request.session(), request.db().index());
     }
   }
@@ -245,7 +249,7 @@ final class HandlerRunner {
   /** Blocks the client of a command that has not replied; its locks are held. */
   private void beginWaiting(Worker worker, Request request) {
     request.suspension().takeAttempts().forEach(executor.blocking()::tryAgainAt);
-    if (request.isRetry()) {
+    if (request.suspension().isRetry()) {
       return; // the client is already blocked
     }
     telemetry.feedMonitors(

@@ -185,7 +185,7 @@ public final class LongCommands {
       request.point(command, session);
       return executor.offload(worker, request);
     } finally {
-      session.totals().addCommands(worker.commandsInBatch());
+      session.activity().addCommands(worker.commandsInBatch());
       worker.end();
     }
   }

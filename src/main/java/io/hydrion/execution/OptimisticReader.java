@@ -49,7 +49,7 @@ final class OptimisticReader {
     MissRatioCurve curve = stores.curve(request.db().index());
     long stamped = 0;
     for (int i = 1; i < request.argc(); i++) {
-      int shard = request.shardOfKey(i);
+      int shard = request.locks().shardOfKey(i);
       if (curve != null && curve.follows(request.key(i).hash())) {
         return false;
       } else if ((stamped >>> shard & 1) == 0) {

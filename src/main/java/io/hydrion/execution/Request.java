@@ -2,7 +2,6 @@ package io.hydrion.execution;
 
 import io.hydrion.config.Settings;
 import io.hydrion.execution.change.PostCommandTasks;
-import io.hydrion.execution.pubsub.PubSub;
 import io.hydrion.execution.session.InternalSession;
 import io.hydrion.execution.session.QueuedCommand;
 import io.hydrion.execution.session.Session;
@@ -10,26 +9,19 @@ import io.hydrion.execution.session.Transaction;
 import io.hydrion.memory.Budget;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.NoMemoryException;
-import io.hydrion.protocol.CommandError;
-import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.KeyFinder;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
-import io.hydrion.store.Partition;
-import io.hydrion.store.Shard;
-import io.hydrion.store.Stores;
 import io.hydrion.util.Buffers;
-import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.hydrion.util.time.Clock;
 import java.nio.ByteBuffer;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
-import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -47,12 +39,13 @@ public final class Request extends RequestArguments {
   private final Entry[] entries = {new Entry(), new Entry(), new Entry()};
   private final Database database;
   private final RequestMemory memory;
+  private final RequestLocks locks;
+  private final Propagation propagation;
   private final Suspension suspension = new Suspension(this);
   private int[] slots = {};
   private int[] hashes = {};
   private boolean hashed;
   private int flags;
-  private boolean retried;
   private CommandSpec command;
   private Session session;
 
@@ -60,6 +53,8 @@ public final class Request extends RequestArguments {
     this.worker = worker;
     database = new Database(this, worker);
     memory = new RequestMemory(this);
+    locks = new RequestLocks(this);
+    propagation = new Propagation(this);
     command = CommandDefinition.NONE;
     session = InternalSession.SESSION;
   }
@@ -97,10 +92,7 @@ public final class Request extends RequestArguments {
     pointAt(a, argOffsets, argLengths, at, n);
     hashed = false;
     flags = UNKNOWN;
-    if (retried) {
-      retried = false;
-    }
-    suspension.reset();
+    suspension.begin();
     database.select(toSession.database());
   }
 
@@ -182,11 +174,6 @@ public final class Request extends RequestArguments {
     return subcommand;
   }
 
-  /** Returns the shard index of the key at argument {@code i}. */
-  public int shardOfKey(int i) {
-    return keyspace().shardIndexOfSlot(slot(i));
-  }
-
   /** The keys of the client's current database. */
   public Database db() {
     return database;
@@ -212,6 +199,14 @@ public final class Request extends RequestArguments {
    */
   public Suspension suspension() {
     return suspension;
+  }
+
+  public RequestLocks locks() {
+    return locks;
+  }
+
+  public Propagation propagation() {
+    return propagation;
   }
 
   @Override
@@ -298,15 +293,6 @@ public final class Request extends RequestArguments {
     return isReplaying() || session.isRestoring();
   }
 
-  /**
-   * Begins a replacement command that is logged and replicated instead of this one. The caller must
-   * then add the given number of arguments, including the name. May be called again to log several
-   * commands.
-   */
-  public Effects effect(int arguments) {
-    return worker.effects().named().begin(effectDatabase(), arguments);
-  }
-
   /** Whether the command means the same whichever database is selected. */
   public boolean isGlobal() {
     return command.keySpecs().isEmpty()
@@ -314,164 +300,9 @@ public final class Request extends RequestArguments {
         && !command.has(CommandTrait.USES_DATABASE);
   }
 
-  /**
-   * Returns the database that the command is logged in. Global commands use database 0 if a named
-   * store is selected, because that store may have been dropped or may not be persisted.
-   */
-  int effectDatabase() {
-    Stores stores = keyspace().stores();
-    int selected = database.index();
-    boolean isPlain = !stores.isUsed() || (stores.of(selected) == null && stores.exists(selected));
-    return isPlain || !isGlobal() ? selected : 0;
-  }
-
-  /**
-   * Logs the deletion of a key as an effect of the command.
-   *
-   * @param lazily whether its value is freed in the background
-   */
-  public void deletionEffect(int key, boolean lazily) {
-    effect(2).word(lazily ? "UNLINK" : "DEL").argument(this, key);
-  }
-
-  /** Logs the command as it was sent, even if it has changed nothing here. */
-  public void logAsSent() {
-    worker.effects().asSent(this);
-  }
-
-  /**
-   * Propagates only the replacement commands that the handler adds explicitly, whatever else the
-   * command changes.
-   */
-  public void logOnlyNamed() {
-    worker.effects().named();
-  }
-
-  /** Runs the command on replicas too, although it changes no key. */
-  public void runOnReplicas() {
-    worker.effects().propagateToReplicas(this);
-  }
-
-  /** Whether the command's changes are being recorded for the append log or replicas. */
-  public boolean isLogged() {
-    return worker.effects().isKept();
-  }
-
-  /** Adds to the dirty counter without notifying key listeners or clients. */
-  public void countChanges(long changes) {
-    worker.stats().dirty += changes;
-  }
-
-  /**
-   * Runs a task under the locks of all shards, for a command that has no keys and is not nested.
-   */
-  public @Nullable String underAllLocks(Supplier<@Nullable String> task) {
-    assert !isNested();
-    if (!worker.locks().holdAll(keyspace().allShards(), false)) {
-      throw new CommandError(Errors.BUSY);
-    }
-    try {
-      return task.get();
-    } finally {
-      worker.locks().release();
-    }
-  }
-
-  /**
-   * Locks one shard for one step of a command that names no keys but scans many. {@link #endStep}
-   * must follow.
-   */
-  public void beginStep(int shard) {
-    if (worker.isNested()) {
-      worker.locks().holdMore(1L << shard);
-    } else {
-      keyspace().shard(shard).lock();
-    }
-  }
-
-  /**
-   * Ends a scan step and unlocks its shard. Each key that expired during the step is logged as a
-   * separate record.
-   */
-  public void endStep(int shard) {
-    if (!worker.isNested()) {
-      try {
-        worker.effects().appendEach();
-      } finally {
-        worker.keyChanges().deliver();
-        keyspace().shard(shard).unlock();
-      }
-    }
-  }
-
-  /**
-   * Returns an argument as a message for {@link #publish}. It is copied only in a transaction or
-   * script, where publishing is deferred.
-   *
-   * @throws NoMemoryException when there is no memory for the copy
-   */
-  public ByteBuffer message(int i) {
-    if (!worker.isNested()) {
-      return buffer(i).slice(offset(i), length(i));
-    }
-    budget().reserve(length(i));
-    byte[] copy = BufferPool.tryTakeTight(length(i));
-    if (copy == null) {
-      throw NoMemoryException.forWork(length(i));
-    }
-    Buffers.copy(buffer(i), offset(i), copy, 0, length(i));
-    return ByteBuffer.wrap(copy, 0, length(i));
-  }
-
-  /**
-   * Publishes a {@link #message}, at once or when the transaction's locks are released.
-   *
-   * @return how many clients get it
-   */
-  public int publish(PubSub.Kind kind, byte[] channel, ByteBuffer message) {
-    PubSub pubSub = worker.context().pubSub();
-    if (!worker.isNested()) {
-      return pubSub.publish(worker, kind, channel, message);
-    }
-    worker.changes().add(new PostCommandTasks.Message(kind, channel, message));
-    return pubSub.receivers(kind, channel);
-  }
-
   /** Runs a task after the command: what it sends to the client follows the reply. */
   public void afterReply(Runnable task) {
     worker.changes().add(new PostCommandTasks.AfterReplyTask(task));
-  }
-
-  /**
-   * Whether the client may be blocked. Not within a transaction, whose commands reply as if they
-   * had timed out.
-   */
-  public boolean mayBlock() {
-    return !session.isInTransaction()
-        && !worker.isNested()
-        && session != InternalSession.SESSION
-        && !isReplaying();
-  }
-
-  /** Whether the command may run on another thread while its client waits. */
-  public boolean mayOffload() {
-    return !worker.isNested()
-        && worker.current() == session
-        && session != InternalSession.SESSION
-        && !isReplaying();
-  }
-
-  /** Marks the command as a retry or continuation: the client is already waiting. */
-  void setRetry() {
-    retried = true;
-  }
-
-  /**
-   * Whether this is a retry for a waiting client, because one of its keys may be ready. A key of
-   * the wrong type then counts as not ready: the handler blocks again.
-   */
-  public boolean isRetry() {
-    return retried;
   }
 
   /** The key at an argument, not yet looked up. Valid until the next call. */
@@ -509,59 +340,9 @@ public final class Request extends RequestArguments {
         : into.key(bytes(i), offsets[at], lengths[at], keyspace().seed());
   }
 
-  /**
-   * Locks and returns a key that another key's value refers to, without looking it up. Call this
-   * before the command changes anything.
-   *
-   * @throws CommandError if the server's first cross-slot reference was created after the command
-   *     took its locks
-   */
-  public Entry linkedKey(ByteKey name) {
-    Entry entry = new Entry().key(name.bytes(), 0, name.bytes().length, keyspace().seed());
-    Shard shard = keyspace().shardOfSlot(entry.slot());
-    if (!shard.isHeld()) {
-      if (!keyspace().locks().hasUndeclaredAccess()) {
-        throw new CommandError("TRYAGAIN The key has just been linked to another one");
-      }
-      worker.locks().holdMore(1L << shard.index());
-    }
-    return entry;
-  }
-
-  /**
-   * Whether a single-key command, whose lock is held, may also need another shard's lock because
-   * its value refers to a key in another slot.
-   */
-  boolean mayFollowDistantLinks() {
-    if (!keyspace().hasDistantLinks() || !hasFlag(CommandFlags.FOLLOWS_LINKS)) {
-      return false;
-    }
-    Entry entry = key(1);
-    Partition partition = keyspace().shardOfSlot(entry.slot()).partition(database.index());
-    return partition != null
-        && (partition.cold() != null
-            || (partition.find(entry)
-                && entry.isObject()
-                && partition.object(entry).linksBeyond(entry.slot())));
-  }
-
   /** Returns a reusable {@link Entry} for commands that iterate over keys. */
   public Entry walker() {
     return entries[2];
-  }
-
-  /** The shards of the command's keys; all shards if it demands them. */
-  public long shardSet() {
-    if (command.has(CommandFlags.ALL_SHARDS)) {
-      return keyspace().allShards();
-    }
-    ShardSet set = new ShardSet();
-    command.keys(this, (i, flags) -> set.bits |= 1L << keyspace().shardIndexOfSlot(slot(i)));
-    return set.bits;
-  }
-
-  private static final class ShardSet {
-    long bits;
   }
 
   /** The slot of the key at an argument. */

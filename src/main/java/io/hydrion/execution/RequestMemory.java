@@ -72,7 +72,7 @@ public final class RequestMemory {
    * @throws NoMemoryException when it is large, and work-memory is used up
    */
   public void reserveToWait() {
-    if (!request.isRetry() && request.byteCount() > WAITING_FREE) {
+    if (!request.suspension().isRetry() && request.byteCount() > WAITING_FREE) {
       budget().reserve(request.byteCount());
       budget.requireReservation();
     }

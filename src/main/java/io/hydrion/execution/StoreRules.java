@@ -168,10 +168,10 @@ public final class StoreRules {
    */
   boolean needsDisk(Request request) {
     Session session = request.session();
-    if (stores.tier() == null || !request.mayOffload()) {
+    if (stores.tier() == null || !request.suspension().mayOffload()) {
       return false;
-    } else if (session.hasWaitedForDisk) {
-      session.hasWaitedForDisk = false;
+    } else if (session.waiting().hasWaitedForDisk) {
+      session.waiting().hasWaitedForDisk = false;
       hasLoaded = true;
       return false;
     }
@@ -292,7 +292,7 @@ public final class StoreRules {
     } else {
       NamedStore store = mayHaveGrown ? stores.of(request.db().index()) : null;
       if (store != null) {
-        demote(store, !request.mayOffload());
+        demote(store, !request.suspension().mayOffload());
       }
     }
   }

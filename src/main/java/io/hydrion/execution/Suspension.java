@@ -2,6 +2,7 @@ package io.hydrion.execution;
 
 import io.hydrion.execution.session.BlockedClient;
 import io.hydrion.execution.session.DatabaseKey;
+import io.hydrion.execution.session.InternalSession;
 import io.hydrion.execution.session.QueuedCommand;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.RespWriter;
@@ -31,12 +32,54 @@ public final class Suspension {
   private final Request request;
   private Map<DatabaseKey, Long> attempts = new HashMap<>();
   private boolean waits;
+  private boolean retried;
+
   private @Nullable Wait wait;
   private @Nullable Work work;
   private @Nullable QueuedCommand retained;
 
   Suspension(Request request) {
     this.request = request;
+  }
+
+  /**
+   * Whether the client may be blocked. Not within a transaction, whose commands reply as if they
+   * had timed out.
+   */
+  public boolean mayBlock() {
+    return !request.session().isInTransaction()
+        && !request.worker().isNested()
+        && request.session() != InternalSession.SESSION
+        && !request.isReplaying();
+  }
+
+  /** Whether the command may run on another thread while its client waits. */
+  public boolean mayOffload() {
+    return !request.worker().isNested()
+        && request.worker().current() == request.session()
+        && request.session() != InternalSession.SESSION
+        && !request.isReplaying();
+  }
+
+  /** Marks the command as a retry or continuation: the client is already waiting. */
+  void setRetry() {
+    retried = true;
+  }
+
+  /**
+   * Whether this is a retry for a waiting client, because one of its keys may be ready. A key of
+   * the wrong type then counts as not ready: the handler blocks again.
+   */
+  public boolean isRetry() {
+    return retried;
+  }
+
+  /** Resets the state for a new command, which is not a retry. */
+  void begin() {
+    if (retried) {
+      retried = false;
+    }
+    reset();
   }
 
   void reset() {
@@ -72,11 +115,11 @@ public final class Suspension {
       long timeoutMillis,
       Consumer<RespWriter> timeoutReply,
       IntFunction<byte @Nullable []> rewritten) {
-    if (!request.isRetry()) {
+    if (!isRetry()) {
       request.budget().reserve(BlockedClient.memory(lastKey - firstKey + 1, request.byteCount()));
     }
     waits = true;
-    if (request.isRetry()) {
+    if (isRetry()) {
       return;
     }
     Set<DatabaseKey> keys = new LinkedHashSet<>();

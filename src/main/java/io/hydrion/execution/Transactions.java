@@ -166,7 +166,7 @@ public final class Transactions {
           return context.keyspace().allShards();
         }
         request.point(command, session);
-        set |= request.shardSet();
+        set |= request.locks().shardSet();
       }
       return set;
     } finally {

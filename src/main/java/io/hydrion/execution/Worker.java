@@ -263,7 +263,7 @@ public final class Worker implements MessageSender {
     inputFree = free;
     readClock();
     timer.beginTimeSlice();
-    session.setActive(nowMillis);
+    session.activity().setActive(nowMillis);
   }
 
   /**

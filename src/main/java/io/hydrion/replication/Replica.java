@@ -252,7 +252,8 @@ public final class Replica {
   boolean isTimedOut(long nowMillis, long timeoutMillis) {
     return isOnline()
         && acknowledges
-        && nowMillis - Math.max(lastContactMillis, session.lastActiveMillis()) > timeoutMillis;
+        && nowMillis - Math.max(lastContactMillis, session.activity().lastActiveMillis())
+            > timeoutMillis;
   }
 
   /**

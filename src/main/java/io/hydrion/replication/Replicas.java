@@ -495,7 +495,7 @@ public final class Replicas {
   public void serveWaiting() {
     waiting.forEach(
         (client, wanted) -> {
-          if (!client.isBlocked()) {
+          if (!client.waiting().isBlocked()) {
             waiting.remove(client, wanted);
           } else if (wanted.getAsBoolean()) {
             waiting.remove(client, wanted);

@@ -77,7 +77,7 @@ final class CommandCaller {
     Worker w = current.caller.worker();
     worker = w;
     request = w.beginNested();
-    session.impersonate(current.session);
+    session.auth().impersonate(current.session);
     session.selectDatabase(current.session.database());
     session.modes().isNoTouch = current.session.modes().isNoTouch;
     session.cluster().setReadsFromReplicas(current.session.cluster().readsFromReplicas());
@@ -162,7 +162,7 @@ final class CommandCaller {
     ScriptRun current = run;
     assert running != null && current != null;
     CommandSpec command = resolve(running, args.length);
-    User user = current.session.account();
+    User user = current.session.auth().account();
     return command == null
         ? null
         : user == null || user.check(command, running, session.database()) == null;

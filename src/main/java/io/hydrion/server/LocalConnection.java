@@ -158,7 +158,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
             this,
             new SessionAddresses(address, localAddress, isLocal, false),
             backend.context().clock().millis());
-    session.setAuthenticated(true);
+    session.auth().setAuthenticated(true);
     backend.context().sessions().add(session);
   }
 
@@ -204,7 +204,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     Call call = new Call(request, length);
     executor.execute(
         () -> {
-          session.totals().inputBytes += length;
+          session.activity().inputBytes += length;
           calls.add(call);
           if (calls.size() == 1) {
             run();
@@ -418,7 +418,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       // client that is slow to read its output.
       backend.context().clientMemory().update(session);
     }
-    session.totals().outputBytes += call.repliesLength;
+    session.activity().outputBytes += call.repliesLength;
     OwnedBytes replies = new OwnedBytes(call.replies, call.repliesLength, true);
     PendingReplies pending = call.pendingReplies;
     if (session.isCutOff() || (session.isClosing() && isTruncated(replies))) {
@@ -550,7 +550,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   @Override
   public void send(byte[] bytes) {
-    session.totals().addOutputBytes(bytes.length);
+    session.activity().addOutputBytes(bytes.length);
     user.send(bytes);
   }
 

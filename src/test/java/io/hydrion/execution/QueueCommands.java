@@ -49,12 +49,12 @@ final class QueueCommands {
   private static void append(Request request, Entry entry, String item) {
     String old = request.db().write(entry) ? Bytes.string(entry.copyValue()) + " " : "";
     store(request, entry, old + item);
-    request.db().ready(entry);
+    request.db().signals().ready(entry);
   }
 
   private static void store(Request request, Entry entry, String items) {
     byte[] value = Bytes.of(items);
-    request.db().setString(entry, value, 0, value.length, Partition.NEVER);
+    request.db().strings().set(entry, value, 0, value.length, Partition.NEVER);
   }
 
   /** Removes and returns the first item of an existing queue. */
@@ -65,7 +65,7 @@ final class QueueCommands {
       store(request, entry, items.substring(blank + 1));
       return items.substring(0, blank);
     }
-    request.db().signalChange(entry, KeyspaceEvents.LIST, "tpop");
+    request.db().signals().signalChange(entry, KeyspaceEvents.LIST, "tpop");
     request.db().delete(entry, "del");
     return items;
   }
@@ -96,7 +96,7 @@ final class QueueCommands {
   }
 
   private static void waitFor(Request request, RespWriter out, int lastKey) {
-    if (request.mayBlock()) {
+    if (request.suspension().mayBlock()) {
       request
           .suspension()
           .block(1, lastKey, request.longAt(request.argc() - 1), RespWriter::nilArray);

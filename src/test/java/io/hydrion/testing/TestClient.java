@@ -76,7 +76,7 @@ public final class TestClient implements ClientOutput {
             this,
             new SessionAddresses("a:1", "b:2", true, false),
             0);
-    session.setAuthenticated(true);
+    session.auth().setAuthenticated(true);
     engine.context().sessions().add(session);
   }
 
@@ -131,7 +131,7 @@ public final class TestClient implements ClientOutput {
   }
 
   private List<@Nullable Object> run(byte[] bytes) {
-    assertThat(session.isBlocked()).as("a command before the last one's reply").isFalse();
+    assertThat(session.waiting().isBlocked()).as("a command before the last one's reply").isFalse();
     RespWriter out = worker.out();
     out.clear();
     int consumed = engine.backend().dispatcher().process(session, worker, bytes, 0, bytes.length);
@@ -196,7 +196,7 @@ public final class TestClient implements ClientOutput {
   }
 
   public boolean isWaiting() {
-    return session.isBlocked() && sent.isEmpty();
+    return session.waiting().isBlocked() && sent.isEmpty();
   }
 
   /**
@@ -205,7 +205,7 @@ public final class TestClient implements ClientOutput {
    */
   public List<@Nullable Object> disconnect() {
     boolean servedMeanwhile =
-        session.isBlocked() && !EngineParts.executor(engine).blocking().forget(session);
+        session.waiting().isBlocked() && !EngineParts.executor(engine).blocking().forget(session);
     engine.backend().clients().disconnected(session);
     List<@Nullable Object> replies = new ArrayList<>();
     for (byte[] bytes; (bytes = next(servedMeanwhile ? 10_000 : 0)) != null && bytes != RESUME; ) {

@@ -92,13 +92,13 @@ public final class SlotRemoval {
       db.select(database);
       for (int i = 0; i < uncopied.size(); i++) {
         if (partition.scanner().findAgain(entry, slot, uncopied.getLong(i))) {
-          db.signalMoved(entry);
+          db.signals().moved(entry);
           partition.delete(entry);
         }
       }
       for (byte[] key : keys) {
         if (partition.find(entry.key(key, 0, key.length, keyspace.seed()))) {
-          db.signalMoved(entry);
+          db.signals().moved(entry);
           partition.delete(entry);
         }
       }

@@ -37,11 +37,11 @@ public record ForwardedClient(
   }
 
   static ForwardedClient of(Session session, boolean selects) {
-    User user = session.account();
+    User user = session.auth().account();
     return new ForwardedClient(
         session.output(),
         session.isResp3(),
-        session.user(),
+        session.auth().user(),
         user != null && session.isLimited() ? user.rules() : null,
         session.cluster().acks(),
         session.database(),

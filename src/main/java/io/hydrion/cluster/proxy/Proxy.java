@@ -177,7 +177,10 @@ public final class Proxy {
     } else if (InvalidationRelay.isNeededBy(request)) {
       needed = invalidations;
     }
-    return needed != null && !needed.start() && request.mayOffload() && !session.isInTransaction();
+    return needed != null
+        && !needed.start()
+        && request.suspension().mayOffload()
+        && !session.isInTransaction();
   }
 
   /** Retries the client's current command after the given delay. */
@@ -201,7 +204,7 @@ public final class Proxy {
    */
   private boolean hold(Request request) {
     Session session = request.session();
-    if (!serves(session) || request.isRetry()) {
+    if (!serves(session) || request.suspension().isRetry()) {
       return false;
     }
     Forwarder forwarder = forwarder(session);

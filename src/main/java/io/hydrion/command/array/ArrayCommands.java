@@ -207,7 +207,7 @@ public final class ArrayCommands {
    */
   static void signalSet(Request request, Entry entry, ArrayValue array, String event, int done) {
     if (done > 0) {
-      request.db().changedElements(entry, array, event, done);
+      request.db().signals().changedElements(entry, array, event, done);
     }
   }
 
@@ -252,7 +252,7 @@ public final class ArrayCommands {
       removed += array.remove(forward ? from : to, forward ? to : from);
     }
     if (removed > 0) {
-      request.db().changedElements(entry, array, event, removed);
+      request.db().signals().changedElements(entry, array, event, removed);
     }
     out.integer(removed);
   }

@@ -71,7 +71,7 @@ public final class ArrayInsertion {
     ArrayValue array = request.values().array(entry);
     if (isThere) {
       array.setNextIndex(ArrayIndex.get(request, 2));
-      request.db().changedElements(entry, array, "arseek");
+      request.db().signals().changedElements(entry, array, "arseek");
     }
     out.integer(isThere ? 1 : 0);
   }

@@ -448,11 +448,11 @@ public final class ClusterCommands {
     } else {
       int slot = (int) request.longAt(2);
       Shard shard = request.keyspace().shardOfSlot(slot);
-      request.beginStep(shard.index());
+      request.locks().beginStep(shard.index());
       try {
         out.integer(request.keyspace().slotSize(request.db().index(), slot));
       } finally {
-        request.endStep(shard.index());
+        request.locks().endStep(shard.index());
       }
     }
   }
@@ -473,7 +473,7 @@ public final class ClusterCommands {
           }
         };
     Shard shard = request.keyspace().shardOfSlot(slot);
-    request.beginStep(shard.index());
+    request.locks().beginStep(shard.index());
     try {
       Partition partition = shard.partition(request.db().index());
       if (partition != null && most > 0) {
@@ -483,7 +483,7 @@ public final class ClusterCommands {
         } while (cursor != 0 && keys.count() < most && !keys.isFull());
       }
     } finally {
-      request.endStep(shard.index());
+      request.locks().endStep(shard.index());
     }
     if (keys.isFull()) {
       throw new CommandError(NoMemoryException.WORK_ERROR);
@@ -675,9 +675,9 @@ public final class ClusterCommands {
 
   private static boolean hasKeys(Request request, int slot) {
     Shard shard = request.keyspace().shardOfSlot(slot);
-    request.beginStep(shard.index());
+    request.locks().beginStep(shard.index());
     boolean hasKeys = request.keyspace().slotSize(slot) > 0;
-    request.endStep(shard.index());
+    request.locks().endStep(shard.index());
     return hasKeys;
   }
 
@@ -810,7 +810,7 @@ public final class ClusterCommands {
               && !(link != null && link.isUp() && cluster.isUp());
       CompletableFuture<@Nullable String> error = new CompletableFuture<>();
       CommandHandler then = (reset, reply) -> endReset(reset, error.join(), isPrimary, reply);
-      if (request.mayBlock()) {
+      if (request.suspension().mayBlock()) {
         request
             .suspension()
             .await(() -> error.complete(reset(cluster, view, isHard, hasOnlyCopy)), then);
@@ -851,7 +851,7 @@ public final class ClusterCommands {
         Databases.flush(db, false);
       }
       db.select(selected);
-      request.effect(1).word("FLUSHALL");
+      request.propagation().effect(1).word("FLUSHALL");
     }
     out.ok();
   }

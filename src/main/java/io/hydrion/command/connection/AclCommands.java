@@ -116,7 +116,7 @@ public final class AclCommands {
         .trait(CommandTrait.MONITORING)
         .complexity("O(1)")
         .summary("Returns the user of this connection.")
-        .run((request, out) -> out.bulk(request.session().user()));
+        .run((request, out) -> out.bulk(request.session().auth().user()));
   }
 
   private void changing(CommandDefinition acl) {

@@ -439,7 +439,7 @@ public final class ClientCommands {
       ClusterState.Forwarding forwarding = session == null ? null : session.cluster().forwarding();
       if (session != null && executor.blocking().unblock(request.worker(), session, withError)) {
         out.integer(1);
-      } else if (forwarding != null && request.mayOffload()) {
+      } else if (forwarding != null && request.suspension().mayOffload()) {
         replyLater(request.session(), forwarding.unblock(withError));
       } else {
         out.integer(0);
@@ -449,7 +449,7 @@ public final class ClientCommands {
 
   private void unpause(Request request, RespWriter out) {
     CompletableFuture<Void> resumed = pause.unpause();
-    if (resumed.isDone() || !request.mayOffload()) {
+    if (resumed.isDone() || !request.suspension().mayOffload()) {
       out.ok();
     } else {
       replyLater(request.session(), resumed.thenApply(done -> Bytes.of("+OK\r\n")));

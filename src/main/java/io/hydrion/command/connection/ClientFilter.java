@@ -116,7 +116,7 @@ final class ClientFilter {
                   && Addresses.isSameHost(value, Addresses.hostOf(session.address()));
       case "user" ->
           request.worker().context().users().find(value) != null
-              ? session -> value.equals(session.user())
+              ? session -> value.equals(session.auth().user())
               : wrong("ERR No such user '" + value + "'");
       case "name" -> text(value, session -> session.labels().name());
       case "lib-name" -> text(value, session -> session.labels().libraryName());
@@ -133,8 +133,10 @@ final class ClientFilter {
   private @Nullable Predicate<Session> testWithoutNot(String option, int i) {
     long now = request.now() / 1000;
     return switch (option) {
-      case "maxage" -> seconds(i, option, session -> now - session.createdMillis() / 1000);
-      case "idle" -> seconds(i, option, session -> now - session.lastActiveMillis() / 1000);
+      case "maxage" ->
+          seconds(i, option, session -> now - session.activity().createdMillis() / 1000);
+      case "idle" ->
+          seconds(i, option, session -> now - session.activity().lastActiveMillis() / 1000);
       case "skipme" -> {
         boolean skips = request.is(i, "yes");
         yield skips || request.is(i, "no")

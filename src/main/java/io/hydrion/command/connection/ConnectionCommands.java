@@ -220,7 +220,7 @@ public final class ConnectionCommands {
     } else if (session.isInTransaction() && isOtherLimitedUser(request, user)) {
       throw new CommandError("RATELIMIT this user has a rate limit, log in outside a transaction");
     } else {
-      session.login(user);
+      session.auth().login(user);
       logins.succeeded(session.actor(), request.command().name());
     }
     return user != null;
@@ -231,7 +231,7 @@ public final class ConnectionCommands {
    * transaction, which has been charged to the user who began it.
    */
   private static boolean isOtherLimitedUser(Request request, User user) {
-    User current = request.session().account();
+    User current = request.session().auth().account();
     return request.worker().context().rateLimiter().limits(user)
         && (current == null || !current.name().equals(user.name()));
   }

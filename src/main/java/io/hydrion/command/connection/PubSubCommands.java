@@ -7,12 +7,16 @@ import io.hydrion.cluster.Cluster;
 import io.hydrion.command.Help;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.change.PostCommandTasks;
 import io.hydrion.execution.pubsub.PubSub;
 import io.hydrion.execution.session.ClientMemory;
+import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.ChannelAccess;
 import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.util.Buffers;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.function.Supplier;
@@ -172,14 +176,48 @@ public final class PubSubCommands {
     // Reserve memory for two copies of the message, one encoded in RESP2 and one in RESP3.
     request.budget().reserve(2L * request.byteCount());
     byte[] channel = request.copy(1);
-    ByteBuffer message = request.message(2);
+    ByteBuffer message = message(request, 2);
     Cluster cluster = currentCluster.get();
     if (cluster == null || kind == PubSub.Kind.SHARD_CHANNEL) {
-      request.runOnReplicas();
+      request.propagation().runOnReplicas();
     } else {
       cluster.broadcast(request);
     }
-    request.worker().replyFirst(() -> out.integer(request.publish(kind, channel, message)));
+    request.worker().replyFirst(() -> out.integer(deliver(request, kind, channel, message)));
+  }
+
+  /**
+   * Returns an argument as a message for {@link #deliver}. It is copied only in a transaction or
+   * script, where publishing is deferred.
+   *
+   * @throws NoMemoryException when there is no memory for the copy
+   */
+  private static ByteBuffer message(Request request, int i) {
+    if (!request.worker().isNested()) {
+      return request.buffer(i).slice(request.offset(i), request.length(i));
+    }
+    request.budget().reserve(request.length(i));
+    byte[] copy = BufferPool.tryTakeTight(request.length(i));
+    if (copy == null) {
+      throw NoMemoryException.forWork(request.length(i));
+    }
+    Buffers.copy(request.buffer(i), request.offset(i), copy, 0, request.length(i));
+    return ByteBuffer.wrap(copy, 0, request.length(i));
+  }
+
+  /**
+   * Publishes a {@link #message}, at once or when the transaction's locks are released.
+   *
+   * @return how many clients get it
+   */
+  private static int deliver(
+      Request request, PubSub.Kind kind, byte[] channel, ByteBuffer message) {
+    PubSub pubSub = request.worker().context().pubSub();
+    if (!request.worker().isNested()) {
+      return pubSub.publish(request.worker(), kind, channel, message);
+    }
+    request.worker().changes().add(new PostCommandTasks.Message(kind, channel, message));
+    return pubSub.receivers(kind, channel);
   }
 
   private void ssubscribe(Request request, RespWriter out) {
@@ -225,7 +263,7 @@ public final class PubSubCommands {
               + "'. Try PUBSUB HELP.");
     }
     List<byte[]> found = pubSub.channels(kind, request.argc() == 3 ? request.copy(2) : null);
-    found.removeIf(channel -> !request.session().mayReceive(channel));
+    found.removeIf(channel -> !request.session().auth().mayReceive(channel));
     out.array(found.size());
     found.forEach(out::bulk);
   }

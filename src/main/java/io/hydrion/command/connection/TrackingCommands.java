@@ -138,7 +138,7 @@ final class TrackingCommands {
     Session target = context.sessions().find(id);
     if (target == null
         || !takesPushes(target)
-        || (session.isLimited() && !target.user().equals(session.user()))) {
+        || (session.isLimited() && !target.auth().user().equals(session.auth().user()))) {
       throw new CommandError("ERR The client ID you want redirect to does not exist");
     }
     return target;

@@ -178,12 +178,12 @@ public final class GeoCommands {
       }
     }
     if (added + moved > 0) {
-      request.db().changedElements(entry, set, request.command().event(), added + moved);
-      if (request.isLogged()) {
+      request.db().signals().changedElements(entry, set, request.command().event(), added + moved);
+      if (request.propagation().isLogged()) {
         propagateAsZadd(request, first, scores);
       }
       if (!isThere) {
-        request.db().ready(entry);
+        request.db().signals().ready(entry);
       }
     }
     out.integer(countsChanged ? added + moved : added);
@@ -192,7 +192,11 @@ public final class GeoCommands {
   /** Logs GEOADD as ZADD, since positions are stored as scores. */
   private static void propagateAsZadd(Request request, int first, double[] scores) {
     Effects effect =
-        request.effect(first + 2 * scores.length).word("zadd").arguments(request, 1, first);
+        request
+            .propagation()
+            .effect(first + 2 * scores.length)
+            .word("zadd")
+            .arguments(request, 1, first);
     for (int i = 0; i < scores.length; i++) {
       effect.number((long) scores[i]).argument(request, first + 3 * i + 2);
     }

@@ -198,7 +198,11 @@ final class FieldOptions {
         return; // the command is propagated unchanged
       }
       Effects effect =
-          request.effect(request.argc() - keyConditions).name(request).argument(request, 1);
+          request
+              .propagation()
+              .effect(request.argc() - keyConditions)
+              .name(request)
+              .argument(request, 1);
       for (int i = 2; i < first - 2; i++) {
         if (i == timeAt - 1) {
           effect.word("PXAT").number(at);

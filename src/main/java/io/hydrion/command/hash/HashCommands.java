@@ -142,11 +142,11 @@ public final class HashCommands {
     int deleted = 0;
     for (int i = 2; i < request.argc() && !hash.isEmpty(); i++) {
       if (hash.remove(request.buffer(i), request.offset(i), request.length(i))) {
-        request.db().changesField(i);
+        request.db().signals().changesField(i);
         deleted++;
       }
     }
-    request.db().changedFields(entry, hash, deleted, "hdel", null);
+    request.db().signals().changedFields(entry, hash, deleted, "hdel", null);
     out.integer(deleted);
   }
 
@@ -158,7 +158,7 @@ public final class HashCommands {
     }
     HashValue hash = request.values().hash(entry);
     out.integer(findLive(request, hash, 2) ? 1 : 0);
-    request.db().expiredFields(entry, hash);
+    request.db().signals().expiredFields(entry, hash);
   }
 
   /** Looks up the hash field named by argument {@code i}, treating an expired field as missing. */
@@ -175,7 +175,7 @@ public final class HashCommands {
     HashValue hash = request.values().hash(entry);
     boolean found = replyValue(request, out, hash, 2);
     if (!found) {
-      request.db().expiredFields(entry, hash);
+      request.db().signals().expiredFields(entry, hash);
     }
   }
 
@@ -241,8 +241,8 @@ public final class HashCommands {
       throw new CommandError(Errors.OVERFLOW);
     }
     hash.putLong(request.buffer(2), request.offset(2), request.length(2), sum, expireAt);
-    request.db().changesField(2);
-    request.db().changedFields(entry, hash, 1, "hincrby", null);
+    request.db().signals().changesField(2);
+    request.db().signals().changedFields(entry, hash, 1, "hincrby", null);
     out.integer(sum);
   }
 
@@ -278,12 +278,13 @@ public final class HashCommands {
         0,
         text.length,
         expireAt);
-    request.db().changesField(2);
-    request.db().changedFields(entry, hash, 1, "hincrbyfloat", null);
+    request.db().signals().changesField(2);
+    request.db().signals().changedFields(entry, hash, 1, "hincrbyfloat", null);
     if (expireAt == Partition.NEVER) {
-      request.effect(4).word("HSET").arguments(request, 1, 3).bytes(text);
+      request.propagation().effect(4).word("HSET").arguments(request, 1, 3).bytes(text);
     } else {
-      Effects effect = request.effect(7).word("HSETEX").argument(request, 1).word("KEEPTTL");
+      Effects effect =
+          request.propagation().effect(7).word("HSETEX").argument(request, 1).word("KEEPTTL");
       effect.word("FIELDS").number(1).argument(request, 2).bytes(text);
     }
     out.bulk(text);
@@ -312,7 +313,7 @@ public final class HashCommands {
       }
     }
     if (hash != null) {
-      request.db().expiredFields(entry, hash);
+      request.db().signals().expiredFields(entry, hash);
     }
   }
 
@@ -359,11 +360,11 @@ public final class HashCommands {
     try {
       for (int i = 2; i < request.argc(); i += 2) {
         added += put(request, hash, i, i + 1, Partition.NEVER) ? 1 : 0;
-        request.db().changesField(i);
+        request.db().signals().changesField(i);
         written++;
       }
     } finally { // record the fields already set, even if memory runs out
-      request.db().changedFields(entry, hash, written, "hset", null);
+      request.db().signals().changedFields(entry, hash, written, "hset", null);
     }
     return added;
   }
@@ -391,8 +392,8 @@ public final class HashCommands {
       return;
     }
     put(request, hash, 2, 3, Partition.NEVER);
-    request.db().changesField(2);
-    request.db().changedFields(entry, hash, 1, "hset", null);
+    request.db().signals().changesField(2);
+    request.db().signals().changedFields(entry, hash, 1, "hset", null);
     out.integer(1);
   }
 
@@ -404,6 +405,6 @@ public final class HashCommands {
     }
     HashValue hash = request.values().hash(entry);
     out.integer(findLive(request, hash, 2) ? hash.valueLength() : 0);
-    request.db().expiredFields(entry, hash);
+    request.db().signals().expiredFields(entry, hash);
   }
 }

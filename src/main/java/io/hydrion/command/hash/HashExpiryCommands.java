@@ -158,7 +158,7 @@ public final class HashExpiryCommands {
       }
     } finally { // record the fields already changed, even if memory runs out
       String event = deleted > 0 ? "hdel" : "hexpire";
-      request.db().changedFields(entry, hash, updated.count + deleted, event, null);
+      request.db().signals().changedFields(entry, hash, updated.count + deleted, event, null);
       if (updated.count > 0) {
         Effects effect = updated.effect("HPEXPIREAT", from - 1).number(at);
         updated.name(effect.arguments(request, 3, from));
@@ -174,12 +174,12 @@ public final class HashExpiryCommands {
 
     ChangedFields(Request request) {
       this.request = request;
-      arguments = request.isLogged() ? new IntArrayList() : null;
+      arguments = request.propagation().isLogged() ? new IntArrayList() : null;
     }
 
     void add(int argument) {
       count++;
-      request.db().changesField(argument);
+      request.db().signals().changesField(argument);
       if (arguments != null) {
         arguments.add(argument);
       }
@@ -190,7 +190,7 @@ public final class HashExpiryCommands {
      * before FIELDS, including the key.
      */
     Effects effect(String name, int more) {
-      return request.effect(1 + more + 2 + count).word(name).argument(request, 1);
+      return request.propagation().effect(1 + more + 2 + count).word(name).argument(request, 1);
     }
 
     /** Appends {@code FIELDS}, the count and the changed fields to the propagated command. */
@@ -203,8 +203,8 @@ public final class HashExpiryCommands {
   }
 
   private static void propagateDeletion(Request request, int field) {
-    request.db().changesField(field);
-    request.effect(3).word("HDEL").argument(request, 1).argument(request, field);
+    request.db().signals().changesField(field);
+    request.propagation().effect(3).word("HDEL").argument(request, 1).argument(request, field);
   }
 
   /**
@@ -296,7 +296,7 @@ public final class HashExpiryCommands {
         }
       }
     } finally { // record the fields already changed, even if memory runs out
-      request.db().changedFields(entry, hash, persisted.count, "hpersist", null);
+      request.db().signals().changedFields(entry, hash, persisted.count, "hpersist", null);
       if (persisted.count > 0) {
         persisted.name(persisted.effect("HPERSIST", 1));
       }
@@ -316,13 +316,14 @@ public final class HashExpiryCommands {
     for (int i = first; i < request.argc(); i++) {
       if (HashCommands.replyValue(request, out, hash, i)) {
         hash.removeFound();
-        request.db().changesField(i);
+        request.db().signals().changesField(i);
         deleted++;
       }
     }
-    request.db().changedFields(entry, hash, deleted, "hdel", null);
+    request.db().signals().changedFields(entry, hash, deleted, "hdel", null);
     if (deleted > 0) {
       request
+          .propagation()
           .effect(request.argc() - 2)
           .word("HDEL")
           .argument(request, 1)
@@ -387,7 +388,7 @@ public final class HashExpiryCommands {
       }
     } finally { // record the fields already changed, even if memory runs out
       String event = deleted > 0 ? "hdel" : persists ? "hpersist" : "hexpire";
-      request.db().changedFields(entry, hash, updated.count + deleted, event, null);
+      request.db().signals().changedFields(entry, hash, updated.count + deleted, event, null);
       if (updated.count > 0) {
         Effects effect =
             persists ? updated.effect("HPERSIST", 1) : updated.effect("HPEXPIREAT", 2).number(at);
@@ -411,7 +412,7 @@ public final class HashExpiryCommands {
     }
     HashValue hash = request.values().hash(entry);
     if (!options.allow(request, hash)) {
-      request.db().expiredFields(entry, hash);
+      request.db().signals().expiredFields(entry, hash);
       out.integer(0);
       return;
     }
@@ -426,12 +427,12 @@ public final class HashExpiryCommands {
         } else {
           boolean keeps = options.keeps && HashCommands.findLive(request, hash, i);
           HashCommands.put(request, hash, i, i + 1, keeps ? hash.expireAt() : options.at);
-          request.db().changesField(i);
+          request.db().signals().changesField(i);
         }
         written++;
       }
     } finally { // record the fields already set, even if memory runs out
-      request.db().changedFields(entry, hash, written, "hset", also);
+      request.db().signals().changedFields(entry, hash, written, "hset", also);
     }
     if (!deletes) {
       options.logTo(request);

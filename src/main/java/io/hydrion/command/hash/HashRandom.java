@@ -46,7 +46,7 @@ final class HashRandom {
     } else {
       out.nil();
     }
-    request.db().expiredFields(entry, hash);
+    request.db().signals().expiredFields(entry, hash);
   }
 
   private static void several(Request request, RespWriter out) {
@@ -72,7 +72,7 @@ final class HashRandom {
     } else {
       distinct(request, out, hash, count, values);
     }
-    request.db().expiredFields(entry, hash);
+    request.db().signals().expiredFields(entry, hash);
   }
 
   /**

@@ -304,8 +304,10 @@ public final class InfoSections {
   }
 
   private static boolean awaitsShutdown(Session session) {
-    CommandSpec last = session.lastCommand();
-    return session.backgroundThread() != null && last != null && last.name().equals("shutdown");
+    CommandSpec last = session.activity().lastCommand();
+    return session.waiting().backgroundThread() != null
+        && last != null
+        && last.name().equals("shutdown");
   }
 
   private void clients() {
@@ -318,7 +320,7 @@ public final class InfoSections {
       input = Math.max(input, session.buffers().queryCapacity);
       output = Math.max(output, session.buffers().outputBytesMax);
       clients += session.peer() == Session.Peer.REPLICA ? 0 : 1;
-      blocked += session.isBlocked() || awaitsShutdown(session) ? 1 : 0;
+      blocked += session.waiting().isBlocked() || awaitsShutdown(session) ? 1 : 0;
       watching += session.watched().watchedKeys() > 0 ? 1 : 0;
     }
     out.put(Metric.CONNECTED_CLIENTS, clients);
@@ -345,7 +347,7 @@ public final class InfoSections {
   private int awaitedKeys(boolean goneToo) {
     Set<DatabaseKey> keys = new HashSet<>();
     for (Session session : context.sessions().all()) {
-      BlockedClient waiter = session.waiter();
+      BlockedClient waiter = session.waiting().waiter();
       if (waiter != null && (!goneToo || waiter.command.command().name().equals("xreadgroup"))) {
         keys.addAll(waiter.keys);
       }

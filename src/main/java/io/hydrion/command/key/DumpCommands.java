@@ -209,23 +209,28 @@ public final class DumpCommands {
     if (expireAt != 0 && request.isPast(expireAt)) {
       if (entry.exists()) {
         request.db().delete(entry, "del");
-        request.deletionEffect(1, request.settings().get(LAZYFREE_LAZY_SERVER_DEL));
+        request.propagation().deletionEffect(1, request.settings().get(LAZYFREE_LAZY_SERVER_DEL));
       }
       return;
     }
     ValueType old = Database.typeOf(entry);
     request.db().storeDraft(entry, draft, expireAt == 0 ? Partition.NEVER : expireAt);
-    request.db().changed(entry, KeyspaceEvents.GENERIC, "restore");
+    request.db().signals().changed(entry, KeyspaceEvents.GENERIC, "restore");
     EvictionPolicy policy = request.db().policy();
     long now = request.now();
     if ((options.frequency >= 0 && policy.frequency(0, now) >= 0)
         || (options.idleSeconds >= 0 && policy.idleSeconds(0, now) >= 0)) {
       entry.setAccess(policy.restored(options.idleSeconds, (int) options.frequency, now));
     }
-    request.db().signalOverwritten(entry, old);
+    request.db().signals().overwritten(entry, old);
     if (ttl != 0 && !options.isAbsolute) {
       Effects effect =
-          request.effect(request.argc() + 1).name(request).argument(request, 1).number(expireAt);
+          request
+              .propagation()
+              .effect(request.argc() + 1)
+              .name(request)
+              .argument(request, 1)
+              .number(expireAt);
       effect.arguments(request, 3, request.argc()).word("ABSTTL");
     }
   }

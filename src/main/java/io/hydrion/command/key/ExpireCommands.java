@@ -122,10 +122,10 @@ public final class ExpireCommands {
     }
     if (request.isPast(at)) {
       request.db().delete(entry, "del");
-      request.deletionEffect(1, request.settings().get(LAZYFREE_LAZY_EXPIRE));
+      request.propagation().deletionEffect(1, request.settings().get(LAZYFREE_LAZY_EXPIRE));
     } else {
       request.db().setExpiry(entry, at);
-      Effects effect = request.effect(request.argc());
+      Effects effect = request.propagation().effect(request.argc());
       boolean isOwn = unit == 1 && base == 0;
       effect = isOwn ? effect.name(request) : effect.word("PEXPIREAT");
       effect.argument(request, 1).number(at).arguments(request, 3, request.argc());

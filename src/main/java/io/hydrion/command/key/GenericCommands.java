@@ -158,8 +158,8 @@ public final class GenericCommands {
       RdbOutput payload = payloadForLog(request, source);
       db.select(to);
       db.storeCopy(copy, from, source);
-      db.changed(copy, KeyspaceEvents.GENERIC, "copy_to");
-      db.signalOverwritten(copy, old);
+      db.signals().changed(copy, KeyspaceEvents.GENERIC, "copy_to");
+      db.signals().overwritten(copy, old);
       if (payload != null) {
         Effects effect = request.worker().effects().named().begin(to, 6).word("RESTORE");
         effect.argument(request, 2).number(expireAt == Partition.NEVER ? 0 : expireAt);
@@ -264,7 +264,7 @@ public final class GenericCommands {
     for (int i = 1; i < request.argc(); i++) {
       Entry entry = request.key(i);
       if (request.db().peek(entry)) {
-        request.db().countLazyFree(entry, lazily);
+        request.db().signals().countLazyFree(entry, lazily);
         request.db().delete(entry, "del");
         deleted++;
       } else {
@@ -311,7 +311,7 @@ public final class GenericCommands {
       db.select(from);
       db.delete(source, "move_from");
       db.select(to);
-      db.signalChange(moved, KeyspaceEvents.GENERIC, "move_to");
+      db.signals().signalChange(moved, KeyspaceEvents.GENERIC, "move_to");
     }
     db.select(from);
     out.integer(isFree ? 1 : 0);
@@ -365,8 +365,8 @@ public final class GenericCommands {
     }
     reread(db, source);
     db.delete(source, "rename_from");
-    db.signalChange(renamed, KeyspaceEvents.GENERIC, "rename_to");
-    db.signalOverwritten(renamed, old);
+    db.signals().signalChange(renamed, KeyspaceEvents.GENERIC, "rename_to");
+    db.signals().overwritten(renamed, old);
   }
 
   /**
@@ -378,7 +378,7 @@ public final class GenericCommands {
     ByteKey to = new ByteKey(request.copy(2));
     Map<ByteKey, ObjectValue> partners = new HashMap<>();
     for (ByteKey name : value.links()) {
-      Entry entry = request.linkedKey(name);
+      Entry entry = request.locks().linkedKey(name);
       if (!name.equals(to) && !name.equals(from) && request.db().peek(entry) && entry.isObject()) {
         ObjectValue partner = request.db().partition(entry).object(entry);
         if (partner.links().contains(from)) {
@@ -396,7 +396,7 @@ public final class GenericCommands {
       ObjectValue partner = partners.get(name);
       if (partner != null) {
         partner.relink(new ByteKey(request.copy(1)), new ByteKey(request.copy(2)));
-        recount(request, request.linkedKey(name));
+        recount(request, request.locks().linkedKey(name));
       } else {
         value.relink(name, null);
         recount(request, request.key(2, new Entry()));
@@ -407,7 +407,7 @@ public final class GenericCommands {
   private static void recount(Request request, Entry entry) {
     reread(request.db(), entry);
     request.db().partition(entry).recountObject(entry);
-    request.db().invalidate(entry);
+    request.db().signals().invalidate(entry);
   }
 
   private static void touch(Request request, RespWriter out) {

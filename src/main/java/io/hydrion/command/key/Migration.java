@@ -141,7 +141,7 @@ public final class Migration {
       settle(request);
       gather(request);
       while (!batch.isEmpty() && !awaits) {
-        if (request.mayBlock() && round < ROUNDS_WITHOUT_LOCKS) {
+        if (request.suspension().mayBlock() && round < ROUNDS_WITHOUT_LOCKS) {
           awaits = true;
         } else {
           exchange();
@@ -222,7 +222,7 @@ public final class Migration {
       }
     }
     if (!deleted.isEmpty()) {
-      Effects effect = request.effect(1 + deleted.size()).word("DEL");
+      Effects effect = request.propagation().effect(1 + deleted.size()).word("DEL");
       deleted.forEach(parcel -> effect.bytes(parcel.key));
     }
   }

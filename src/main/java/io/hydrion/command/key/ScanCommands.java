@@ -92,14 +92,14 @@ public final class ScanCommands {
             .walker()
             .key(request.bytes(1), request.offset(1), request.length(1), keyspace.seed());
     Shard shard = keyspace.shardOfSlot(entry.slot());
-    request.beginStep(shard.index());
+    request.locks().beginStep(shard.index());
     try {
       Partition partition = shard.partition(request.db().index());
       if (partition != null && partition.find(entry)) {
         filter.visit(entry);
       }
     } finally {
-      request.endStep(shard.index());
+      request.locks().endStep(shard.index());
     }
   }
 
@@ -113,7 +113,7 @@ public final class ScanCommands {
     while (slot <= filter.lastSlot()) {
       Shard shard = keyspace.shardOfSlot(slot);
       int end = Math.min(filter.lastSlot() + 1, shard.firstSlot() + shard.slots());
-      request.beginStep(shard.index());
+      request.locks().beginStep(shard.index());
       try {
         Partition partition = shard.partition(request.db().index());
         if (partition == null || partition.size() == 0) {
@@ -129,7 +129,7 @@ public final class ScanCommands {
           }
         }
       } finally {
-        request.endStep(shard.index());
+        request.locks().endStep(shard.index());
       }
     }
     return true;
@@ -145,7 +145,7 @@ public final class ScanCommands {
         out.nil();
         return;
       }
-      request.beginStep(shard.index());
+      request.locks().beginStep(shard.index());
       try {
         Partition partition = shard.partition(request.db().index());
         if (partition != null && partition.scanner().random(entry, request.random())) {
@@ -160,7 +160,7 @@ public final class ScanCommands {
           drawn = isHere ? key : null;
         }
       } finally {
-        request.endStep(shard.index());
+        request.locks().endStep(shard.index());
       }
     }
     anyKey(request, out, drawn);
@@ -240,7 +240,7 @@ public final class ScanCommands {
     while (slot <= filter.lastSlot()) {
       Shard shard = keyspace.shardOfSlot(slot);
       int end = Math.min(filter.lastSlot() + 1, shard.firstSlot() + shard.slots());
-      request.beginStep(shard.index());
+      request.locks().beginStep(shard.index());
       try {
         Partition partition = shard.partition(request.db().index());
         if (partition == null || partition.size() == 0) {
@@ -269,7 +269,7 @@ public final class ScanCommands {
           slot += bucket == 0 ? 1 : 0;
         }
       } finally {
-        request.endStep(shard.index());
+        request.locks().endStep(shard.index());
       }
     }
     return 0;

@@ -268,7 +268,7 @@ public final class SortCommand {
    * always sorted, to make it deterministic.
    */
   private void copySet(SetValue set) {
-    if (!sorts && (storeAt > 0 || !request.mayBlock())) {
+    if (!sorts && (storeAt > 0 || !request.suspension().mayBlock())) {
       sorts = true;
       byText = true;
       by = null;
@@ -413,7 +413,7 @@ public final class SortCommand {
     }
     HashValue hash = request.values().hash(entry);
     if (!hash.findLive(ByteBuffer.wrap(pattern), at, pattern.length - at)) {
-      request.db().expiredFields(entry, hash);
+      request.db().signals().expiredFields(entry, hash);
       return false;
     }
     value = hash.bytes();

@@ -89,7 +89,7 @@ public final class ListBatchMoves {
     ListValue list = ListQueues.find(request, source) ? request.values().list(source) : null;
     if (list != null && list.size() >= least) {
       move(source, list);
-    } else if (options == 6 && request.mayBlock()) {
+    } else if (options == 6 && request.suspension().mayBlock()) {
       request.suspension().block(1, 1, timeoutMillis, RespWriter::nilArray);
     } else {
       out.nilArray();
@@ -149,13 +149,18 @@ public final class ListBatchMoves {
       }
       throw full;
     }
-    db.signalChange(target, KeyspaceEvents.LIST, toFront ? "lpush" : "rpush");
-    db.ready(target);
+    db.signals().signalChange(target, KeyspaceEvents.LIST, toFront ? "lpush" : "rpush");
+    db.signals().ready(target);
     ListValue left = again(source);
     left.trim(n, fromFront);
-    db.changedElements(source, left, fromFront ? "lpop" : "rpop");
+    db.signals().changedElements(source, left, fromFront ? "lpop" : "rpop");
     propagatePush(moved);
-    request.effect(3).word(fromFront ? "LPOP" : "RPOP").argument(request, 1).number(n);
+    request
+        .propagation()
+        .effect(3)
+        .word(fromFront ? "LPOP" : "RPOP")
+        .argument(request, 1)
+        .number(n);
     reply(moved);
   }
 
@@ -198,7 +203,8 @@ public final class ListBatchMoves {
   }
 
   private void propagatePush(List<byte[]> elements) {
-    Effects effect = request.effect(2 + elements.size()).word(toFront ? "LPUSH" : "RPUSH");
+    Effects effect =
+        request.propagation().effect(2 + elements.size()).word(toFront ? "LPUSH" : "RPUSH");
     effect.argument(request, 2);
     (toFront ? elements.reversed() : elements).forEach(effect::bytes);
   }
@@ -211,7 +217,12 @@ public final class ListBatchMoves {
       push(list, moved);
       list.trim(n, fromFront);
       propagatePush(moved);
-      request.effect(3).word(fromFront ? "LPOP" : "RPOP").argument(request, 1).number(n);
+      request
+          .propagation()
+          .effect(3)
+          .word(fromFront ? "LPOP" : "RPOP")
+          .argument(request, 1)
+          .number(n);
     } else if (isReversed) {
       push(list, moved);
       list.seek(toFront ? n : first);
@@ -220,13 +231,19 @@ public final class ListBatchMoves {
       }
       list.compact();
       for (int i = 0; i < n; i++) {
-        request.effect(4).word("LSET").argument(request, 1).number(first + i).bytes(moved.get(i));
+        request
+            .propagation()
+            .effect(4)
+            .word("LSET")
+            .argument(request, 1)
+            .number(first + i)
+            .bytes(moved.get(i));
       }
     } else {
-      request.logOnlyNamed();
+      request.propagation().logOnlyNamed();
     }
-    request.db().signalChange(entry, KeyspaceEvents.LIST, toFront ? "lpush" : "rpush");
-    request.db().changedElements(entry, list, fromFront ? "lpop" : "rpop");
+    request.db().signals().signalChange(entry, KeyspaceEvents.LIST, toFront ? "lpush" : "rpush");
+    request.db().signals().changedElements(entry, list, fromFront ? "lpop" : "rpop");
   }
 
   private void reply(List<byte[]> moved) {

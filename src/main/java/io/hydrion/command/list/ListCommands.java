@@ -147,8 +147,8 @@ public final class ListCommands {
     do {
       if (list.is(request.buffer(3), request.offset(3), request.length(3))) {
         list.insert(request.buffer(4), request.offset(4), request.length(4), before);
-        request.db().changedElements(entry, list, "linsert");
-        request.db().ready(entry);
+        request.db().signals().changedElements(entry, list, "linsert");
+        request.db().signals().ready(entry);
         out.integer(list.size());
         return;
       }
@@ -195,7 +195,7 @@ public final class ListCommands {
     out.expect(list.length());
     out.bulk(list.bytes(), list.offset(), list.length());
     list.pop(front);
-    request.db().changedElements(entry, list, front ? "lpop" : "rpop");
+    request.db().signals().changedElements(entry, list, front ? "lpop" : "rpop");
   }
 
   /** Pops up to the given number of elements from a non-empty list, and replies with an array. */
@@ -214,7 +214,7 @@ public final class ListCommands {
     out.failOnOverflow();
     reply(out, list, n, front);
     list.trim(n, front);
-    request.db().changedElements(entry, list, front ? "lpop" : "rpop", n);
+    request.db().signals().changedElements(entry, list, front ? "lpop" : "rpop", n);
   }
 
   /** Returns the reply size in bytes of {@code n} list elements, starting at the cursor. */
@@ -324,8 +324,8 @@ public final class ListCommands {
       rollBack(request, entry, list, i - 2, front);
       throw full;
     }
-    request.db().changedElements(entry, list, request.command().event(), last - 1);
-    request.db().ready(entry);
+    request.db().signals().changedElements(entry, list, request.command().event(), last - 1);
+    request.db().signals().ready(entry);
     out.integer(list.size());
   }
 
@@ -391,7 +391,7 @@ public final class ListCommands {
     }
     if (removed > 0) {
       list.compact();
-      request.db().changedElements(entry, list, "lrem", removed);
+      request.db().signals().changedElements(entry, list, "lrem", removed);
     }
     out.integer(removed);
   }
@@ -408,7 +408,7 @@ public final class ListCommands {
       out.error("ERR index out of range");
     } else {
       list.set(request.buffer(3), request.offset(3), request.length(3));
-      request.db().changedElements(entry, list, "lset");
+      request.db().signals().changedElements(entry, list, "lset");
       out.ok();
     }
   }
@@ -432,7 +432,7 @@ public final class ListCommands {
       list.trim(size - end, false);
       list.trim(start, true);
     }
-    request.db().changedElements(entry, list, "ltrim", size - list.size());
+    request.db().signals().changedElements(entry, list, "ltrim", size - list.size());
     out.ok();
   }
 }

@@ -111,7 +111,7 @@ public final class ListQueues {
     if (find(request, source)) {
       move(request, out, source, fromFront, toFront);
       propagateMove(request, fromFront, toFront);
-    } else if (request.mayBlock()) {
+    } else if (request.suspension().mayBlock()) {
       request.suspension().block(1, 1, timeoutMillis, RespWriter::nilArray);
     } else {
       out.nil();
@@ -121,12 +121,12 @@ public final class ListQueues {
   /** Propagates a blocking move as its non-blocking form, LMOVE or RPOPLPUSH. */
   private static void propagateMove(Request request, boolean fromFront, boolean toFront) {
     if (request.argc() == 4) {
-      request.effect(3).word("RPOPLPUSH").arguments(request, 1, 3);
-    } else if (request.isRetry()) {
-      Effects effect = request.effect(5).word("LMOVE").arguments(request, 1, 3);
+      request.propagation().effect(3).word("RPOPLPUSH").arguments(request, 1, 3);
+    } else if (request.suspension().isRetry()) {
+      Effects effect = request.propagation().effect(5).word("LMOVE").arguments(request, 1, 3);
       effect.word(fromFront ? "left" : "right").word(toFront ? "left" : "right");
     } else {
-      request.effect(5).word("LMOVE").arguments(request, 1, 5);
+      request.propagation().effect(5).word("LMOVE").arguments(request, 1, 5);
     }
   }
 
@@ -135,7 +135,8 @@ public final class ListQueues {
    * missing.
    */
   static boolean find(Request request, Entry entry) {
-    return request.db().write(entry) && !(request.isRetry() && entry.type() != ValueType.LIST);
+    return request.db().write(entry)
+        && !(request.suspension().isRetry() && entry.type() != ValueType.LIST);
   }
 
   private static void blmpop(Request request, RespWriter out) {
@@ -148,7 +149,7 @@ public final class ListQueues {
 
   private static void block(
       Request request, RespWriter out, int firstKey, int lastKey, long timeoutMillis) {
-    if (request.mayBlock()) {
+    if (request.suspension().mayBlock()) {
       request.suspension().block(firstKey, lastKey, timeoutMillis, RespWriter::nilArray);
     } else {
       out.nilArray();
@@ -172,7 +173,12 @@ public final class ListQueues {
         boolean front = MultiPopOptions.isFirst(options);
         long count = Math.min(MultiPopOptions.count(options), list.size());
         ListCommands.popSeveral(request, out, entry, list, count, front);
-        request.effect(3).word(front ? "LPOP" : "RPOP").argument(request, i).number(count);
+        request
+            .propagation()
+            .effect(3)
+            .word(front ? "LPOP" : "RPOP")
+            .argument(request, i)
+            .number(count);
         return true;
       }
     }
@@ -189,7 +195,7 @@ public final class ListQueues {
         out.array(2);
         out.bulk(request.buffer(i), request.offset(i), request.length(i));
         ListCommands.popOne(request, out, entry, list, front);
-        request.effect(2).word(front ? "LPOP" : "RPOP").argument(request, i);
+        request.propagation().effect(2).word(front ? "LPOP" : "RPOP").argument(request, i);
         return;
       }
     }
@@ -237,8 +243,8 @@ public final class ListQueues {
     from.end(fromFront);
     out.expect(from.length());
     to.push(from.bytes(), from.offset(), from.length(), toFront);
-    db.signalChange(target, KeyspaceEvents.LIST, toFront ? "lpush" : "rpush");
-    db.ready(target);
+    db.signals().signalChange(target, KeyspaceEvents.LIST, toFront ? "lpush" : "rpush");
+    db.signals().ready(target);
     ListCommands.popOne(request, out, source, again(db, source), fromFront);
   }
 
@@ -266,8 +272,8 @@ public final class ListQueues {
       list.push(ByteBuffer.wrap(element), 0, n, toFront);
       list.pop(fromFront);
     }
-    request.db().signalChange(entry, KeyspaceEvents.LIST, toFront ? "lpush" : "rpush");
-    request.db().changedElements(entry, list, fromFront ? "lpop" : "rpop");
+    request.db().signals().signalChange(entry, KeyspaceEvents.LIST, toFront ? "lpush" : "rpush");
+    request.db().signals().changedElements(entry, list, fromFront ? "lpop" : "rpop");
   }
 
   private static void lmpop(Request request, RespWriter out) {

@@ -199,7 +199,7 @@ public final class ReplicationCommands {
       return;
     } else if (request.argc() == 3
         && request.is(1, "restoring")
-        && !request.session().isHttp
+        && !request.session().memory().isHttp
         && request.session().peer() == Session.Peer.CLIENT) {
       context.clientMemory().setRestoring(request.session(), request.integer(2) != 0);
       out.ok();
@@ -263,7 +263,9 @@ public final class ReplicationCommands {
    */
   private void acceptRelayed(Request request) {
     Session node = request.session();
-    if (!request.mayBlock() || node.isLimited() || !request.settings().isReplicationGroup()) {
+    if (!request.suspension().mayBlock()
+        || node.isLimited()
+        || !request.settings().isReplicationGroup()) {
       throw new CommandError("NOPERM Only a node of a replication group may relay a client");
     }
     // Clients on another machine never get the privileges of local ones.
@@ -289,11 +291,12 @@ public final class ReplicationCommands {
    */
   private void impersonate(Request request, RespWriter out) {
     Session session = request.session();
-    if (!request.mayBlock() || (session.isLimited() && session.peer() != Session.Peer.NODE)) {
+    if (!request.suspension().mayBlock()
+        || (session.isLimited() && session.peer() != Session.Peer.NODE)) {
       throw new CommandError("NOPERM Only a node of the cluster may act for other users");
     }
     try {
-      session.login(context.users().guest(request.text(2), request.text(3)));
+      session.auth().login(context.users().guest(request.text(2), request.text(3)));
       session.cluster().setAcks(ClusterState.Acks.valueOf(request.text(4)));
     } catch (RuleException | IllegalArgumentException e) {
       out.error(Errors.SYNTAX);
@@ -429,7 +432,7 @@ public final class ReplicationCommands {
           "Replica {} asks for synchronization but with a wrong offset",
           request.session().address());
       out.error(Errors.NOT_INTEGER);
-    } else if (request.argc() > 3 && request.is(3, "failover") && !request.isRetry()) {
+    } else if (request.argc() > 3 && request.is(3, "failover") && !request.suspension().isRetry()) {
       takeOver(request, out);
     } else if (mayCopy(request)
         && !replicas.resume(replica, request.text(1), request.longAt(2) - 1)) {
@@ -443,7 +446,7 @@ public final class ReplicationCommands {
       out.error("ERR PSYNC FAILOVER can't be sent to a master.");
     } else if (!request.text(1).equals(replication.history().ids().id())) {
       out.error("ERR PSYNC FAILOVER replid must match my replid.");
-    } else if (request.mayBlock()) {
+    } else if (request.suspension().mayBlock()) {
       request.suspension().await(replication::lead, this::synchronize);
     }
   }
@@ -493,7 +496,7 @@ public final class ReplicationCommands {
     if (request.settings().get(CLUSTER_WITNESS)) {
       throw new CommandError("NOMASTERLINK Can't SYNC with a witness, which has no data");
     }
-    return request.mayBlock();
+    return request.suspension().mayBlock();
   }
 
   private void copy(Request request, boolean tellsPlace) {

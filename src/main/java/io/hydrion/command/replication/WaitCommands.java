@@ -74,7 +74,7 @@ public final class WaitCommands {
     Replicas replicas = replication.replicas();
     long offset = replication.history().offset();
     int reached = replicas.count(offset, Replica::acknowledged);
-    if (reached >= request.longAt(1) || !request.mayBlock()) {
+    if (reached >= request.longAt(1) || !request.suspension().mayBlock()) {
       out.integer(reached);
       return;
     }
@@ -131,7 +131,7 @@ public final class WaitCommands {
           to.integer(isSynced(position) ? 1 : 0);
           to.integer(replicas.count(offset, Replica::synced));
         };
-    if (isReached.getAsBoolean() || !request.mayBlock()) {
+    if (isReached.getAsBoolean() || !request.suspension().mayBlock()) {
       reply.accept(out);
       return;
     }

@@ -143,7 +143,7 @@ public final class FunctionCommands {
   private void delete(Request request, RespWriter out) {
     excludeSnapshots(request);
     if (functions().delete(request.text(2))) {
-      request.countChanges(1);
+      request.propagation().countChanges(1);
       out.ok();
     } else {
       out.error("ERR Library not found");
@@ -160,7 +160,7 @@ public final class FunctionCommands {
       ScriptCommands.countFreed(request, functions().count() + 1);
       excludeSnapshots(request);
       functions().flush();
-      request.countChanges(1);
+      request.propagation().countChanges(1);
       out.ok();
     }
   }
@@ -185,7 +185,7 @@ public final class FunctionCommands {
       byte[] code = request.copy(last);
       String name =
           functions().load(code, replaces, !request.isReplaying(), () -> excludeSnapshots(request));
-      request.countChanges(1);
+      request.propagation().countChanges(1);
       out.bulk(name);
     } catch (InvalidScriptException e) {
       out.error("ERR " + e.getMessage());
@@ -213,7 +213,7 @@ public final class FunctionCommands {
     try {
       functions()
           .restore(FunctionDump.codes(request.copy(2)), policy, () -> excludeSnapshots(request));
-      request.countChanges(1);
+      request.propagation().countChanges(1);
       out.ok();
     } catch (InvalidScriptException | RdbFormatException e) {
       out.error("ERR " + e.getMessage());

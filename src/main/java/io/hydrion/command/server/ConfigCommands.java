@@ -161,7 +161,7 @@ public final class ConfigCommands {
     }
     // Lock the shards before the settings, because a transaction may hold shard locks while it
     // waits for the settings lock.
-    String error = restripes ? request.underAllLocks(change) : change.get();
+    String error = restripes ? request.locks().underAllLocks(change) : change.get();
     if (error == null && filtersAddresses) {
       closeDenied.accept(request.session());
     }
@@ -174,7 +174,7 @@ public final class ConfigCommands {
         && cluster != null
         && !wasAnnouncing
         && cluster.isAnnouncing()
-        && request.mayBlock()) {
+        && request.suspension().mayBlock()) {
       request.suspension().await(cluster::awaitAnnouncement, (set, reply) -> reply.ok());
     } else {
       reply(error, out);

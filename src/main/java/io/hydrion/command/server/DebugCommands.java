@@ -235,7 +235,7 @@ public final class DebugCommands {
   private static boolean withKey(Request request, int argument, Consumer<Entry> to) {
     Entry entry = request.key(argument);
     Shard shard = request.keyspace().shardOfSlot(entry.slot());
-    request.beginStep(shard.index());
+    request.locks().beginStep(shard.index());
     try {
       Partition partition = shard.partition(request.db().index());
       // Unlike a normal lookup, this also finds keys that have expired but are not yet deleted.
@@ -252,7 +252,7 @@ public final class DebugCommands {
       }
       return found;
     } finally {
-      request.endStep(shard.index());
+      request.locks().endStep(shard.index());
     }
   }
 
@@ -267,7 +267,7 @@ public final class DebugCommands {
       digest.database(db);
       for (int i = 0; i < keyspace.shardCount(); i++) {
         Shard shard = keyspace.shard(i);
-        request.beginStep(shard.index());
+        request.locks().beginStep(shard.index());
         try {
           Partition partition = shard.partition(db);
           for (int s = 0; partition != null && s < shard.slots(); s++) {
@@ -281,7 +281,7 @@ public final class DebugCommands {
             } while (cursor != 0);
           }
         } finally {
-          request.endStep(shard.index());
+          request.locks().endStep(shard.index());
         }
       }
     }
@@ -418,16 +418,16 @@ public final class DebugCommands {
       }
       entry.key(key, 0, key.length, keyspace.seed());
       Shard shard = keyspace.shardOfSlot(entry.slot());
-      request.beginStep(shard.index());
+      request.locks().beginStep(shard.index());
       try {
         if (!request.db().peek(entry)) {
-          request.db().resizeQuietly(entry, value.length, Encoding.RAW);
+          request.db().strings().resizeQuietly(entry, value.length, Encoding.RAW);
           Buffers.copy(value, 0, entry.bytes(), entry.valueOffset(), value.length);
           // Invalidate any WATCH on the key, without incrementing the dirty counter.
-          request.db().signalChange(entry, 0, "");
+          request.db().signals().signalChange(entry, 0, "");
         }
       } finally {
-        request.endStep(shard.index());
+        request.locks().endStep(shard.index());
       }
     }
     out.ok();

@@ -118,7 +118,7 @@ public final class ServerCommands {
     }
     db.select(current);
     rdbSaver.saveAfterFlush();
-    request.logAsSent();
+    request.propagation().logAsSent();
     out.ok();
   }
 
@@ -127,7 +127,7 @@ public final class ServerCommands {
       throw new CommandError(Errors.SYNTAX);
     }
     Databases.flush(request.db(), isLazy(request));
-    request.logAsSent();
+    request.propagation().logAsSent();
     out.ok();
   }
 
@@ -142,7 +142,7 @@ public final class ServerCommands {
 
   /** Whether Redis frees the keys in the background: since 8.0 it does, except within EXEC. */
   private static boolean isLazy(Request request) {
-    return request.mayBlock() || (request.argc() == 2 && request.is(1, "async"));
+    return request.suspension().mayBlock() || (request.argc() == 2 && request.is(1, "async"));
   }
 
   private static void lolwut(Request request, RespWriter out) {

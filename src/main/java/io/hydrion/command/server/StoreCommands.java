@@ -119,7 +119,7 @@ public final class StoreCommands {
               .anyMatch(i -> request.is(i - 1, "engine") && !request.is(i, "memory"));
       if (!needsTier || stores.tier() != null || request.isReplaying()) {
         handler.handle(request, out);
-      } else if (request.mayBlock()) {
+      } else if (request.suspension().mayBlock()) {
         AtomicReference<CommandHandler> then = new AtomicReference<>(handler);
         request
             .suspension()
@@ -189,8 +189,8 @@ public final class StoreCommands {
     NamedStore store =
         checked(() -> isOfCluster ? stores.put(wanted, false) : stores.create(wanted));
     List<String> command = store.definition().command();
-    command.forEach(request.effect(command.size())::word);
-    request.countChanges(1);
+    command.forEach(request.propagation().effect(command.size())::word);
+    request.propagation().countChanges(1);
     out.integer(store.database());
   }
 
@@ -210,7 +210,7 @@ public final class StoreCommands {
     NamedStore store = named(request);
     StoreOptions options = checked(() -> store.options().with(words(request, 2)));
     checked(() -> request.keyspace().stores().alter(store, options, !request.isReplaying()));
-    request.countChanges(1);
+    request.propagation().countChanges(1);
     out.ok();
   }
 
@@ -231,7 +231,7 @@ public final class StoreCommands {
       throw new CommandError("ERR the default store cannot be dropped");
     }
     Databases.dropStore(request.db(), number);
-    request.countChanges(1);
+    request.propagation().countChanges(1);
     out.ok();
   }
 
@@ -252,14 +252,14 @@ public final class StoreCommands {
     int database = named(request).database();
     Entry key = request.key(2);
     Shard shard = request.keyspace().shardOfSlot(key.slot());
-    request.beginStep(shard.index());
+    request.locks().beginStep(shard.index());
     try {
       Partition partition = shard.partition(database);
       ColdKeys cold = partition != null ? partition.cold() : null;
       boolean mayHave = cold != null && cold.mayBeAbsent(key);
       out.integer(mayHave ? 1 : 0);
     } finally {
-      request.endStep(shard.index());
+      request.locks().endStep(shard.index());
     }
   }
 

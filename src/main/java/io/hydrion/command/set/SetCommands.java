@@ -136,7 +136,7 @@ public final class SetCommands {
       }
     } finally {
       if (added > 0) {
-        db.changedElements(entry, set, "sadd", added);
+        db.signals().changedElements(entry, set, "sadd", added);
       }
     }
     out.integer(added);
@@ -197,11 +197,11 @@ public final class SetCommands {
     db.peek(from);
     source = db.values().set(from);
     if (source.remove(request.buffer(3), request.offset(3), request.length(3))) {
-      db.changedElements(from, source, "srem");
+      db.signals().changedElements(from, source, "srem");
     }
     if (isNew) {
       db.peek(to);
-      db.changed(to, KeyspaceEvents.SET, "sadd");
+      db.signals().changed(to, KeyspaceEvents.SET, "sadd");
     }
     out.integer(1);
   }
@@ -234,7 +234,7 @@ public final class SetCommands {
       out.nil();
     } else {
       popOne(request, set, 0, 1, out);
-      request.db().changedElements(entry, set, "spop");
+      request.db().signals().changedElements(entry, set, "spop");
     }
   }
 
@@ -257,7 +257,7 @@ public final class SetCommands {
       Request request, long i, long count, ByteBuffer a, int off, int len) {
     if (i % REMOVED_MAX == 0) {
       int members = (int) Math.min(REMOVED_MAX, count - i);
-      request.effect(2 + members).word("SREM").argument(request, 1);
+      request.propagation().effect(2 + members).word("SREM").argument(request, 1);
     }
     request.worker().effects().bytes(a, off, len);
   }
@@ -265,7 +265,7 @@ public final class SetCommands {
   private static void popSome(
       Request request, Entry entry, SetValue set, long count, RespWriter out) {
     long size = set.size();
-    boolean isNamed = count < size && request.isLogged();
+    boolean isNamed = count < size && request.propagation().isLogged();
     if (count > 1
         && size > 1
         // Estimate the popped members' size from the set's average, because they have not been
@@ -287,14 +287,14 @@ public final class SetCommands {
     } else if (count >= size) {
       out.failOnOverflow();
       replyAll(set, out);
-      request.db().removedElements(entry, set, "spop");
-      request.deletionEffect(1, request.settings().get(LAZYFREE_LAZY_SERVER_DEL));
+      request.db().signals().removedElements(entry, set, "spop");
+      request.propagation().deletionEffect(1, request.settings().get(LAZYFREE_LAZY_SERVER_DEL));
     } else if ((size - count) * KEPT_PART > count) {
       out.set(count);
       for (long i = 0; i < count; i++) {
         popOne(request, set, i, count, out);
       }
-      request.db().changedElements(entry, set, "spop", count);
+      request.db().signals().changedElements(entry, set, "spop", count);
     } else {
       popMost(request, entry, set, count, out);
     }
@@ -350,7 +350,7 @@ public final class SetCommands {
       request.worker().effects().retract();
       throw e;
     }
-    request.db().changedElements(entry, request.values().set(entry), "spop", count);
+    request.db().signals().changedElements(entry, request.values().set(entry), "spop", count);
   }
 
   private static void random(Request request, RespWriter out) {
@@ -439,7 +439,7 @@ public final class SetCommands {
       }
     } finally {
       if (removed > 0) {
-        request.db().changedElements(entry, set, "srem", removed);
+        request.db().signals().changedElements(entry, set, "srem", removed);
       }
     }
     out.integer(removed);

@@ -92,7 +92,7 @@ final class StreamClaim {
   void moveLastId() {
     if (StreamValue.compareIds(lastId.ms, lastId.seq, group.lastMs(), group.lastSeq()) > 0) {
       group.setLastId(lastId.ms, lastId.seq);
-      request.db().changedGroups(streamEntry, "");
+      request.db().signals().changedGroups(streamEntry, "");
       mustPropagateLastId = true;
     }
   }
@@ -131,7 +131,7 @@ final class StreamClaim {
       }
       name(argument);
       group.removePending();
-      request.db().changedGroups(streamEntry, "");
+      request.db().signals().changedGroups(streamEntry, "");
       return Outcome.GONE;
     }
     if (!isPending && !isForced) {
@@ -150,7 +150,7 @@ final class StreamClaim {
     name(argument);
     mustPropagateConsumer = false;
     group.setActive(consumer, now());
-    request.db().changedGroups(streamEntry, "");
+    request.db().signals().changedGroups(streamEntry, "");
     return Outcome.TAKEN;
   }
 

@@ -119,7 +119,7 @@ public final class StreamCommands {
       // the last ID.
       if (stream.compareLast(id.ms, id.seq) >= 0) {
         stream.producers().countDuplicate();
-        if (request.isLogged()) {
+        if (request.propagation().isLogged()) {
           options.propagate(request, stream, at);
         }
       }
@@ -138,14 +138,14 @@ public final class StreamCommands {
       stream.append(id.ms, id.seq, request, first, words, idempotentId);
     }
     out.bulkPair(id.ms, id.seq);
-    request.db().changedValue(entry);
+    request.db().signals().changedValue(entry);
     boolean isTrimmed = options.trim(stream) > 0;
     if (isTrimmed) {
-      request.db().signalChange(entry, KeyspaceEvents.STREAM, "xtrim");
+      request.db().signals().signalChange(entry, KeyspaceEvents.STREAM, "xtrim");
       stream.rehome();
     }
-    if (request.isLogged() && idempotentId != null && !hadProducers) {
-      Effects effect = request.effect(3 + words).name(request).argument(request, 1);
+    if (request.propagation().isLogged() && idempotentId != null && !hadProducers) {
+      Effects effect = request.propagation().effect(3 + words).name(request).argument(request, 1);
       effect.id(id.ms, id.seq).arguments(request, first, request.argc());
       StreamEffects.firstIdempotentId(request, idempotentId, id);
       // Propagate the trim after the idempotent ID: trimming may delete the new entry, and Redis
@@ -153,10 +153,11 @@ public final class StreamCommands {
       if (isTrimmed) {
         options.propagateTrim(request, stream, at);
       }
-    } else if (request.isLogged() && (options.dependsOnLayout() || !options.hasId || id.isOpen)) {
+    } else if (request.propagation().isLogged()
+        && (options.dependsOnLayout() || !options.hasId || id.isOpen)) {
       options.propagate(request, stream, at);
     }
-    request.db().ready(entry);
+    request.db().signals().ready(entry);
   }
 
   /** Determines the ID of a new entry. */
@@ -199,7 +200,7 @@ public final class StreamCommands {
     }
     if (deleted > 0) {
       stream.rehome();
-      request.db().changedValue(entry, deleted);
+      request.db().signals().changedValue(entry, deleted);
     }
     out.integer(deleted);
   }
@@ -279,7 +280,7 @@ public final class StreamCommands {
     if ((deleted.ms | deleted.seq) != 0) {
       stream.setDeletedId(deleted.ms, deleted.seq);
     }
-    request.db().changedGroups(entry, "xsetid");
+    request.db().signals().changedGroups(entry, "xsetid");
     out.ok();
   }
 
@@ -314,8 +315,8 @@ public final class StreamCommands {
     long deleted = options.trim(stream);
     if (deleted > 0) {
       stream.rehome();
-      request.db().changedValue(entry, deleted);
-      if (request.isLogged() && options.dependsOnLayout()) {
+      request.db().signals().changedValue(entry, deleted);
+      if (request.propagation().isLogged() && options.dependsOnLayout()) {
         options.propagate(request, stream, request.argc());
       }
     }

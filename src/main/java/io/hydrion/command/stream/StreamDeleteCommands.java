@@ -121,9 +121,9 @@ public final class StreamDeleteCommands {
     if (isChanged) {
       stream.rehome();
       if (isDeleted) {
-        request.db().changedValue(entry);
+        request.db().signals().changedValue(entry);
       } else {
-        request.db().changedGroups(entry, "");
+        request.db().signals().changedGroups(entry, "");
       }
     }
   }
@@ -165,9 +165,9 @@ public final class StreamDeleteCommands {
     if (isDeleted || isChanged) {
       stream.rehome();
       if (isDeleted) {
-        request.db().changedValue(entry);
+        request.db().signals().changedValue(entry);
       } else {
-        request.db().changedGroups(entry, "");
+        request.db().signals().changedGroups(entry, "");
       }
     }
   }

@@ -18,12 +18,13 @@ final class StreamEffects {
    * @param id the argument index of the entry's ID, or 0 if the ID is not an argument
    */
   static void claim(Request request, int key, int groupName, ConsumerGroup group, int id) {
-    if (!request.isLogged()) {
+    if (!request.propagation().isLogged()) {
       return;
     }
     int consumer = group.pendingConsumer();
     if (consumer == 0) { // a pending entry without a consumer is being removed, so propagate XACK
       request
+          .propagation()
           .effect(4)
           .word("XACK")
           .argument(request, key)
@@ -32,7 +33,12 @@ final class StreamEffects {
       return;
     }
     Effects effect =
-        request.effect(14).word("XCLAIM").argument(request, key).argument(request, groupName);
+        request
+            .propagation()
+            .effect(14)
+            .word("XCLAIM")
+            .argument(request, key)
+            .argument(request, groupName);
     effect
         .bytes(
             group.consumerNameBytes(consumer),
@@ -52,7 +58,7 @@ final class StreamEffects {
 
   /** Propagates a group's last delivered ID as XGROUP SETID. */
   static void lastId(Request request, int key, int groupName, ConsumerGroup group) {
-    Effects effect = request.effect(7).word("XGROUP").word("SETID");
+    Effects effect = request.propagation().effect(7).word("XGROUP").word("SETID");
     effect.argument(request, key).argument(request, groupName).id(group.lastMs(), group.lastSeq());
     effect.word("ENTRIESREAD").number(group.entriesRead());
   }
@@ -62,7 +68,7 @@ final class StreamEffects {
    * different defaults.
    */
   static void idempotencySettings(Request request, int seconds, int sizeMax) {
-    Effects effect = request.effect(6).word("XCFGSET").argument(request, 1);
+    Effects effect = request.propagation().effect(6).word("XCFGSET").argument(request, 1);
     effect.word("IDMP-DURATION").number(seconds).word("IDMP-MAXSIZE").number(sizeMax);
   }
 
@@ -72,14 +78,14 @@ final class StreamEffects {
    */
   static void firstIdempotentId(Request request, NewId first, StreamId entry) {
     idempotencySettings(request, first.seconds(), first.sizeMax());
-    Effects effect = request.effect(5).word("XIDMPRECORD").argument(request, 1);
+    Effects effect = request.propagation().effect(5).word("XIDMPRECORD").argument(request, 1);
     effect.bytes(first.producer(), 0, first.producer().length);
     effect.bytes(first.id(), 0, first.id().length).id(entry.ms, entry.seq);
   }
 
   /** Propagates a new consumer as XGROUP CREATECONSUMER. */
   static void consumer(Request request, int key, int groupName, int consumerName) {
-    Effects effect = request.effect(5).word("XGROUP").word("CREATECONSUMER");
+    Effects effect = request.propagation().effect(5).word("XGROUP").word("CREATECONSUMER");
     effect.argument(request, key).argument(request, groupName).argument(request, consumerName);
   }
 }

@@ -150,10 +150,10 @@ public final class StreamGroupCommands {
         request.buffer(3), request.offset(3), request.length(3), id.ms, id.seq, read);
     stream.rehome();
     if (isNew) {
-      request.db().changedValue(entry);
-      request.db().ready(entry);
+      request.db().signals().changedValue(entry);
+      request.db().signals().ready(entry);
     } else {
-      request.db().changedGroups(entry, "xgroup-create");
+      request.db().signals().changedGroups(entry, "xgroup-create");
     }
     out.ok();
   }
@@ -166,7 +166,7 @@ public final class StreamGroupCommands {
     if (isNew) {
       group.createConsumer(request.buffer(4), request.offset(4), request.length(4), request.now());
       stream.rehome();
-      request.db().changedGroups(entry, "xgroup-createconsumer");
+      request.db().signals().changedGroups(entry, "xgroup-createconsumer");
     }
     out.integer(isNew ? 1 : 0);
   }
@@ -181,7 +181,7 @@ public final class StreamGroupCommands {
       pending = group.pendingOf(consumer);
       group.deleteConsumer(consumer);
       stream.rehome();
-      request.db().changedGroups(entry, "xgroup-delconsumer");
+      request.db().signals().changedGroups(entry, "xgroup-delconsumer");
     }
     out.integer(pending);
   }
@@ -196,8 +196,8 @@ public final class StreamGroupCommands {
     boolean isThere = stream.destroyGroup(request.buffer(3), request.offset(3), request.length(3));
     if (isThere) {
       stream.rehome();
-      request.db().changedGroups(entry, "xgroup-destroy");
-      request.db().ready(entry);
+      request.db().signals().changedGroups(entry, "xgroup-destroy");
+      request.db().signals().ready(entry);
     }
     out.integer(isThere ? 1 : 0);
   }
@@ -220,7 +220,7 @@ public final class StreamGroupCommands {
     }
     group.setLastId(id.ms, id.seq);
     group.setEntriesRead(options.entriesRead(entry, stream));
-    request.db().changedGroups(entry, "xgroup-setid");
+    request.db().signals().changedGroups(entry, "xgroup-setid");
     out.ok();
   }
 }

@@ -172,11 +172,11 @@ public final class StreamIdempotencyCommands {
     if (isFirst || duration != producers.duration() || size != producers.sizeMax()) {
       producers.clear();
       producers.configure(duration, size);
-      if (request.isLogged()) {
+      if (request.propagation().isLogged()) {
         StreamEffects.idempotencySettings(request, duration, size);
       }
       stream.rehome();
-      request.db().changedGroups(stream.entry(), "");
+      request.db().signals().changedGroups(stream.entry(), "");
     }
     out.ok();
   }
@@ -217,11 +217,11 @@ public final class StreamIdempotencyCommands {
       boolean isFirst = !producers.exists();
       producers.forget(ByteBuffer.wrap(producer), 0, producer.length, next.id());
       producers.add(next, id.ms, id.seq, () -> {});
-      if (isFirst && request.isLogged()) {
+      if (isFirst && request.propagation().isLogged()) {
         StreamEffects.firstIdempotentId(request, next, id);
       }
       stream.rehome();
-      request.db().changedGroups(stream.entry(), "");
+      request.db().signals().changedGroups(stream.entry(), "");
     } else if (producers.ms(found) != id.ms || producers.seq(found) != id.seq) {
       throw new CommandError("ERR IID already exists for this producer with a different stream ID");
     }

@@ -92,7 +92,7 @@ public final class StreamPendingCommands {
     }
     if (acknowledged > 0) {
       stream.rehome();
-      request.db().changedGroups(entry, "");
+      request.db().signals().changedGroups(entry, "");
     }
     out.integer(acknowledged);
   }
@@ -129,7 +129,7 @@ public final class StreamPendingCommands {
     StreamClaim claim =
         new StreamClaim(request, entry, stream, group, Math.max(0, request.longAt(4)));
     claim.idsOnly = idsOnly;
-    request.logOnlyNamed(); // propagate the individual claims instead of XAUTOCLAIM
+    request.propagation().logOnlyNamed(); // propagate the individual claims instead of XAUTOCLAIM
     claim.begin();
     autoClaim(out, claim, group, id, count);
     claim.propagateRest();
@@ -200,7 +200,7 @@ public final class StreamPendingCommands {
       end++;
     }
     claim.parse(end);
-    request.logOnlyNamed(); // propagate the individual claims instead of this command
+    request.propagation().logOnlyNamed(); // propagate the individual claims instead of this command
     claim.moveLastId();
     claim.begin();
     IntArrayList claimed = new IntArrayList();

@@ -109,7 +109,7 @@ public final class StreamReadCommands {
 
   private static void readGroup(Request request, RespWriter out) {
     request.memory().checkDataLimit();
-    request.logOnlyNamed(); // propagate the deliveries instead of XREADGROUP
+    request.propagation().logOnlyNamed(); // propagate the deliveries instead of XREADGROUP
     new StreamReadCommands(request, out, true).run();
   }
 
@@ -125,7 +125,7 @@ public final class StreamReadCommands {
     }
     if (served > 0) {
       reply();
-    } else if (timeout >= 0 && request.mayBlock()) {
+    } else if (timeout >= 0 && request.suspension().mayBlock()) {
       request
           .suspension()
           .block(first, first + streams - 1, timeout, RespWriter::nilArray, this::rewritten);
@@ -221,7 +221,7 @@ public final class StreamReadCommands {
   private void check(int i) {
     Entry entry = request.key(keyAt(i));
     boolean isThere = request.db().read(entry);
-    if (isThere && entry.type() != ValueType.STREAM && request.isRetry() && !isGroup) {
+    if (isThere && entry.type() != ValueType.STREAM && request.suspension().isRetry() && !isGroup) {
       return; // a blocked XREAD keeps waiting until the key is a stream
     }
     StreamValue stream = request.values().stream(entry);
@@ -328,13 +328,13 @@ public final class StreamReadCommands {
           if (from.firstPendingOf(consumer, id.ms, id.seq)) {
             // Signal the key as modified, because reading pending entries increments their delivery
             // counts.
-            request.db().invalidate(entry);
+            request.db().signals().invalidate(entry);
           }
         } else if (isGiven) {
           n -= claims == null ? 0 : claim(i, stream, from, consumer, claims);
           hasNew &= n > 0 && (claims == null || hasEntries(stream));
           n = hasNew ? deliver(i, stream, from, consumer, n) : 0;
-          request.db().changedGroups(entry, "");
+          request.db().signals().changedGroups(entry, "");
         }
       } catch (NoMemoryException full) {
         if (served == 0) {
@@ -540,7 +540,7 @@ public final class StreamReadCommands {
     }
     consumer =
         of.createConsumer(request.buffer(name), request.offset(name), request.length(name), at);
-    request.db().changedGroups(entry, "xgroup-createconsumer");
+    request.db().signals().changedGroups(entry, "xgroup-createconsumer");
     return consumer;
   }
 

@@ -71,8 +71,8 @@ public final class StreamReleaseCommand {
     }
     if (released > 0) {
       stream.rehome();
-      request.db().changedGroups(entry, "");
-      request.db().ready(entry);
+      request.db().signals().changedGroups(entry, "");
+      request.db().signals().ready(entry);
     }
     out.integer(released);
   }

@@ -224,7 +224,7 @@ final class TrimOptions {
   void propagate(Request request, StreamValue stream, int idAt) {
     IntPredicate isKept = i -> !request.is(i, "limit");
     int words = 2 + countArguments(request, idAt, isKept) + request.argc() - idAt;
-    Effects effect = request.effect(words).name(request).argument(request, 1);
+    Effects effect = request.propagation().effect(words).name(request).argument(request, 1);
     appendOptions(effect, request, stream, idAt, isKept);
     if (idAt < request.argc()) {
       effect.id(id.ms, id.seq).arguments(request, idAt + 1, request.argc());
@@ -235,7 +235,7 @@ final class TrimOptions {
   void propagateTrim(Request request, StreamValue stream, int idAt) {
     IntPredicate isKept =
         i -> i != producer - 1 && !request.is(i, "limit") && !request.is(i, "nomkstream");
-    Effects effect = request.effect(2 + countArguments(request, idAt, isKept));
+    Effects effect = request.propagation().effect(2 + countArguments(request, idAt, isKept));
     appendOptions(effect.word("XTRIM").argument(request, 1), request, stream, idAt, isKept);
   }
 

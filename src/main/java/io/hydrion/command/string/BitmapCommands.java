@@ -315,12 +315,12 @@ public final class BitmapCommands {
       changes += perform(out, entry, operation, grown) ? 1 : 0;
     }
     if (changes > 0) {
-      request.db().changedValue(entry, changes);
+      request.db().signals().changedValue(entry, changes);
     } else if (grown) {
       // Propagate BITFIELD even though all its writes failed, because it has still extended the
       // string, as in Redis.
-      request.logAsSent();
-      request.db().invalidate(entry);
+      request.propagation().logAsSent();
+      request.db().signals().invalidate(entry);
     }
   }
 
@@ -361,7 +361,7 @@ public final class BitmapCommands {
     int length = entry.exists() ? entry.valueLength() : 0;
     int needed = (int) (bit >>> 3) + 1;
     boolean grows = needed > length;
-    request.db().resizeQuietly(entry, Math.max(needed, length), Encoding.EDITED);
+    request.db().strings().resizeQuietly(entry, Math.max(needed, length), Encoding.EDITED);
     if (grows) {
       int start = entry.valueOffset();
       Buffers.fill(entry.bytes(), start + length, start + needed, (byte) 0);
@@ -413,7 +413,7 @@ public final class BitmapCommands {
     Entry target = request.key(2);
     if (longest > 0) {
       request.db().write(target);
-      request.db().newString(target, longest, Encoding.EDITED, Partition.NEVER);
+      request.db().strings().create(target, longest, Encoding.EDITED, Partition.NEVER);
       Buffers.copy(result, 0, target.bytes(), target.valueOffset(), longest);
     } else if (request.db().peek(target)) {
       request.db().delete(target, "del");
@@ -557,7 +557,7 @@ public final class BitmapCommands {
     long old = BitField.get(entry.bytes(), entry.valueOffset(), entry.valueLength(), offset, 1);
     if (grown || bit != old) {
       BitField.set(entry.bytes(), entry.valueOffset(), offset, 1, bit);
-      request.db().changedValue(entry);
+      request.db().signals().changedValue(entry);
     }
     out.integer(old);
   }

@@ -255,22 +255,28 @@ public final class BoundedIncrement {
     if (setsExpiry && request.isPast(deadline)) {
       if (entry.exists()) {
         request.db().delete(entry, "del");
-        request.deletionEffect(1, request.settings().get(LAZYFREE_LAZY_EXPIRE));
+        request.propagation().deletionEffect(1, request.settings().get(LAZYFREE_LAZY_EXPIRE));
       }
       return;
     }
-    request.db().resizeQuietly(entry, sum.length, byFloat == 0 ? Encoding.INT : Encoding.RAW);
+    request
+        .db()
+        .strings()
+        .resizeQuietly(entry, sum.length, byFloat == 0 ? Encoding.INT : Encoding.RAW);
     Buffers.copy(sum, 0, entry.bytes(), entry.valueOffset(), sum.length);
     if (setsExpiry || persists && hasExpiry) {
       request.db().partition(entry).setExpiry(entry, deadline);
     }
-    request.db().changed(entry, KeyspaceEvents.STRING, byFloat == 0 ? "incrby" : "incrbyfloat");
+    request
+        .db()
+        .signals()
+        .changed(entry, KeyspaceEvents.STRING, byFloat == 0 ? "incrby" : "incrbyfloat");
     if (setsExpiry) {
-      request.db().signalChange(entry, KeyspaceEvents.GENERIC, "expire");
+      request.db().signals().signalChange(entry, KeyspaceEvents.GENERIC, "expire");
     } else if (persists && hasExpiry) {
-      request.db().signalChange(entry, KeyspaceEvents.GENERIC, "persist");
+      request.db().signals().signalChange(entry, KeyspaceEvents.GENERIC, "persist");
     }
-    Effects effect = request.effect(setsExpiry ? 5 : persists ? 3 : 4);
+    Effects effect = request.propagation().effect(setsExpiry ? 5 : persists ? 3 : 4);
     effect.word("SET").argument(request, 1).bytes(sum);
     if (setsExpiry) {
       effect.word("PXAT").number(deadline);

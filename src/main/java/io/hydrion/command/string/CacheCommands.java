@@ -48,7 +48,7 @@ public final class CacheCommands {
     }
     Database.require(entry, ValueType.STRING);
     out.array(3);
-    request.db().reply(entry, out);
+    request.db().strings().reply(entry, out);
     out.bulk(entry.contentType());
     out.integer(entry.hasExpiry() ? Math.max(0, entry.expireAt() - request.now()) : -1);
   }
@@ -66,16 +66,22 @@ public final class CacheCommands {
     // Propagate CACHE.SET as RESTORE, which Redis understands too, as a replica or when reading the
     // AOF.
     RdbOutput payload =
-        request.isLogged()
+        request.propagation().isLogged()
             ? ContentTypes.payload(request.bytes(2), request.offset(2), request.length(2), type)
             : null;
     Entry entry = request.writeKey(1);
     request
         .db()
+        .strings()
         .setTyped(entry, request.buffer(2), request.offset(2), request.length(2), type, expireAt);
     if (payload != null) {
       Effects effect =
-          request.effect(6).word("RESTORE").argument(request, 1).number(expires ? expireAt : 0);
+          request
+              .propagation()
+              .effect(6)
+              .word("RESTORE")
+              .argument(request, 1)
+              .number(expires ? expireAt : 0);
       effect.bytes(payload.array(), 0, payload.size()).word("REPLACE").word("ABSTTL");
       payload.release();
     }

@@ -94,7 +94,7 @@ public final class ConditionalCommands {
   private static void deleteWhere(Request request, RespWriter out, Entry entry, boolean holds) {
     if (holds) {
       request.db().delete(entry, "del");
-      request.deletionEffect(1, false);
+      request.propagation().deletionEffect(1, false);
     }
     out.integer(holds ? 1 : 0);
   }
@@ -163,11 +163,13 @@ public final class ConditionalCommands {
       request
           .db()
           // As in Redis, "expire" is notified before "set".
+          .signals()
           .signalChange(entry, KeyspaceEvents.GENERIC, "expire");
     }
-    request.db().setString(entry, i + 1, expireAt);
+    request.db().strings().set(entry, i + 1, expireAt);
     Effects effect =
         request
+            .propagation()
             .effect(expireAt == Partition.NEVER ? 3 : 5)
             .word("SET")
             .arguments(request, i, i + 2);

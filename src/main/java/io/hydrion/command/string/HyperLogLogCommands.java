@@ -78,7 +78,7 @@ public final class HyperLogLogCommands {
    */
   private static void markEdited(Request request, Entry entry) {
     if (entry.encoding() != Encoding.EDITED) {
-      request.db().resizeQuietly(entry, entry.valueLength(), Encoding.EDITED);
+      request.db().strings().resizeQuietly(entry, entry.valueLength(), Encoding.EDITED);
     }
   }
 
@@ -86,7 +86,7 @@ public final class HyperLogLogCommands {
     Entry entry = request.key(1);
     int changes = 0;
     if (!request.db().write(entry)) {
-      request.db().resizeQuietly(entry, HyperLogLog.EMPTY_LENGTH, Encoding.EDITED);
+      request.db().strings().resizeQuietly(entry, HyperLogLog.EMPTY_LENGTH, Encoding.EDITED);
       HyperLogLog.putEmpty(entry.bytes(), entry.valueOffset());
       changes = 1;
     } else {
@@ -106,7 +106,7 @@ public final class HyperLogLogCommands {
     }
     if (changes > 0) {
       HyperLogLog.invalidate(entry.bytes(), entry.valueOffset());
-      request.db().changedValue(entry, changes);
+      request.db().signals().changedValue(entry, changes);
     }
     out.integer(changes > 0 ? 1 : 0);
   }
@@ -137,7 +137,7 @@ public final class HyperLogLogCommands {
       if (length + growth > request.settings().get(HLL_SPARSE_MAX_BYTES)) {
         return addDense(request, entry, index, rank);
       }
-      request.db().resizeQuietly(entry, length + growth, Encoding.EDITED);
+      request.db().strings().resizeQuietly(entry, length + growth, Encoding.EDITED);
       a = entry.bytes();
       off = entry.valueOffset();
       from = off + HyperLogLog.HEADER;
@@ -145,7 +145,7 @@ public final class HyperLogLogCommands {
     int end = SparseRegisters.set(a, from, off + length, place, index, rank);
     HyperLogLog.invalidate(a, off);
     if (end - off != entry.valueLength()) {
-      request.db().resizeQuietly(entry, end - off, Encoding.EDITED);
+      request.db().strings().resizeQuietly(entry, end - off, Encoding.EDITED);
     }
     return 1;
   }
@@ -172,7 +172,7 @@ public final class HyperLogLogCommands {
 
   /** Replaces all registers of a HyperLogLog and keeps its header. */
   private static void putDense(Request request, Entry entry, byte[] registers) {
-    request.db().resizeQuietly(entry, HyperLogLog.DENSE_LENGTH, Encoding.EDITED);
+    request.db().strings().resizeQuietly(entry, HyperLogLog.DENSE_LENGTH, Encoding.EDITED);
     HyperLogLog.setDense(entry.bytes(), entry.valueOffset());
     HyperLogLog.densePut(entry.bytes(), entry.valueOffset(), registers);
   }
@@ -202,7 +202,7 @@ public final class HyperLogLogCommands {
         throw new CommandError(CORRUPTED);
       }
       HyperLogLog.setCached(a, off, estimate);
-      request.db().changed(entry, 0, ""); // invalidates WATCH without publishing an event
+      request.db().signals().changed(entry, 0, ""); // invalidates WATCH without publishing an event
     }
     out.integer(estimate);
   }
@@ -259,8 +259,8 @@ public final class HyperLogLogCommands {
     if (!toDense(request, entry)) {
       throw new CommandError(CORRUPTED);
     }
-    request.countChanges(1);
-    request.db().invalidate(entry);
+    request.propagation().countChanges(1);
+    request.db().signals().invalidate(entry);
   }
 
   private static void pfmerge(Request request, RespWriter out) {
@@ -284,7 +284,7 @@ public final class HyperLogLogCommands {
                   .slice(0, target.valueLength());
       markEdited(request, target);
     } else {
-      request.db().resizeQuietly(target, HyperLogLog.EMPTY_LENGTH, Encoding.EDITED);
+      request.db().strings().resizeQuietly(target, HyperLogLog.EMPTY_LENGTH, Encoding.EDITED);
       HyperLogLog.putEmpty(target.bytes(), target.valueOffset());
     }
     byte[] raised =
@@ -292,11 +292,11 @@ public final class HyperLogLogCommands {
     if (raised == null) {
       putDense(request, target, registers);
     } else {
-      request.db().resizeQuietly(target, raised.length, Encoding.EDITED);
+      request.db().strings().resizeQuietly(target, raised.length, Encoding.EDITED);
       Buffers.copy(raised, 0, target.bytes(), target.valueOffset(), raised.length);
     }
     HyperLogLog.invalidate(target.bytes(), target.valueOffset());
-    request.db().changedValue(target);
+    request.db().signals().changedValue(target);
     out.ok();
   }
 

@@ -225,7 +225,7 @@ public final class StringCommands {
     Entry entry = request.key(1);
     int more = request.length(2);
     if (!request.db().write(entry)) {
-      request.db().setString(entry, 2, Partition.NEVER);
+      request.db().strings().set(entry, 2, Partition.NEVER);
       out.integer(more);
       return;
     }
@@ -234,7 +234,7 @@ public final class StringCommands {
     if (MemoryCheck.isTooLong(request, length, more)) {
       throw new CommandError(Errors.STRING_TOO_LONG);
     }
-    request.db().resizeString(entry, length + more, Encoding.EDITED);
+    request.db().strings().resize(entry, length + more, Encoding.EDITED);
     Buffers.copy(
         request.bytes(2), request.offset(2), entry.bytes(), entry.valueOffset() + length, more);
     out.integer(length + more);
@@ -265,7 +265,7 @@ public final class StringCommands {
     if (((value ^ sum) & (increment ^ sum)) < 0) {
       throw new CommandError(Errors.OVERFLOW);
     }
-    request.db().setInteger(entry, sum);
+    request.db().strings().setInteger(entry, sum);
     out.integer(sum);
   }
 
@@ -276,7 +276,7 @@ public final class StringCommands {
     } else if (!entry.isString()) {
       throw new CommandError(Errors.WRONG_TYPE);
     } else {
-      request.db().reply(entry, out);
+      request.db().strings().reply(entry, out);
     }
   }
 
@@ -286,7 +286,7 @@ public final class StringCommands {
     replyValue(request, out, entry);
     if (entry.exists()) {
       request.db().delete(entry, "del");
-      request.deletionEffect(1, request.settings().get(LAZYFREE_LAZY_USER_DEL));
+      request.propagation().deletionEffect(1, request.settings().get(LAZYFREE_LAZY_USER_DEL));
     }
   }
 
@@ -305,16 +305,16 @@ public final class StringCommands {
     if (ExpireOptions.hasTime(options)) {
       deadline = ExpireOptions.deadline(request, options);
     }
-    request.db().reply(entry, out);
+    request.db().strings().reply(entry, out);
     if (ExpireOptions.isAbsolute(options) && request.isPast(deadline)) {
       request.db().delete(entry, "del");
-      request.deletionEffect(1, request.settings().get(LAZYFREE_LAZY_EXPIRE));
+      request.propagation().deletionEffect(1, request.settings().get(LAZYFREE_LAZY_EXPIRE));
     } else if (deadline != Partition.NEVER) {
       request.db().setExpiry(entry, deadline);
-      request.effect(3).word("PEXPIREAT").argument(request, 1).number(deadline);
+      request.propagation().effect(3).word("PEXPIREAT").argument(request, 1).number(deadline);
     } else if ((options & ExpireOptions.PERSIST) != 0 && entry.hasExpiry()) {
       request.db().persist(entry);
-      request.effect(2).word("PERSIST").argument(request, 1);
+      request.propagation().effect(2).word("PERSIST").argument(request, 1);
     }
   }
 
@@ -337,7 +337,7 @@ public final class StringCommands {
     if (isBackwards || start > end) {
       out.bulk(Bytes.EMPTY);
     } else {
-      request.db().reply(entry, (int) start, (int) (end - start) + 1, out);
+      request.db().strings().reply(entry, (int) start, (int) (end - start) + 1, out);
     }
   }
 
@@ -345,8 +345,8 @@ public final class StringCommands {
     Entry entry = request.key(1);
     out.failOnOverflow();
     replyValue(request, out, entry);
-    request.db().setString(entry, 2, Partition.NEVER);
-    request.effect(3).word("SET").arguments(request, 1, 3);
+    request.db().strings().set(entry, 2, Partition.NEVER);
+    request.propagation().effect(3).word("SET").arguments(request, 1, 3);
   }
 
   private static void incrby(Request request, RespWriter out) {
@@ -373,9 +373,9 @@ public final class StringCommands {
       throw new CommandError("ERR increment would produce NaN or Infinity");
     }
     byte[] text = Bytes.of(sum.toFixed());
-    request.db().resizeString(entry, text.length, Encoding.RAW);
+    request.db().strings().resize(entry, text.length, Encoding.RAW);
     Buffers.copy(text, 0, entry.bytes(), entry.valueOffset(), text.length);
-    request.effect(4).word("SET").argument(request, 1).bytes(text).word("KEEPTTL");
+    request.propagation().effect(4).word("SET").argument(request, 1).bytes(text).word("KEEPTTL");
     out.bulk(text);
   }
 
@@ -384,7 +384,7 @@ public final class StringCommands {
     for (int i = 1; i < request.argc(); i++) {
       Entry entry = request.key(i);
       if (request.db().read(entry) && entry.isString()) {
-        request.db().reply(entry, out);
+        request.db().strings().reply(entry, out);
       } else {
         out.nil();
       }
@@ -404,7 +404,7 @@ public final class StringCommands {
     MemoryCheck.forArguments(request);
     for (int i = 1; i < request.argc(); i += 2) {
       Entry entry = request.writeKey(i);
-      request.db().setString(entry, i + 1, Partition.NEVER);
+      request.db().strings().set(entry, i + 1, Partition.NEVER);
     }
   }
 
@@ -425,7 +425,7 @@ public final class StringCommands {
   private static void set(Request request, RespWriter out) {
     if (request.argc() == 3) {
       Entry entry = request.writeKey(1);
-      request.db().setString(entry, 2, Partition.NEVER);
+      request.db().strings().set(entry, 2, Partition.NEVER);
       out.ok();
     } else {
       setWithOptions(request, out);
@@ -459,14 +459,14 @@ public final class StringCommands {
       return;
     }
     if ((options & ExpireOptions.KEEP) != 0 && found) {
-      request.db().setString(entry, 2, entry.expireAt());
+      request.db().strings().set(entry, 2, entry.expireAt());
     } else {
       put(request, entry, 2, deadline);
     }
     if (!wantsOld) {
       out.ok();
     }
-    if (deadline == Partition.NEVER && request.isLogged()) {
+    if (deadline == Partition.NEVER && request.propagation().isLogged()) {
       if (comparison != 0) {
         propagateWithoutComparison(request, (options & ExpireOptions.KEEP) != 0);
       } else if (wantsOld) {
@@ -503,7 +503,8 @@ public final class StringCommands {
    * understand.
    */
   private static void propagateWithoutComparison(Request request, boolean keepsExpiry) {
-    Effects effect = request.effect(keepsExpiry ? 4 : 3).word("SET").arguments(request, 1, 3);
+    Effects effect =
+        request.propagation().effect(keepsExpiry ? 4 : 3).word("SET").arguments(request, 1, 3);
     if (keepsExpiry) {
       effect.word("KEEPTTL");
     }
@@ -515,7 +516,7 @@ public final class StringCommands {
     for (int i = 3; i < request.argc(); i++) {
       rest -= request.is(i, "get") ? 1 : 0;
     }
-    Effects effect = request.effect(rest).name(request);
+    Effects effect = request.propagation().effect(rest).name(request);
     for (int i = 1; i < request.argc(); i++) {
       if (i < 3 || !request.is(i, "get")) {
         effect.argument(request, i);
@@ -525,11 +526,16 @@ public final class StringCommands {
 
   /** Sets a key to an argument, with or without an expiry. */
   private static void put(Request request, Entry entry, int argument, long deadline) {
-    request.db().setString(entry, argument, deadline);
+    request.db().strings().set(entry, argument, deadline);
     if (deadline != Partition.NEVER) {
-      request.db().signalChange(entry, KeyspaceEvents.GENERIC, "expire");
+      request.db().signals().signalChange(entry, KeyspaceEvents.GENERIC, "expire");
       Effects effect =
-          request.effect(5).word("SET").argument(request, 1).argument(request, argument);
+          request
+              .propagation()
+              .effect(5)
+              .word("SET")
+              .argument(request, 1)
+              .argument(request, argument);
       effect.word("PXAT").number(deadline);
     }
   }
@@ -546,7 +552,7 @@ public final class StringCommands {
     if (request.db().write(entry)) {
       out.integer(0);
     } else {
-      request.db().setString(entry, 2, Partition.NEVER);
+      request.db().strings().set(entry, 2, Partition.NEVER);
       out.integer(1);
     }
   }
@@ -570,7 +576,7 @@ public final class StringCommands {
     }
     int at = (int) offset;
     int longer = Math.max(length, at + n);
-    request.db().resizeString(entry, longer, Encoding.EDITED);
+    request.db().strings().resize(entry, longer, Encoding.EDITED);
     int start = entry.valueOffset();
     if (at > length) {
       Buffers.fill(entry.bytes(), start + length, start + at, (byte) 0);

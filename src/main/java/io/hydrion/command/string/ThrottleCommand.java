@@ -91,7 +91,14 @@ public final class ThrottleCommand {
   private static void store(Request request, Entry entry, long fullAtNanos) {
     byte[] text = Bytes.of(Long.toString(fullAtNanos));
     long expireAt = Math.ceilDiv(fullAtNanos, MILLI_NANOS);
-    request.db().setString(entry, text, 0, text.length, expireAt);
-    request.effect(5).word("SET").argument(request, 1).bytes(text).word("PXAT").number(expireAt);
+    request.db().strings().set(entry, text, 0, text.length, expireAt);
+    request
+        .propagation()
+        .effect(5)
+        .word("SET")
+        .argument(request, 1)
+        .bytes(text)
+        .word("PXAT")
+        .number(expireAt);
   }
 }

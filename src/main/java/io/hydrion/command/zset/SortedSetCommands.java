@@ -240,9 +240,9 @@ public final class SortedSetCommands {
 
   private static void changed(
       Database db, Entry entry, SortedSetValue set, boolean isNew, String event, long changes) {
-    db.changedElements(entry, set, event, changes);
+    db.signals().changedElements(entry, set, event, changes);
     if (isNew) {
-      db.ready(entry);
+      db.signals().ready(entry);
     }
   }
 
@@ -444,7 +444,7 @@ public final class SortedSetCommands {
       removed += set.remove(request.buffer(i), request.offset(i), request.length(i)) ? 1 : 0;
     }
     if (removed > 0) {
-      request.db().changedElements(entry, set, "zrem", removed);
+      request.db().signals().changedElements(entry, set, "zrem", removed);
     }
     out.integer(removed);
   }

@@ -114,7 +114,7 @@ public final class SortedSetPops {
 
   private static void await(
       Request request, int firstKey, int lastKey, long timeout, RespWriter out) {
-    if (request.mayBlock()) {
+    if (request.suspension().mayBlock()) {
       request.suspension().block(firstKey, lastKey, timeout, RespWriter::nilArray);
     } else {
       out.nilArray();
@@ -131,7 +131,7 @@ public final class SortedSetPops {
         out.array(3);
         out.bulk(request.buffer(i), request.offset(i), request.length(i));
         take(request, entry, set, isMax, 1, false, out);
-        request.effect(2).word(isMax ? "ZPOPMAX" : "ZPOPMIN").argument(request, i);
+        request.propagation().effect(2).word(isMax ? "ZPOPMAX" : "ZPOPMIN").argument(request, i);
         return;
       }
     }
@@ -143,7 +143,9 @@ public final class SortedSetPops {
    * as empty.
    */
   private static SortedSetValue find(Request request, Entry entry) {
-    if (request.db().write(entry) && request.isRetry() && entry.type() != ValueType.SORTED_SET) {
+    if (request.db().write(entry)
+        && request.suspension().isRetry()
+        && entry.type() != ValueType.SORTED_SET) {
       entry.absent();
     }
     return request.values().sortedSet(entry);
@@ -161,6 +163,7 @@ public final class SortedSetPops {
         out.array(count);
         take(request, entry, set, options.isMax, count, true, out);
         request
+            .propagation()
             .effect(3)
             .word(options.isMax ? "ZPOPMAX" : "ZPOPMIN")
             .argument(request, i)
@@ -234,6 +237,6 @@ public final class SortedSetPops {
       } while (--left > 0 && (isMax ? set.previous() : set.next()));
       set.removeRange(isMax ? size - count : 0, count);
     }
-    request.db().changedElements(entry, set, isMax ? "zpopmax" : "zpopmin", count);
+    request.db().signals().changedElements(entry, set, isMax ? "zpopmax" : "zpopmin", count);
   }
 }

@@ -226,7 +226,7 @@ public final class SortedSetRanges {
     range.resolve(set);
     if (range.count() > 0) {
       set.removeRange(range.first(), range.count());
-      request.db().changedElements(entry, set, request.command().event(), range.count());
+      request.db().signals().changedElements(entry, set, request.command().event(), range.count());
     }
     out.integer(range.count());
   }

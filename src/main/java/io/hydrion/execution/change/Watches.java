@@ -74,7 +74,7 @@ public final class Watches implements KeyListener {
     watches.add(watch);
     filter(entry).add(entry);
     session.watched().watches.add(watch);
-    session.countName(key.key(), true);
+    session.memory().countName(key.key(), true);
     session.watched().watchedCount = session.watched().watches.size();
     count(1);
   }
@@ -155,7 +155,7 @@ public final class Watches implements KeyListener {
     if (count > 0) {
       Entry entry = new Entry();
       for (Watch watch : session.watched().watches) {
-        session.countName(watch.key.key(), false);
+        session.memory().countName(watch.key.key(), false);
         point(entry, watch.key);
         Shard shard = keyspace.shardOfSlot(entry.slot());
         shard.lock();

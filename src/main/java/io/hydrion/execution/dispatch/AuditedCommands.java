@@ -41,7 +41,7 @@ public final class AuditedCommands {
       } finally {
         if (!request.session().isPrimary()
             && !request.worker().isReplaying()
-            && !(outcome == Outcome.UNKNOWN && request.isRetry())) {
+            && !(outcome == Outcome.UNKNOWN && request.suspension().isRetry())) {
           record(audit, request, outcome);
         }
       }

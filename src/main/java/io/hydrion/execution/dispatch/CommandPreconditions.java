@@ -218,7 +218,9 @@ final class CommandPreconditions {
     }
     long bytes =
         request.byteCount()
-            + (request.command().has(CommandFlags.LOCKS_QUEUED) ? session.queuedBytes() : 0);
+            + (request.command().has(CommandFlags.LOCKS_QUEUED)
+                ? session.memory().queuedBytes()
+                : 0);
     if (bytes > LARGE_BYTES && request.hasFlag(CommandFlags.DENYOOM)) {
       if (IntStream.range(1, request.argc())
           .anyMatch(i -> request.db().wouldEmptyTheCache(request.length(i)))) {

@@ -291,7 +291,7 @@ public final class DirectAccess {
       Entry entry = caller.entry;
       caller.db.write(entry);
       long expireAt = ttlMillis == 0 ? Partition.NEVER : caller.worker.nowMillis() + ttlMillis;
-      caller.db.setString(entry, value, 0, value.length, expireAt);
+      caller.db.strings().set(entry, value, 0, value.length, expireAt);
       Effects effects = caller.worker.effects();
       effects.named().begin(0, ttlMillis == 0 ? 3 : 5).word("SET").bytes(key).bytes(value);
       if (ttlMillis != 0) {

@@ -79,7 +79,7 @@ public final class Dispatcher {
       if (!needsLogin) {
         // Lift the limits for unauthenticated clients, because the server no longer requires a
         // password.
-        session.endPendingLogin();
+        session.auth().endPendingLogin();
       }
     }
     worker.begin(session, end - from, a.length - end);
@@ -134,9 +134,9 @@ public final class Dispatcher {
     } finally {
       LogTags.swap(outer);
       if (worker.request().session() == session
-          && session.lastCommand() != worker.running()
-          && !session.awaitsDisk()) {
-        session.setLastCommand(worker.running());
+          && session.activity().lastCommand() != worker.running()
+          && !session.waiting().awaitsDisk()) {
+        session.activity().setLastCommand(worker.running());
       }
       if (sessions.isReplyBufferResizing()) {
         session
@@ -146,7 +146,7 @@ public final class Dispatcher {
                 worker.nowMillis(),
                 sessions.replyPeakResetMillis());
       }
-      session.totals().commands += worker.commandsInBatch();
+      session.activity().commands += worker.commandsInBatch();
       worker.end();
       if (end - from > COUNTED_FROM) {
         // Update the client's memory usage after a large read, because the client may still hold

@@ -32,17 +32,18 @@ final class Throttle {
    * @return the error to reply, or null if the command may run
    */
   @Nullable String refuse(Session session, CommandSpec command) {
-    User user = session.account();
+    User user = session.auth().account();
     boolean isExec = command.has(CommandFlags.LOCKS_QUEUED);
     if (user == null
-        || session.isCharged
+        || session.auth().isCharged
         || session.peer() != Session.Peer.CLIENT
         || command.has(CommandFlags.NO_AUTH | CommandFlags.ADMIN)
         || command.has(CommandTrait.NOT_RATE_LIMITED)) {
       return null;
     }
-    if (session.isHttp
-        && (session.admittedUser == null || user.name().equals(session.admittedUser))) {
+    if (session.memory().isHttp
+        && (session.auth().admittedUser == null
+            || user.name().equals(session.auth().admittedUser))) {
       if (!isExec) {
         limiter.charge(session.ip(), user);
       }
@@ -54,7 +55,7 @@ final class Throttle {
         return refusal.error();
       }
     }
-    session.isCharged = true;
+    session.auth().isCharged = true;
     return null;
   }
 
@@ -63,7 +64,7 @@ final class Throttle {
    * delay.
    */
   boolean postponesLogin(Session session, Request request, CommandSpec command) {
-    if (session.hasWaitedToLogIn || session.isInTransaction() || session.isInProcess()) {
+    if (session.auth().hasWaitedToLogIn || session.isInTransaction() || session.isInProcess()) {
       return false;
     }
     long delay = 0;
@@ -80,7 +81,7 @@ final class Throttle {
       return false;
     }
     logins.countDelayed();
-    session.hasWaitedToLogIn = true;
+    session.auth().hasWaitedToLogIn = true;
     session.setHalt(Session.Halt.POSTPONED);
     timers.after(delay, session.output()::resume);
     return true;
@@ -96,8 +97,8 @@ final class Throttle {
    */
   static void end(Session session) {
     if (session.halt() != Session.Halt.POSTPONED) {
-      session.isCharged = false;
-      session.hasWaitedToLogIn = false;
+      session.auth().isCharged = false;
+      session.auth().hasWaitedToLogIn = false;
     }
   }
 }

@@ -22,7 +22,9 @@ public final class UserConnections implements Users.Clients {
   }
 
   private void forEach(User user, Consumer<Session> action) {
-    context.sessions().all().stream().filter(session -> session.account() == user).forEach(action);
+    context.sessions().all().stream()
+        .filter(session -> session.auth().account() == user)
+        .forEach(action);
   }
 
   @Override
@@ -30,7 +32,7 @@ public final class UserConnections implements Users.Clients {
     forEach(
         user,
         session -> {
-          session.updatePermissions();
+          session.auth().updatePermissions();
           ClusterState.Forwarding elsewhere = session.cluster().forwarding();
           if (elsewhere != null) {
             elsewhere.checkPermissions();
@@ -62,7 +64,7 @@ public final class UserConnections implements Users.Clients {
 
   /** Closes a connection, but not before the reply to the command that causes it. */
   private void close(Session session) {
-    session.logout(context.users().defaultUser());
+    session.auth().logout(context.users().defaultUser());
     clients.kill(session, true);
   }
 }

@@ -293,7 +293,7 @@ public final class Eviction {
 
   /** Evicts a key that has been looked up, between {@link CommandExecutor#begin} and its end. */
   public void evict(Database db, Entry key) {
-    db.signalEvicted(key);
+    db.signals().evicted(key);
     db.partition(key).delete(key);
     evictedKeys.increment();
   }

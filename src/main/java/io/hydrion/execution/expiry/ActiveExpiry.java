@@ -179,7 +179,7 @@ public final class ActiveExpiry {
             if (partition.find(entry) && entry.hasExpiry()) {
               stays[0] = entry.expireAt() > worker.nowMillis();
               if (!stays[0]) {
-                db.signalExpired(entry);
+                db.signals().expired(entry);
                 partition.delete(entry);
               }
             }
@@ -246,7 +246,7 @@ public final class ActiveExpiry {
         (partition, db) ->
             partition
                 .scanner()
-                .expireDue(worker.nowMillis(), KEYS_PER_STEP, entry, db::signalExpired);
+                .expireDue(worker.nowMillis(), KEYS_PER_STEP, entry, db.signals()::expired);
     return step(shard, database, step) >= KEYS_PER_STEP;
   }
 

@@ -100,7 +100,7 @@ public final class PubSub {
       boolean first = !session.subscriptions().isSubscribed();
       Subscription subscription = new Subscription();
       own(session, kind).put(key, subscription);
-      session.countName(key, true);
+      session.memory().countName(key, true);
       map(kind)
           .compute(
               key,
@@ -219,7 +219,7 @@ public final class PubSub {
       if (subscription == null) {
         return null;
       }
-      session.countName(key, false);
+      session.memory().countName(key, false);
       map(kind)
           .computeIfPresent(
               key,
@@ -349,7 +349,7 @@ public final class PubSub {
     for (Map.Entry<Session, Subscription> entry : to.entrySet()) {
       Session session = entry.getKey();
       if (audience.test(session)
-          && (message.kind == Kind.SHARD_CHANNEL || session.mayReceive(message.channel))) {
+          && (message.kind == Kind.SHARD_CHANNEL || session.auth().mayReceive(message.channel))) {
         OwnedBytes bytes = message.bytesOrClose(session, session.isResp3());
         if (bytes != null) {
           messenger.deliver(session, bytes, entry.getValue());

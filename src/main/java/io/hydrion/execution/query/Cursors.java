@@ -73,7 +73,7 @@ public final class Cursors {
     budget.reserve(CURSOR_BYTES);
     budget.requireReservation();
     query.keep();
-    String user = query.session().user();
+    String user = query.session().auth().user();
     add(new Idle(new Key(scope, id), user, cursor, budget, clock.monotonicMillis(), timeoutMillis));
   }
 

@@ -179,7 +179,7 @@ public final class QueryRunner implements AutoCloseable {
     assert request.command().has(CommandTrait.QUERY);
     boolean isHandedOver = false;
     try {
-      if (!request.mayBlock()) {
+      if (!request.suspension().mayBlock()) {
         runNested(request, out, budget, task);
       } else if (inlineSteps == 0 || !tryInline(request, out, budget, inlineSteps, task)) {
         replyLater(request, out, budget, Mode.SERIAL, task, last);
@@ -341,7 +341,7 @@ public final class QueryRunner implements AutoCloseable {
       this.budget = budget;
       this.mode = mode;
       session = request.session();
-      user = session.user();
+      user = session.auth().user();
       database = request.db().index();
       StringJoiner text = new StringJoiner(" ");
       for (int i = 0; i < request.argc() && text.length() < TEXT_MAX; i++) {

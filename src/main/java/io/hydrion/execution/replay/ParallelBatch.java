@@ -117,7 +117,8 @@ public final class ParallelBatch {
                 | CommandFlags.ALL_SHARDS)) {
       return false;
     }
-    long needed = command.hasOneKey() ? 1L << request.shardOfKey(1) : request.shardSet();
+    long needed =
+        command.hasOneKey() ? 1L << request.locks().shardOfKey(1) : request.locks().shardSet();
     if (Long.bitCount(needed) != 1) {
       return false;
     }
@@ -240,7 +241,7 @@ public final class ParallelBatch {
           refuse("a command cannot be decoded");
         }
       } finally {
-        session.totals().addCommands(worker.commandsInBatch());
+        session.activity().addCommands(worker.commandsInBatch());
         worker.end();
       }
     }

@@ -180,7 +180,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
    * @throws IOException on a protocol error, or if a command is too long
    */
   public void receive(byte[] a, int off, int len) throws IOException {
-    session.totals().inputBytes += len;
+    session.activity().inputBytes += len;
     int ofArgument = Math.min(len, unfilled.remaining());
     if (ofArgument > 0) {
       unfilled.put(a, off, ofArgument);
@@ -241,7 +241,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       diverge(e.toString());
       throw e;
     } finally {
-      session.totals().commands += worker.commandsInBatch();
+      session.activity().commands += worker.commandsInBatch();
       worker.end();
     }
     // Help to defragment memory after applying writes, as writing threads do on the primary.
@@ -348,7 +348,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       worker.locks().release();
       worker.storeRules().prefetch(request);
     }
-    long bytes = request.byteCount() + session.queuedBytes();
+    long bytes = request.byteCount() + session.memory().queuedBytes();
     if (bytes <= KEPT_MAX
         && isBatching
         && !hasSkipped

@@ -215,12 +215,12 @@ public final class AdmissionControl {
   /** Logs a new client in as the default user, unless authentication is required. */
   public void begin(Session session) {
     if (users.needLogin() && session.isSentinel() && !settings.get(SENTINEL_AUTH)) {
-      session.login(users.sentinelGuest());
+      session.auth().login(users.sentinelGuest());
     } else if (users.needLogin()) {
-      session.logout(users.defaultUser());
+      session.auth().logout(users.defaultUser());
       logins.begin(session, true);
     } else {
-      session.login(users.defaultUser());
+      session.auth().login(users.defaultUser());
     }
   }
 

@@ -62,6 +62,6 @@ public final class BlockedClient {
   }
 
   public static long memory(int keyCount, long commandBytes) {
-    return 2 * commandBytes + (long) Session.NAME_BYTES * keyCount;
+    return 2 * commandBytes + (long) SessionMemory.NAME_BYTES * keyCount;
   }
 }

@@ -48,7 +48,7 @@ public final class ClientMemory {
   /** What an idle client takes on the heap: its connection and its session. */
   private static final int CLIENT_BYTES = 2048;
 
-  /** The value of {@link Session#heldBytes} for a client that is no longer counted. */
+  /** The value of {@link SessionMemory#heldBytes} for a client that is no longer counted. */
   private static final long GONE = -1;
 
   private static final int NAMES_PER_CHECK = 512;
@@ -170,12 +170,12 @@ public final class ClientMemory {
   public void update(Session session) {
     long before = total.get();
     count(session);
-    if (session.pendingLogin() != null) {
+    if (session.auth().pendingLogin() != null) {
       return;
     }
     long now = total.get();
     boolean mayHelp =
-        now > exhaustedUpTo || (!session.modes().isNoEvict && session.heldBytes.get() > 0);
+        now > exhaustedUpTo || (!session.modes().isNoEvict && session.memory().heldBytes.get() > 0);
     if (excess(0) > 0 || (mayHelp && now > wantedLimit())) {
       closeLargest();
     } else if (before - now >= WorkMemory.LARGE_BYTES) {
@@ -222,7 +222,7 @@ public final class ClientMemory {
       holders().forEach(session -> closeIfStalled(session, passed, next));
       long idle =
           holders().filter(ClientMemory::isCounted).mapToLong(ClientMemory::idleBytes).sum();
-      evict(idle - work.idleMax(), ClientMemory::settledBytes, Session::user, IDLE);
+      evict(idle - work.idleMax(), ClientMemory::settledBytes, each -> each.auth().user(), IDLE);
     }
     progress = next;
     if (excess(budget.bytes(Part.RETAINED)) > 0) {
@@ -233,7 +233,7 @@ public final class ClientMemory {
   /** Returns the memory that a client holds, excluding a request that is still arriving. */
   private static long settledBytes(Session session) {
     BufferStats buffers = session.buffers();
-    return session.heldBytes.get() - (buffers.awaitsInput ? buffers.queryCapacity : 0);
+    return session.memory().heldBytes.get() - (buffers.awaitsInput ? buffers.queryCapacity : 0);
   }
 
   /**
@@ -242,12 +242,13 @@ public final class ClientMemory {
    */
   private static long idleBytes(Session session) {
     BufferStats buffers = session.buffers();
-    boolean hasTimeout = session.isHttp || buffers.hasLargeRequest;
-    return session.namesBytes() + (hasTimeout ? 0 : buffers.queryCapacity + session.queuedBytes());
+    boolean hasTimeout = session.memory().isHttp || buffers.hasLargeRequest;
+    return session.memory().namesBytes()
+        + (hasTimeout ? 0 : buffers.queryCapacity + session.memory().queuedBytes());
   }
 
   private static boolean isCounted(Session session) {
-    return session.heldBytes.get() != GONE && session.pendingLogin() == null;
+    return session.memory().heldBytes.get() != GONE && session.auth().pendingLogin() == null;
   }
 
   private void closeIfStalled(Session session, long passedMillis, Map<Session, Progress> next) {
@@ -283,7 +284,7 @@ public final class ClientMemory {
    * the client has been closed. Call this on the thread that runs its command.
    */
   public boolean mayKeepName(Session session) {
-    if (++session.namesAsked % NAMES_PER_CHECK == 0) {
+    if (++session.memory().namesAsked % NAMES_PER_CHECK == 0) {
       update(session);
     }
     return !session.isCutOff();
@@ -319,8 +320,8 @@ public final class ClientMemory {
 
   private void stopCounting(Session session) {
     tracked.remove(session);
-    session.endPendingLogin();
-    add(session, -Math.max(0, session.heldBytes.getAndSet(GONE)));
+    session.auth().endPendingLogin();
+    add(session, -Math.max(0, session.memory().heldBytes.getAndSet(GONE)));
   }
 
   private void count(Session session) {
@@ -328,31 +329,31 @@ public final class ClientMemory {
         session.buffers().queryCapacity
             + session.buffers().tlsBytes
             + session.decoder().memory()
-            + session.queuedBytes()
-            + session.namesBytes()
+            + session.memory().queuedBytes()
+            + session.memory().namesBytes()
             + session.cluster().heldBytes()
             + session.output().chargedBytes();
-    PendingLogins.Login login = session.pendingLogin();
+    PendingLogins.Login login = session.auth().pendingLogin();
     if (login != null) {
       login.hold(bytes);
       return;
     }
-    if (session.heldBytes.get() == GONE) {
+    if (session.memory().heldBytes.get() == GONE) {
       return;
     }
-    long old = session.heldBytes.get();
+    long old = session.memory().heldBytes.get();
     while (old != bytes && old != GONE) {
-      if (session.heldBytes.compareAndSet(old, bytes)) {
+      if (session.memory().heldBytes.compareAndSet(old, bytes)) {
         add(session, bytes - old);
         return;
       }
-      old = session.heldBytes.get();
+      old = session.memory().heldBytes.get();
     }
   }
 
   private void add(Session session, long bytes) {
     total.addAndGet(bytes);
-    if (session.isHttp) {
+    if (session.memory().isHttp) {
       http.addAndGet(bytes);
     }
   }
@@ -375,7 +376,9 @@ public final class ClientMemory {
     evict(
         total.get() - wanted,
         each ->
-            each.modes().isNoEvict || each.peer() != Session.Peer.CLIENT ? 0 : each.heldBytes.get(),
+            each.modes().isNoEvict || each.peer() != Session.Peer.CLIENT
+                ? 0
+                : each.memory().heldBytes.get(),
         each -> "",
         "maxmemory-clients is exceeded");
     // Unsent replies can keep deleted values in memory; charge clients only for that part. The
@@ -386,9 +389,9 @@ public final class ClientMemory {
     evict(
         excess(retained),
         each -> settledBytes(each) + (retained > 0 ? referencedBytes(each) : 0),
-        Session::user,
+        each -> each.auth().user(),
         FULL);
-    evict(excess(0), each -> each.heldBytes.get(), Session::user, FULL);
+    evict(excess(0), each -> each.memory().heldBytes.get(), each -> each.auth().user(), FULL);
     long left = total.get();
     exhaustedUpTo = left > wanted ? left + left / 16 : 0;
   }
@@ -431,7 +434,7 @@ public final class ClientMemory {
   /** Closes a client for the memory that it holds. */
   public void evict(Session session, String reason) {
     if (!session.isCutOff()) {
-      evict(new Holder(session, session.heldBytes.get()), reason);
+      evict(new Holder(session, session.memory().heldBytes.get()), reason);
     }
   }
 

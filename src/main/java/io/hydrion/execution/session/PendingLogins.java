@@ -114,7 +114,7 @@ public final class PendingLogins {
   public synchronized void begin(Session session, boolean isAdmitted) {
     Login login = new Login(session, isAdmitted);
     open.add(login);
-    session.setPendingLogin(login);
+    session.auth().setPendingLogin(login);
   }
 
   /** Returns the bytes held by all unauthenticated connections. */

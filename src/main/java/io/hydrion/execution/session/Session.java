@@ -1,16 +1,11 @@
 package io.hydrion.execution.session;
 
 import io.hydrion.protocol.RespDecoder;
-import io.hydrion.protocol.spec.CommandSpec;
-import io.hydrion.security.acl.User;
 import io.hydrion.security.audit.Actor;
 import io.hydrion.security.audit.LogTags;
 import io.hydrion.security.audit.RequestIds;
-import io.hydrion.util.ByteKey;
 import io.hydrion.util.io.Addresses;
 import java.net.InetAddress;
-import java.util.List;
-import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,12 +38,6 @@ public final class Session implements LogTags.Source {
   /** The client is connected to {@code sentinel-port}, which supports only a few commands. */
   public static final int SENTINEL = 1 << 8;
 
-  /**
-   * The overhead of a watched key or a subscription besides its name: lists, maps and their
-   * entries.
-   */
-  static final int NAME_BYTES = 360;
-
   /** What is at the other end of the connection. */
   public enum Peer {
     CLIENT,
@@ -78,93 +67,57 @@ public final class Session implements LogTags.Source {
   private final ClusterState cluster = new ClusterState();
   private final ReplyControl replies = new ReplyControl(this);
   private final BufferStats buffers = new BufferStats();
-  private final ClientTotals totals = new ClientTotals();
+  private final ClientActivity activity;
   private final SubscriptionState subscriptions = new SubscriptionState(this);
   private final WatchState watched = new WatchState();
   private final ClientLabels labels = new ClientLabels();
+  private final AuthState auth = new AuthState(this);
+  private final WaitState waiting = new WaitState(this);
+  private final SessionMemory memory = new SessionMemory(this);
   private final ClientModes modes = new ClientModes();
   private final SessionAddresses addresses;
   private final @Nullable InetAddress ip;
-  private final long createdMillis;
 
   private volatile int restrictions;
   private volatile Halt halt = Halt.NONE;
   private volatile int database;
   private volatile boolean resp3;
 
-  /** The client's ACL user. Null for the server's internal sessions, which are unrestricted. */
-  private volatile @Nullable User account;
-
-  private volatile long lastActiveMillis;
-
   /** Whether the client is restoring a backup; see {@link ClientMemory#setRestoring}. */
   volatile boolean isRestoring;
 
   private volatile Peer peer = Peer.CLIENT;
-  private volatile @Nullable CommandSpec lastCommand;
-
-  /**
-   * Whether this session's memory is accounted to the HTTP port. Must be set before it holds any.
-   */
-  public volatile boolean isHttp;
 
   /** The IDs of the HTTP request that this session serves, or null if there is none. */
   public volatile @Nullable RequestIds requestIds;
 
-  /**
-   * Whether the current command has been charged to the rate limits, so that a postponed command is
-   * not charged twice.
-   */
-  public boolean isCharged;
-
-  /**
-   * The user for whom this session's whole HTTP request passed the rate limits, or null if it
-   * serves no such request.
-   */
-  public @Nullable String admittedUser;
-
-  /** Whether the current command is a login that has already waited out its back-off delay. */
-  public boolean hasWaitedToLogIn;
-
-  /** Whether the current command has already waited for the disk tier. */
-  public boolean hasWaitedForDisk;
-
-  /** The memory of the client's watched keys and subscriptions, in bytes. */
-  private volatile long namesBytes;
-
-  /**
-   * The number of calls to {@link ClientMemory#mayKeepName}, which recomputes the client's memory
-   * usage only every so many calls.
-   */
-  int namesAsked;
-
-  /** The bytes that {@link ClientMemory} currently attributes to this client. */
-  final AtomicLong heldBytes = new AtomicLong();
-
   private volatile boolean cutOff;
-  private volatile PendingLogins.@Nullable Login pendingLogin;
 
   private volatile @Nullable Transaction transaction;
-  private volatile @Nullable BlockedClient waiter;
   private volatile @Nullable TrackingState tracking;
-
-  /**
-   * The thread doing background work that the client waits for, such as MIGRATE's exchange with
-   * another server.
-   */
-  private volatile @Nullable Thread backgroundThread;
 
   public Session(long id, ClientOutput output, SessionAddresses addresses, long nowMillis) {
     this.id = id;
     this.output = output;
     this.addresses = addresses;
     ip = addresses.isUnix() ? null : Addresses.ip(addresses.remote());
-    createdMillis = nowMillis;
-    lastActiveMillis = nowMillis;
+    activity = new ClientActivity(nowMillis);
   }
 
   public SessionAddresses addresses() {
     return addresses;
+  }
+
+  public AuthState auth() {
+    return auth;
+  }
+
+  public WaitState waiting() {
+    return waiting;
+  }
+
+  public SessionMemory memory() {
+    return memory;
   }
 
   public ClientModes modes() {
@@ -183,8 +136,8 @@ public final class Session implements LogTags.Source {
     return buffers;
   }
 
-  public ClientTotals totals() {
-    return totals;
+  public ClientActivity activity() {
+    return activity;
   }
 
   public SubscriptionState subscriptions() {
@@ -260,11 +213,7 @@ public final class Session implements LogTags.Source {
   /** Returns the client's identity for the server log and the audit log. */
   @Override
   public Actor actor() {
-    return new Actor(id, address(), ip, isAuthenticated() ? user() : null, requestIds);
-  }
-
-  public long createdMillis() {
-    return createdMillis;
+    return new Actor(id, address(), ip, isAuthenticated() ? auth.user() : null, requestIds);
   }
 
   /**
@@ -292,98 +241,13 @@ public final class Session implements LogTags.Source {
     subscriptions.updateSubscribed();
   }
 
-  /**
-   * Returns the client's user and IP address, which form its key in a {@link
-   * io.hydrion.util.FairQueue}.
-   */
-  public List<String> flow() {
-    return List.of(user(), String.valueOf(ip()));
-  }
-
-  /** The name of the client's user. */
-  public String user() {
-    User current = account;
-    return current == null ? "default" : current.name();
-  }
-
-  /** The client's user; null for the server itself, which may do everything. */
-  public @Nullable User account() {
-    return account;
-  }
-
-  /**
-   * Marks the client as authenticated as the given user, either after a login or because the
-   * default user needs none.
-   */
-  public void login(User user) {
-    account = user;
-    endPendingLogin();
-    setAuthenticated(true);
-    updatePermissions();
-  }
-
-  /**
-   * Returns the state of the pending first login, or null if the client has logged in or does not
-   * need to.
-   */
-  public PendingLogins.@Nullable Login pendingLogin() {
-    return pendingLogin;
-  }
-
-  void setPendingLogin(PendingLogins.Login value) {
-    pendingLogin = value;
-  }
-
-  /** Lifts the memory and time limits that apply to unauthenticated clients. */
-  public void endPendingLogin() {
-    PendingLogins.Login login = pendingLogin;
-    if (login != null) {
-      pendingLogin = null;
-      login.end();
-    }
-  }
-
-  /** Makes this script session run as the ACL user of the calling client. */
-  public void impersonate(Session client) {
-    if (account != client.account) {
-      account = client.account;
-    }
-  }
-
-  /** Marks the client as unauthenticated, so that it must log in before running commands. */
-  public void logout(User defaultUser) {
-    account = defaultUser;
-    setAuthenticated(false);
-    updatePermissions();
-  }
-
-  /** Applies the current permissions of the client's user. Any thread may call it. */
-  public synchronized void updatePermissions() {
-    User current = account;
-    restrict(LIMITED, current != null && current.isLimited());
-  }
-
   /** Whether the client's user has restricted ACL permissions. */
   public boolean isLimited() {
     return (restrictions & LIMITED) != 0;
   }
 
-  /**
-   * Whether the client may receive messages from a channel. False for keyspace notifications of a
-   * database that it may not use.
-   */
-  public boolean mayReceive(byte[] channel) {
-    User current = account;
-    return current == null || !isLimited() || current.mayReceive(channel);
-  }
-
   public boolean isAuthenticated() {
     return (restrictions & UNAUTHENTICATED) == 0;
-  }
-
-  public void setAuthenticated(boolean value) {
-    restrict(UNAUTHENTICATED, !value);
-    decoder.setAuthenticated(value);
   }
 
   public Halt halt() {
@@ -429,14 +293,6 @@ public final class Session implements LogTags.Source {
     return cutOff;
   }
 
-  public long lastActiveMillis() {
-    return lastActiveMillis;
-  }
-
-  public void setActive(long nowMillis) {
-    lastActiveMillis = nowMillis;
-  }
-
   /**
    * Applies proto-max-bulk-len, except while restoring a backup, because a RESTORE payload is
    * longer than its value.
@@ -475,14 +331,6 @@ public final class Session implements LogTags.Source {
     return peer == Peer.PRIMARY;
   }
 
-  public @Nullable CommandSpec lastCommand() {
-    return lastCommand;
-  }
-
-  public void setLastCommand(@Nullable CommandSpec value) {
-    lastCommand = value;
-  }
-
   /**
    * Whether the session is still in its initial state, apart from the login, so that it can be
    * reused for another user.
@@ -519,63 +367,6 @@ public final class Session implements LogTags.Source {
   public int queuedCommands() {
     Transaction t = transaction;
     return t == null ? -1 : t.size();
-  }
-
-  public long queuedBytes() {
-    Transaction t = transaction;
-    return t == null ? 0 : t.memory();
-  }
-
-  /**
-   * Returns the bytes held for the client's name and library info, watched and awaited keys,
-   * subscriptions and tracking prefixes.
-   */
-  public long namesBytes() {
-    BlockedClient blocked = waiter;
-    TrackingState state = tracking;
-    long prefixBytes = state != null ? state.prefixBytes() : 0;
-    return namesBytes + prefixBytes + labels.bytes() + (blocked == null ? 0 : blocked.memory());
-  }
-
-  /**
-   * Updates the client's memory usage for a watched key or a subscription that has been added or
-   * removed.
-   */
-  public synchronized void countName(ByteKey name, boolean isNew) {
-    int bytes = NAME_BYTES + name.bytes().length;
-    namesBytes += isNew ? bytes : -bytes;
-  }
-
-  /** What a blocked client waits for; null when it is not blocked. */
-  public @Nullable BlockedClient waiter() {
-    return waiter;
-  }
-
-  public void setWaiter(@Nullable BlockedClient value) {
-    waiter = value;
-  }
-
-  public boolean isBlocked() {
-    return waiter != null;
-  }
-
-  /** Whether the client's next command is postponed until the disk tier is ready. */
-  public boolean awaitsDisk() {
-    return hasWaitedForDisk && halt() == Halt.POSTPONED;
-  }
-
-  /** Whether the client waits for background work. */
-  public boolean isServedInBackground() {
-    return backgroundThread != null;
-  }
-
-  /** The thread that does background work for the client; null: none. */
-  public @Nullable Thread backgroundThread() {
-    return backgroundThread;
-  }
-
-  public void setBackgroundThread(@Nullable Thread value) {
-    backgroundThread = value;
   }
 
   public void setTransaction(@Nullable Transaction value) {

@@ -63,7 +63,7 @@ public final class SubscriptionState {
    * stream.
    */
   public synchronized void countEventSubscription(ByteKey stream, boolean isNew) {
-    session.countName(stream, isNew);
+    session.memory().countName(stream, isNew);
     eventSubscriptions += isNew ? 1 : -1;
     updateSubscribed();
   }

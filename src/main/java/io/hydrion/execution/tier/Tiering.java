@@ -132,7 +132,7 @@ public final class Tiering implements AutoCloseable {
   /** Suspends a client until the given keys are loaded from disk and its store has free memory. */
   public void postpone(Session session, List<StoreRules.Wanted> keys) {
     NamedStore store = stores.of(session.database());
-    session.hasWaitedForDisk = true;
+    session.waiting().hasWaitedForDisk = true;
     session.setHalt(Session.Halt.POSTPONED);
     threads.execute(
         () ->

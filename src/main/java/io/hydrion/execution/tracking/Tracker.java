@@ -260,8 +260,8 @@ public final class Tracker implements TrackingState {
 
   /** Whether the user's ACL permissions allow the client to see a key's name. */
   boolean maySee(int database, byte[] key) {
-    if (session.isLimited() && session.account() != null) {
-      AclRules rules = session.account().rules();
+    if (session.isLimited() && session.auth().account() != null) {
+      AclRules rules = session.auth().account().rules();
       // Skip the ACL check for a truncated key name. It cannot be matched, and is never sent to the
       // client.
       if (key.length <= Tracking.NAME_MAX && !rules.allowKey(database, key)) {
@@ -273,7 +273,7 @@ public final class Tracker implements TrackingState {
   }
 
   private @Nullable AclRules rules() {
-    User user = session.account();
+    User user = session.auth().account();
     return user != null ? user.rules() : null;
   }
 

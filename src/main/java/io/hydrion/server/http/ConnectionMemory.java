@@ -120,7 +120,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     this.socket = socket;
     clients = backend.context().clientMemory();
     account = new Session(id, new Output(), from, 0);
-    account.isHttp = true;
+    account.memory().isHttp = true;
     isSilent = isAdmitted && !backend.context().users().needLogin();
     if (!isSilent) {
       clients.logins().begin(account, isAdmitted);
@@ -182,7 +182,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
   @Override
   public void channelRead(ChannelHandlerContext ctx, Object message) {
     ByteBuf in = (ByteBuf) message;
-    if (account.pendingLogin() != null && !clients.logins().mayRead(in.readableBytes())) {
+    if (account.auth().pendingLogin() != null && !clients.logins().mayRead(in.readableBytes())) {
       account.cutOff();
       socket.close();
     }
@@ -284,13 +284,13 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
   }
 
   boolean hasLoggedIn() {
-    return account.pendingLogin() == null;
+    return account.auth().pendingLogin() == null;
   }
 
   /** Records that a request on this connection has logged in or needs no password. */
   void loggedIn() {
-    if (account.pendingLogin() != null) {
-      account.endPendingLogin();
+    if (account.auth().pendingLogin() != null) {
+      account.auth().endPendingLogin();
       clients.update(account);
     }
   }
@@ -300,7 +300,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
    * its connection open.
    */
   void renewDeadline() {
-    PendingLogins.Login login = account.pendingLogin();
+    PendingLogins.Login login = account.auth().pendingLogin();
     if (login != null) {
       login.renew();
     }

@@ -207,10 +207,10 @@ public final class Exchange {
 
   /**
    * Returns the client's user and address, which identify it for fair queuing. See {@link
-   * io.hydrion.execution.session.Session#flow}.
+   * io.hydrion.execution.session.AuthState#flow}.
    */
   public List<String> flow() {
-    return session.session().flow();
+    return session.session().auth().flow();
   }
 
   /** Returns the client's identity for the server log and the audit log. */

@@ -225,7 +225,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     boolean isIdle =
         deferred == null && ctx.channel().isWritable() && (requests == 0 || waitingSinceNanos != 0);
     Session.Halt halt =
-        current == null || current.session().awaitsDisk()
+        current == null || current.session().waiting().awaitsDisk()
             ? Session.Halt.NONE
             : current.session().halt();
     if (isEndless || halt == Session.Halt.BLOCKED || halt == Session.Halt.POSTPONED) {
@@ -501,7 +501,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
             from.local(),
             from.isLoopback(),
             user);
-    session.session().isHttp = true;
+    session.session().memory().isHttp = true;
     applyName(session);
     session.limitReplies(backend.settings().get(HTTP_MAX_BODY_SIZE));
     return session;

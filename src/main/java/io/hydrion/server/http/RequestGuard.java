@@ -64,10 +64,10 @@ public final class RequestGuard {
    */
   public static void adopt(RoutingContext context, Session session) {
     User user = HttpAuthenticator.userOf(context);
-    session.login(user);
-    session.admittedUser = user.name();
+    session.auth().login(user);
+    session.auth().admittedUser = user.name();
     session.requestIds = context.get(IDS);
-    session.isCharged = true;
+    session.auth().isCharged = true;
     context.put(SESSION, session);
   }
 

@@ -176,11 +176,11 @@ final class Connection extends ChannelInboundHandlerAdapter {
     } else if (event instanceof TlsPeer peer && !isEncrypted) {
       isEncrypted = true;
       if (isPendingForTls) {
-        session.endPendingLogin();
+        session.auth().endPendingLogin();
       }
       User user = backend.context().users().loginByCertificate(peer.userNames(), session.address());
       if (user != null) {
-        session.login(user);
+        session.auth().login(user);
         backend.context().logins().succeeded(session.actor(), "certificate");
       } else {
         backend.context().logins().failedByCertificate(session.actor(), peer.userNames());
@@ -192,7 +192,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
    * Charges the TLS layer's buffers to the client. Returns false if the connection is being closed.
    */
   boolean holdForTls(long bytes) {
-    if (!isEncrypted && session.pendingLogin() == null && !session.isCutOff()) {
+    if (!isEncrypted && session.auth().pendingLogin() == null && !session.isCutOff()) {
       isPendingForTls = true;
       backend.context().clientMemory().logins().begin(session, true);
     }
@@ -214,7 +214,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
       if (!output.isHeld()
           && !output.isExpecting()
           && !awaitsOtherNode()
-          && !session.awaitsDisk()) {
+          && !session.waiting().awaitsDisk()) {
         channel.close();
       }
     }
@@ -227,8 +227,8 @@ final class Connection extends ChannelInboundHandlerAdapter {
   private boolean awaitsOtherNode() {
     ClusterState.Forwarding forwarding = session.cluster().forwarding();
     return (session.halt() == Session.Halt.BLOCKED || session.halt() == Session.Halt.POSTPONED)
-        && session.waiter() == null
-        && !session.isServedInBackground()
+        && session.waiting().waiter() == null
+        && !session.waiting().isServedInBackground()
         && forwarding != null
         && !forwarding.isBlocked();
   }
@@ -238,7 +238,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
     ByteBuf in = (ByteBuf) msg;
     int n = in.readableBytes();
     loop.worker.stats().netInputBytes += n;
-    session.totals().inputBytes += n;
+    session.activity().inputBytes += n;
     loop.worker.stats().reads++;
     boolean isInArgument = input.isInArgument();
     try {
@@ -400,7 +400,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
 
   private void checkQueryBuffer() {
     int waiting = input.length();
-    if (input.receivedBytes() + session.queuedBytes()
+    if (input.receivedBytes() + session.memory().queuedBytes()
         > backend.settings().get(CLIENT_QUERY_BUFFER_LIMIT)) {
       LOG.warn("Closing client {} that reached max query buffer length", session.address());
       backend.context().sessions().countClosedForInput();

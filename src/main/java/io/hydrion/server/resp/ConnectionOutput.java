@@ -344,7 +344,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   private void enqueue(ByteBuf buffer, ChannelPromise promise) {
     loop.worker.stats().netOutputBytes += buffer.readableBytes();
-    session.totals().outputBytes += buffer.readableBytes();
+    session.activity().outputBytes += buffer.readableBytes();
     channel.write(buffer, promise);
   }
 

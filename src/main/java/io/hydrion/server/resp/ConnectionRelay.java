@@ -192,7 +192,7 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
   private void connect(ReplicationGroup group, Channel channel) {
     login = null;
     primary = channel;
-    session.endPendingLogin();
+    session.auth().endPendingLogin();
     session.cluster().setRelayTarget(loginNode);
     // Check that the primary has not changed during the login. If it changes later, the replication
     // group closes this relayed connection.

@@ -184,7 +184,7 @@ final class QueryBuffer {
     if (isWaiting || isInArgument() || session.isClosing()) {
       return;
     }
-    long held = (decoder.isWithinCommand() ? length() : 0) + session.queuedBytes();
+    long held = (decoder.isWithinCommand() ? length() : 0) + session.memory().queuedBytes();
     if (awaitsLargeArgument()) {
       ask(decoder.hasDropped() ? 0 : awaitedLength());
     } else if (held > Math.max(admittedBytes, WorkMemory.LARGE_BYTES)) {
@@ -211,7 +211,8 @@ final class QueryBuffer {
     // Release the request's previous memory reservation, because that memory has been allocated by
     // now and counts as client memory.
     place.granted().add(-place.granted().bytes());
-    proceed(bytes == 0 ? Decision.REFUSED : place.request(bytes, session.namesBytes()), place);
+    proceed(
+        bytes == 0 ? Decision.REFUSED : place.request(bytes, session.memory().namesBytes()), place);
   }
 
   private void resume(Decision decision) {
@@ -266,7 +267,7 @@ final class QueryBuffer {
   }
 
   private void endRequestIfDone() {
-    if (admission != null && session.queuedBytes() == 0) {
+    if (admission != null && session.memory().queuedBytes() == 0) {
       boolean wasWaiting = isWaiting;
       isLarge = false;
       session.buffers().hasLargeRequest = false;

@@ -509,11 +509,11 @@ public final class RespServer implements AutoCloseable {
     }
     long now = backend.context().clock().millis();
     for (Session session : backend.context().sessions().all()) {
-      if (now - session.lastActiveMillis() > timeoutMillis
+      if (now - session.activity().lastActiveMillis() > timeoutMillis
           && !session.output().isBusy()
           && !session.cluster().isRelayed()
-          && !session.isBlocked()
-          && !session.isServedInBackground()
+          && !session.waiting().isBlocked()
+          && !session.waiting().isServedInBackground()
           && !session.subscriptions().isSubscribed()
           && !session.modes().isMonitor
           && session.peer() == Session.Peer.CLIENT) {

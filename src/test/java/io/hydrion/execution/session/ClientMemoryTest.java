@@ -144,7 +144,7 @@ class ClientMemoryTest {
   /** An idle client that watches a key whose name has this many bytes. */
   private Client keeping(long bytes) {
     Client client = new Client(0);
-    client.session.countName(new ByteKey(new byte[(int) bytes]), true);
+    client.session.memory().countName(new ByteKey(new byte[(int) bytes]), true);
     memory.update(client.session);
     return client;
   }
@@ -300,7 +300,7 @@ class ClientMemoryTest {
     limitWork(10 * MB + MB / 2);
     List<Client> crowd = Stream.generate(() -> new Client(MB)).limit(9).toList();
     Client other = new Client(0);
-    other.session.login(engine.context().users().guest("other", "+@all"));
+    other.session.auth().login(engine.context().users().guest("other", "+@all"));
     other.pending = 3 * MB;
     memory.update(other.session);
     assertThat(other.closed).isFalse();

@@ -18,7 +18,7 @@ class PendingLoginsTest {
         new Session(
             1, new NoOutput(), new SessionAddresses("127.0.0.1:1", "127.0.0.1:2", true, false), 0);
     logins.begin(session, true);
-    requireNonNull(session.pendingLogin()).hold(bytes);
+    requireNonNull(session.auth().pendingLogin()).hold(bytes);
     return session;
   }
 
@@ -47,9 +47,9 @@ class PendingLoginsTest {
     assertThat(connect(1000).isCutOff()).isFalse();
     assertThat(connect(10_000).isCutOff()).isTrue();
     assertThat(logins.mayRead(200)).isFalse();
-    third.endPendingLogin();
-    first.endPendingLogin();
-    second.endPendingLogin();
+    third.auth().endPendingLogin();
+    first.auth().endPendingLogin();
+    second.auth().endPendingLogin();
     assertThat(logins.bytes()).isEqualTo(11_000);
     assertThat(logins.mayRead(2000)).isTrue();
   }
@@ -60,8 +60,8 @@ class PendingLoginsTest {
     Session loggedIn = connect(0);
     Session probe = connect(0);
     clock.advanceMillis(999);
-    loggedIn.endPendingLogin();
-    requireNonNull(probe.pendingLogin()).renew();
+    loggedIn.auth().endPendingLogin();
+    requireNonNull(probe.auth().pendingLogin()).renew();
     logins.closeOverdue(1000);
     assertThat(silent.isCutOff()).isFalse();
     clock.advanceMillis(1);

@@ -236,7 +236,7 @@ public final class EventCommands {
   /** Reads events or a snapshot in the background, and replies with the result. */
   private <T> void replyRead(Request request, Read<T> read, BiConsumer<RespWriter, T> reply) {
     Session session = request.session();
-    Reader reader = new Reader(session.flow(), () -> !session.isClosing());
+    Reader reader = new Reader(session.auth().flow(), () -> !session.isClosing());
     await(
         request,
         store -> read.run(new StoreReads(store, events.readMemory(), reader)),

@@ -67,7 +67,7 @@ public final class EventSubscriptions {
       forget(s);
     }
     StoreReads reads =
-        new StoreReads(store, readMemory, new Reader(s.flow(), () -> !s.isClosing()));
+        new StoreReads(store, readMemory, new Reader(s.auth().flow(), () -> !s.isClosing()));
     return () -> reads.pages(from, true).subscribe(push);
   }
 

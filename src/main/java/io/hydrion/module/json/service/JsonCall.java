@@ -231,7 +231,7 @@ final class JsonCall {
     JsonValue value = request.db().object(entry, JsonValue.class);
     if (value != null) {
       value.setDocument(document);
-      request.db().changedObject(entry);
+      request.db().signals().changedObject(entry);
     } else {
       request.db().setObject(entry, new JsonValue(document), Partition.NEVER);
     }

@@ -224,7 +224,7 @@ public final class JsonWriteCommands {
     if (document == null) {
       call.out.integer(0);
     } else if (path.isRoot()) {
-      call.request.db().signalChange(entry, KeyspaceEvents.MODULE, "json.del");
+      call.request.db().signals().signalChange(entry, KeyspaceEvents.MODULE, "json.del");
       call.request.db().delete(entry, "del");
       call.out.integer(1);
     } else {

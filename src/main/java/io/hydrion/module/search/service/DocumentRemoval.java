@@ -122,8 +122,8 @@ final class DocumentRemoval {
       throw new CommandError(
           "ERR The index has been changed while its documents were being deleted");
     }
-    request.logOnlyNamed();
-    for (long left = request.mayBlock() ? KEYS_PER_ROUND : Long.MAX_VALUE;
+    request.propagation().logOnlyNamed();
+    for (long left = request.suspension().mayBlock() ? KEYS_PER_ROUND : Long.MAX_VALUE;
         left > 0 && !segments.isEmpty();
         left--) {
       SegmentView view = segments.getFirst();
@@ -136,7 +136,11 @@ final class DocumentRemoval {
       }
     }
     if (segments.isEmpty()) {
-      request.effect(2).word("FT.DROPINDEX").bytes(Bytes.of(registration.entry().name()));
+      request
+          .propagation()
+          .effect(2)
+          .word("FT.DROPINDEX")
+          .bytes(Bytes.of(registration.entry().name()));
       drop.handle(request, out);
     } else {
       int next = ++rounds;
@@ -153,11 +157,12 @@ final class DocumentRemoval {
     Entry entry = new Entry().key(key, 0, key.length, request.keyspace().seed());
     if (request.db().write(entry)
         && entry.typeName().equals(isJson ? JsonValue.TYPE.name() : "hash")) {
-      if (request.isLogged() && !request.worker().effects().tryReserve(key.length + 64L)) {
+      if (request.propagation().isLogged()
+          && !request.worker().effects().tryReserve(key.length + 64L)) {
         throw NoMemoryException.forWork(key.length);
       }
       request.db().delete(entry, "del");
-      request.effect(2).word("DEL").bytes(key);
+      request.propagation().effect(2).word("DEL").bytes(key);
     }
   }
 

@@ -339,10 +339,10 @@ public final class IndexCommands {
       return;
     }
     LiveIndex live = found.require();
-    scan(request, live, request.mayBlock() ? QUICK_SCAN_WORK : Long.MAX_VALUE);
+    scan(request, live, request.suspension().mayBlock() ? QUICK_SCAN_WORK : Long.MAX_VALUE);
     if (live.scan() == null) {
       DocumentRemoval.start(request, out, indexes, live, drop);
-    } else if (!request.mayBlock()) {
+    } else if (!request.suspension().mayBlock()) {
       throw NoMemoryException.forData(0);
     } else if (Thread.currentThread().isInterrupted()) {
       throw new CommandError(Errors.INTERRUPTED);

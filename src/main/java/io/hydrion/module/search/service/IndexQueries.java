@@ -100,7 +100,7 @@ final class IndexQueries {
       Cluster cluster = context.cluster();
       FanOut.Part part = cluster == null ? null : FanOut.part(request, cluster);
       LiveIndex live = index(request, ifMissing);
-      live.uses().add(request.isRetry() ? 0 : 1);
+      live.uses().add(request.suspension().isRetry() ? 0 : 1);
       FanOut fanOut =
           cluster == null || part != null || FanOut.canRunLocally(request, cluster)
               ? null

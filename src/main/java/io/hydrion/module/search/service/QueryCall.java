@@ -408,7 +408,7 @@ final class QueryCall {
     Shard shard = data.keyspace().shardOfSlot(slot);
     if (nested != null && nested.isNested()) {
       // Inside a transaction, keep the shard locked until the transaction ends.
-      nested.beginStep(shard.index());
+      nested.locks().beginStep(shard.index());
     }
     if (place() != Place.EVENT_LOOP) {
       data.keyspace().underLock(slot, () -> task.accept(shard));

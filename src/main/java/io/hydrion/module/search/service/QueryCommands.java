@@ -201,7 +201,7 @@ final class QueryCommands {
     boolean exists = entry.exists();
     if (exists) {
       request.db().delete(entry, "del");
-      request.deletionEffect(2, false);
+      request.propagation().deletionEffect(2, false);
     }
     out.integer(exists ? 1 : 0);
   }
@@ -218,7 +218,8 @@ final class QueryCommands {
     Cursors.Taken<SearchCursor> taken =
         found == null
             ? null
-            : cursors.take(found.require(), id, request.session().user(), SearchCursor.class);
+            : cursors.take(
+                found.require(), id, request.session().auth().user(), SearchCursor.class);
     if (taken == null) {
       throw new CommandError(reads ? "Cursor not found, id: " + id : "Cursor does not exist");
     } else if (reads) {

@@ -101,7 +101,7 @@ public final class SuggestionCommands {
       }
       require(dictionary.add(request.copy(2), (float) score, isIncrement, payload), BAD_SCORE);
       if (entry.exists()) {
-        request.db().changedObject(entry);
+        request.db().signals().changedObject(entry);
       } else {
         request.db().setObject(entry, dictionary, Partition.NEVER);
       }
@@ -157,7 +157,7 @@ public final class SuggestionCommands {
     if (isRemoved && dictionary.size() == 0) {
       request.db().delete(entry, "del");
     } else if (isRemoved) {
-      request.db().changedObject(entry);
+      request.db().signals().changedObject(entry);
     }
     out.integer(isRemoved ? 1 : 0);
   }

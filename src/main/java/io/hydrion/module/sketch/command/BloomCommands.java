@@ -336,7 +336,7 @@ public final class BloomCommands {
       require(
           position >= 0 && position < filter.dataLength(), "ERR invalid offset - no link found");
       require(filter.putChunk(position, chunk), "ERR invalid chunk - Too big for current filter");
-      request.db().changedObject(entry);
+      request.db().signals().changedObject(entry);
     }
     out.ok();
   }

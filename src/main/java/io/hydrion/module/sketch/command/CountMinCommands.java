@@ -134,7 +134,7 @@ public final class CountMinCommands {
         out.integer(count);
       }
     }
-    request.db().changedObject(entry);
+    request.db().signals().changedObject(entry);
   }
 
   private static void query(Request request, RespWriter out) {
@@ -171,7 +171,7 @@ public final class CountMinCommands {
     } catch (ArithmeticException e) {
       throw new CommandError("CMS: MERGE overflow");
     }
-    request.db().changedObject(request.writeKey(1));
+    request.db().signals().changedObject(request.writeKey(1));
     out.ok();
   }
 

@@ -269,7 +269,7 @@ public final class CuckooCommands {
     boolean isRemoved =
         filter.remove(request.bytes(2), request.offset(2), request.length(2), quota(request));
     if (isRemoved) {
-      request.db().changedObject(entry);
+      request.db().signals().changedObject(entry);
     }
     out.bool(isRemoved);
   }
@@ -281,7 +281,7 @@ public final class CuckooCommands {
       throw new CommandError("Cuckoo filter was not found");
     }
     filter.compact(true);
-    request.db().changedObject(entry);
+    request.db().signals().changedObject(entry);
     out.ok();
   }
 
@@ -339,7 +339,7 @@ public final class CuckooCommands {
       CuckooValue filter = existing(request, entry, CuckooValue.class, NOT_FOUND);
       long position = cursor - HEADER_CURSOR - chunk.remaining();
       require(chunk.hasRemaining() && filter.putChunk(position, chunk), "Couldn't load chunk!");
-      request.db().changedObject(entry);
+      request.db().signals().changedObject(entry);
     }
     out.ok();
   }

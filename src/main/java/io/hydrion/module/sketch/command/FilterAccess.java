@@ -45,6 +45,7 @@ final class FilterAccess {
   static void storeNew(Request request, Entry entry, ScalableFilter filter, String loadCommand) {
     request.db().setObject(entry, filter, Partition.NEVER);
     request
+        .propagation()
         .effect(4)
         .word(loadCommand)
         .argument(request, 1)

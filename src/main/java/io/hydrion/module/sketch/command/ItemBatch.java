@@ -67,7 +67,7 @@ final class ItemBatch<T> {
       error = Errors.of(e);
     } finally {
       if (hasChanged) {
-        request.db().changedObject(entry);
+        request.db().signals().changedObject(entry);
       }
     }
     return this;
@@ -80,7 +80,8 @@ final class ItemBatch<T> {
   ItemBatch<T> logAs(String command, String... words) {
     if (hasChanged) {
       int count = step * outcomes.size();
-      Effects effect = request.effect(2 + words.length + count).word(command).argument(request, 1);
+      Effects effect =
+          request.propagation().effect(2 + words.length + count).word(command).argument(request, 1);
       for (String word : words) {
         effect.word(word);
       }

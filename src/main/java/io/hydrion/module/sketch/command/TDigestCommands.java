@@ -184,7 +184,7 @@ public final class TDigestCommands {
     } catch (ArithmeticException e) {
       throw new CommandError(OVERFLOW);
     }
-    request.db().changedObject(entry);
+    request.db().signals().changedObject(entry);
     out.ok();
   }
 

@@ -48,7 +48,7 @@ record RunningQueries(QueryRunner runner) {
     return runner.inBackground().stream()
         .filter(
             query ->
-                query.user().equals(request.session().user())
+                query.user().equals(request.session().auth().user())
                     || Authorization.keys(request, query.database(), false).allowsAll())
         .toList();
   }

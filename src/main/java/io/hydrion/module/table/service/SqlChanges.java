@@ -152,7 +152,7 @@ final class SqlChanges {
   private static void drop(Request request, RespWriter out, SqlChange.Drop drop) {
     if (existing(request) != null) {
       request.db().delete(request.writeKey(FIRST), "del");
-      request.deletionEffect(FIRST, false);
+      request.propagation().deletionEffect(FIRST, false);
       out.ok();
     } else if (drop.mayBeMissing()) {
       out.nil();

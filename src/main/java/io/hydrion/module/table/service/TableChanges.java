@@ -101,7 +101,13 @@ final class TableChanges {
   }
 
   private static void log(Request request, int key, String mode, byte[] part) {
-    request.effect(4).word("TABLE.APPLY").argument(request, key).word(mode).bytes(part);
+    request
+        .propagation()
+        .effect(4)
+        .word("TABLE.APPLY")
+        .argument(request, key)
+        .word(mode)
+        .bytes(part);
   }
 
   private static boolean tryReserveForLog(Request request, long bytes) {

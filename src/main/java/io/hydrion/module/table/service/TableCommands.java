@@ -460,7 +460,7 @@ public final class TableCommands {
     long id = TableArguments.number(request, 3, 1, Long.MAX_VALUE);
     DatabaseKey owner = TableAccess.name(request, 2);
     Cursors.Taken<TableCursor> taken =
-        tables.runner.cursors().take(owner, id, request.session().user(), TableCursor.class);
+        tables.runner.cursors().take(owner, id, request.session().auth().user(), TableCursor.class);
     if (taken == null) {
       throw TableException.invalid("there is no cursor %d", id);
     }

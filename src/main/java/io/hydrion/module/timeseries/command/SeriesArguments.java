@@ -273,7 +273,7 @@ final class SeriesArguments {
    * @param leading the arguments between the key and the options
    */
   static void logCreation(Request request, TimeSeries series, String... leading) {
-    if (!request.isLogged()) {
+    if (!request.propagation().isLogged()) {
       return;
     }
     SeriesOptions options = series.options();
@@ -285,7 +285,8 @@ final class SeriesArguments {
     words.addAll(List.of("IGNORE", Long.toString(options.ignoredMillis())));
     words.addAll(List.of(Double.toString(options.ignoredDifference()), "LABELS"));
     words.addAll(series.labels().words());
-    Effects effect = request.effect(2 + words.size()).name(request).argument(request, 1);
+    Effects effect =
+        request.propagation().effect(2 + words.size()).name(request).argument(request, 1);
     words.forEach(effect::word);
   }
 }

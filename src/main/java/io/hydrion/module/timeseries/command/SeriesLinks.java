@@ -86,7 +86,7 @@ final class SeriesLinks implements TimeSeries.Destinations {
   }
 
   private @Nullable TimeSeries lookUp(ByteKey name) {
-    Entry entry = request.linkedKey(name);
+    Entry entry = request.locks().linkedKey(name);
     Cluster cluster = context.cluster();
     if (!request.db().peek(entry)
         && !request.isReplaying()
@@ -185,11 +185,11 @@ final class SeriesLinks implements TimeSeries.Destinations {
     Database db = request.db();
     if (opened != null) {
       for (ByteKey name : opened) {
-        changed(request, request.linkedKey(name), destinationEvent);
+        changed(request, request.locks().linkedKey(name), destinationEvent);
       }
       db.peek(entry); // look up again: other lookups may have moved the key's record
     }
-    db.changedObject(entry);
+    db.signals().changedObject(entry);
   }
 
   /**
@@ -201,6 +201,6 @@ final class SeriesLinks implements TimeSeries.Destinations {
     boolean found = db.write(entry); // marks the series as recently used, for eviction
     assert found;
     db.partition(entry).recountObject(entry);
-    db.changed(entry, KeyspaceEvents.MODULE, event);
+    db.signals().changed(entry, KeyspaceEvents.MODULE, event);
   }
 }

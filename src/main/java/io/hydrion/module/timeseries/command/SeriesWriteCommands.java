@@ -139,7 +139,8 @@ final class SeriesWriteCommands {
     if (!add(new SeriesLinks(context, request, 1), entry, series, time, value, policy)) {
       time = series.lastTime();
     } else if (request.is(2, "*")) {
-      Effects effect = request.effect(request.argc()).name(request).argument(request, 1);
+      Effects effect =
+          request.propagation().effect(request.argc()).name(request).argument(request, 1);
       effect.number(time).arguments(request, 3, request.argc());
     }
     out.integer(time);
@@ -187,7 +188,7 @@ final class SeriesWriteCommands {
     request.db().setObject(entry, series, Partition.NEVER);
     // Send a key change notification so that the LabelIndex learns of the new series. The index
     // ignores the notification for an added sample.
-    request.db().invalidate(entry);
+    request.db().signals().invalidate(entry);
     return series;
   }
 
@@ -196,7 +197,7 @@ final class SeriesWriteCommands {
     TimeSeries series = SeriesLinks.existing(request, entry);
     Labels labels = SeriesArguments.labels(request, 2, series.labels());
     series.alter(SeriesArguments.options(request, 2, series.options()), labels);
-    request.db().changedObject(entry);
+    request.db().signals().changedObject(entry);
     out.ok();
   }
 
@@ -302,7 +303,13 @@ final class SeriesWriteCommands {
         time,
         series.lastValue() + amount,
         DuplicatePolicy.LAST)) {
-      request.effect(5).name(request).arguments(request, 1, 3).word("TIMESTAMP").number(time);
+      request
+          .propagation()
+          .effect(5)
+          .name(request)
+          .arguments(request, 1, 3)
+          .word("TIMESTAMP")
+          .number(time);
     }
     out.integer(series.lastTime());
   }
@@ -326,7 +333,7 @@ final class SeriesWriteCommands {
       added += times[i] < 0 ? 0 : 1;
     }
     if (added > 0) {
-      Effects effect = request.effect(1 + 3 * added).name(request);
+      Effects effect = request.propagation().effect(1 + 3 * added).name(request);
       for (int i = 0; i < count; i++) {
         if (times[i] >= 0) {
           effect.argument(request, 1 + 3 * i).number(times[i]).argument(request, 3 + 3 * i);

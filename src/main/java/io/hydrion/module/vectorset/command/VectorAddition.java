@@ -86,7 +86,7 @@ final class VectorAddition {
     if (existing == null) {
       request.db().setObject(entry, set, Partition.NEVER);
     } else {
-      request.db().changedObject(entry);
+      request.db().signals().changedObject(entry);
     }
     out.bool(old == null);
   }

@@ -167,7 +167,7 @@ final class VectorSetCommands {
       out.bool(false);
       return;
     }
-    request.db().changedObject(entry);
+    request.db().signals().changedObject(entry);
     if (set.size() == 0) {
       request.db().delete(entry, "del");
     }
@@ -186,7 +186,7 @@ final class VectorSetCommands {
         requireMemory(request, set, 0);
       }
       set.replace(element.withAttribute(request.copy(3)));
-      request.db().changedObject(entry);
+      request.db().signals().changedObject(entry);
     }
     out.bool(element != null);
   }

@@ -1,0 +1,127 @@
+package io.hydrion.execution;
+
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import io.hydrion.store.Shard;
+import io.hydrion.util.ByteKey;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The shard locks that a running command needs: those of its keys, and those that it takes while it
+ * runs. Part of a {@link Request}.
+ */
+public final class RequestLocks {
+  private final Request request;
+  private final Worker worker;
+
+  RequestLocks(Request request) {
+    this.request = request;
+    worker = request.worker();
+  }
+
+  /** Returns the shard index of the key at argument {@code i}. */
+  public int shardOfKey(int i) {
+    return request.keyspace().shardIndexOfSlot(request.slot(i));
+  }
+
+  /** The shards of the command's keys; all shards if it demands them. */
+  public long shardSet() {
+    if (request.command().has(CommandFlags.ALL_SHARDS)) {
+      return request.keyspace().allShards();
+    }
+    ShardSet set = new ShardSet();
+    request
+        .command()
+        .keys(
+            request,
+            (i, flags) -> set.bits |= 1L << request.keyspace().shardIndexOfSlot(request.slot(i)));
+    return set.bits;
+  }
+
+  private static final class ShardSet {
+    long bits;
+  }
+
+  /**
+   * Runs a task under the locks of all shards, for a command that has no keys and is not nested.
+   */
+  public @Nullable String underAllLocks(Supplier<@Nullable String> task) {
+    assert !request.isNested();
+    if (!worker.locks().holdAll(request.keyspace().allShards(), false)) {
+      throw new CommandError(Errors.BUSY);
+    }
+    try {
+      return task.get();
+    } finally {
+      worker.locks().release();
+    }
+  }
+
+  /**
+   * Locks one shard for one step of a command that names no keys but scans many. {@link #endStep}
+   * must follow.
+   */
+  public void beginStep(int shard) {
+    if (worker.isNested()) {
+      worker.locks().holdMore(1L << shard);
+    } else {
+      request.keyspace().shard(shard).lock();
+    }
+  }
+
+  /**
+   * Ends a scan step and unlocks its shard. Each key that expired during the step is logged as a
+   * separate record.
+   */
+  public void endStep(int shard) {
+    if (!worker.isNested()) {
+      try {
+        worker.effects().appendEach();
+      } finally {
+        worker.keyChanges().deliver();
+        request.keyspace().shard(shard).unlock();
+      }
+    }
+  }
+
+  /**
+   * Locks and returns a key that another key's value refers to, without looking it up. Call this
+   * before the command changes anything.
+   *
+   * @throws CommandError if the server's first cross-slot reference was created after the command
+   *     took its locks
+   */
+  public Entry linkedKey(ByteKey name) {
+    Entry entry = new Entry().key(name.bytes(), 0, name.bytes().length, request.keyspace().seed());
+    Shard shard = request.keyspace().shardOfSlot(entry.slot());
+    if (!shard.isHeld()) {
+      if (!request.keyspace().locks().hasUndeclaredAccess()) {
+        throw new CommandError("TRYAGAIN The key has just been linked to another one");
+      }
+      worker.locks().holdMore(1L << shard.index());
+    }
+    return entry;
+  }
+
+  /**
+   * Whether a single-key command, whose lock is held, may also need another shard's lock because
+   * its value refers to a key in another slot.
+   */
+  boolean mayFollowDistantLinks() {
+    if (!request.keyspace().hasDistantLinks() || !request.hasFlag(CommandFlags.FOLLOWS_LINKS)) {
+      return false;
+    }
+    Entry entry = request.key(1);
+    Partition partition =
+        request.keyspace().shardOfSlot(entry.slot()).partition(request.db().index());
+    return partition != null
+        && (partition.cold() != null
+            || (partition.find(entry)
+                && entry.isObject()
+                && partition.object(entry).linksBeyond(entry.slot())));
+  }
+}
