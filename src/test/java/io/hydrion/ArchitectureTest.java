@@ -186,7 +186,7 @@ class ArchitectureTest {
    * checking the heap.
    */
   @Test
-  void commandsOfRedisTypes_neverAskAboutTheHeap() {
+  void redisTypeCommands_neverCheckTheHeapDirectly() {
     assertNoUse(
         (from, to) ->
             isIn(from, "command")
@@ -211,7 +211,7 @@ class ArchitectureTest {
    * Bytes.lower} and {@code upper} do not.
    */
   @Test
-  void caseOfAText_isNeverChangedByString() {
+  void stringCaseConversions_areNeverUsed() {
     noClasses()
         .should()
         .accessTargetWhere(

@@ -34,7 +34,7 @@ import redis.clients.jedis.Jedis;
  */
 @Nightly
 class HostilePeersTest extends HostilePeersFixture {
-  private void assertOnlyStrangersAreClosed() {
+  private void assertOnlyUnauthenticatedClientsAreClosed() {
     await().until(() -> info("evicted_unauthenticated_clients") > 0);
     assertThat(info("evicted_clients")).isZero();
     assertThat(info("evicted_keys")).isZero();
@@ -57,21 +57,21 @@ class HostilePeersTest extends HostilePeersFixture {
   void longRequestLinesThatNeverEnd() throws IOException {
     start(128);
     attack(httpPort, 2500, send("GET /" + "x".repeat(65_000)));
-    assertOnlyStrangersAreClosed();
+    assertOnlyUnauthenticatedClientsAreClosed();
   }
 
   @Test
   void pipelinesWhoseResponsesAreNotRead() throws IOException {
     start(128);
     attack(httpPort, 150, send(("GET /openapi.json" + HEAD + "\r\n").repeat(3000)));
-    assertOnlyStrangersAreClosed();
+    assertOnlyUnauthenticatedClientsAreClosed();
   }
 
   @Test
   void http2RequestsWithAWindowOfZero() throws IOException {
     start(512);
     attack(httpPort, 300, socket -> request100(socket, "/openapi.json"));
-    assertOnlyStrangersAreClosed();
+    assertOnlyUnauthenticatedClientsAreClosed();
   }
 
   @Test
@@ -80,7 +80,7 @@ class HostilePeersTest extends HostilePeersFixture {
     fill(17);
     client.clientSetname("x".repeat(MB)); // makes this client use the most memory
     attack(port, 600, send("*10\r\n" + ("$16000\r\n" + "x".repeat(16_000) + "\r\n").repeat(9)));
-    assertOnlyStrangersAreClosed();
+    assertOnlyUnauthenticatedClientsAreClosed();
   }
 
   @ParameterizedTest
@@ -94,7 +94,7 @@ class HostilePeersTest extends HostilePeersFixture {
     start(64, options.toArray(String[]::new));
     client.configSet("requirepass", hasPassword ? "secret" : "");
     attack(tlsPort, 3000, send("\026\003\001\100\000\001")); // the start of a 16 KB TLS record
-    assertOnlyStrangersAreClosed();
+    assertOnlyUnauthenticatedClientsAreClosed();
     client.configSet("requirepass", "secret");
   }
 
@@ -104,11 +104,11 @@ class HostilePeersTest extends HostilePeersFixture {
     attack(port, 50, socket -> {});
     attack(httpPort, 50, socket -> {});
     await().until(() -> info("total_connections_received") > 100);
-    assertOnlyStrangersAreClosed();
+    assertOnlyUnauthenticatedClientsAreClosed();
   }
 
   @Test
-  void strangers_causeNoLineInTheLogForEachConnection() throws IOException {
+  void unauthenticatedClients_areNotLoggedPerConnection() throws IOException {
     start(128);
     attack(port, 20, send("a\r\n".repeat(5000)));
     attack(port, 20, send("POST / HTTP/1.1\r\n"));
@@ -358,7 +358,8 @@ class HostilePeersTest extends HostilePeersFixture {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void clientsThatHangUpWhileTheyWaitForTheirTurn_leaveTheCache(boolean isHttp) throws IOException {
+  void clientsThatDisconnectWhileWaitingForMemory_doNotEmptyTheCache(boolean isHttp)
+      throws IOException {
     startFullCache();
     long keys = client.dbSize();
     beginWrites(isHttp, 600, 250_000, 240_000);
@@ -375,7 +376,7 @@ class HostilePeersTest extends HostilePeersFixture {
    */
   @ParameterizedTest
   @CsvSource({"256, false", "2048, false", "256, true"})
-  void crowdThatStalls_holdsUpTheSameUsersLargeWriteBriefly(int heapMb, boolean isHttp)
+  void manyStalledClients_delayTheSameUsersLargeWriteOnlyBriefly(int heapMb, boolean isHttp)
       throws IOException {
     start(heapMb, "--maxmemory", "100mb", "--maxmemory-policy", "allkeys-lru");
     fill(110);
@@ -442,7 +443,7 @@ class HostilePeersTest extends HostilePeersFixture {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void largeDocumentsAtOnce_onAFullHeap_takeTurns(boolean isChunked) throws Exception {
+  void concurrentLargeDocuments_onAFullHeap_areQueued(boolean isChunked) throws Exception {
     start(256, "--maxmemory", "100%", "--maxmemory-policy", "allkeys-lru");
     fill(200);
     String text = "x".repeat(3 * MB);

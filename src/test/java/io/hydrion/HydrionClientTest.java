@@ -48,7 +48,7 @@ class HydrionClientTest {
   }
 
   @Test
-  void waitInVain_isAnsweredWhenItsTimeIsOver() {
+  void blockingCommand_returnsAtItsTimeout() {
     assertThat(client.call("WAIT", "1", "20")).isEqualTo(0L);
     assertThat(client.call("WAIT", "1", "1")).isEqualTo(0L);
     assertThat(client.call("PING")).isEqualTo("PONG");
@@ -94,7 +94,7 @@ class HydrionClientTest {
   }
 
   @Test
-  void killedClient_says_so() {
+  void killedClient_reportsThatItIsClosed() {
     long id = (Long) client.call("CLIENT", "ID");
     CompletableFuture<Object> reply = waiting(client);
     server.client().call("CLIENT", "KILL", "ID", Long.toString(id));

@@ -69,13 +69,13 @@ class InflatedCommandsTest extends HostilePeersFixture {
 
   /** Runs a sample of the test cases. The sampling rate is lower for Redis's own commands. */
   @TestFactory
-  Stream<DynamicTest> someCases() throws IOException {
+  Stream<DynamicTest> sampleOfOversizedCommands_takesLinearTime() throws IOException {
     return walk(0.02, 0.08);
   }
 
   @Nightly
   @TestFactory
-  Stream<DynamicTest> allCases() throws IOException {
+  Stream<DynamicTest> allOversizedCommands_takeLinearTime() throws IOException {
     return walk(1, 1);
   }
 

@@ -1,6 +1,6 @@
 package io.hydrion;
 
-import static io.hydrion.cluster.TwoNodes.PATIENCE;
+import static io.hydrion.cluster.TwoNodes.AWAIT_TIMEOUT;
 import static java.util.stream.Collectors.toSet;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -123,7 +123,7 @@ class LocalDeploymentTest {
           group,
           () -> {
             int port = isSecure ? group.primary().tlsPort() : group.primary().port();
-            await().atMost(PATIENCE).until(() -> jedis.getCurrentMaster().getPort() == port);
+            await().atMost(AWAIT_TIMEOUT).until(() -> jedis.getCurrentMaster().getPort() == port);
             return jedis.incr("n");
           });
     }
@@ -143,7 +143,7 @@ class LocalDeploymentTest {
           group,
           () -> {
             await()
-                .atMost(PATIENCE)
+                .atMost(AWAIT_TIMEOUT)
                 .until(
                     () ->
                         KeptServers.run(group.primary().client(), "CLIENT", "LIST")

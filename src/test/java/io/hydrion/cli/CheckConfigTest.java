@@ -124,7 +124,7 @@ class CheckConfigTest {
           port 0                                | not listen anywhere
           log-format zip                        | known are: aof, wal
           """)
-  void whatStopsTheStart_isStatus1(String lines, String error) throws IOException {
+  void fatalError_exitsWithStatus1(String lines, String error) throws IOException {
     assertThat(check(1, lines)).contains(error);
   }
 

@@ -217,7 +217,7 @@ class CheckLogTest {
   }
 
   @Test
-  void whatIsNoLog_isRefused() throws IOException {
+  void fileThatIsNotALog_isRefused() throws IOException {
     assertThat(run("", dir.toString())).isOne();
     assertThat(printed).contains("no log");
     assertThat(run("", dir.resolve("none").toString())).isOne();

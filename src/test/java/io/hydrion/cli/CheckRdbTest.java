@@ -124,7 +124,7 @@ class CheckRdbTest {
   }
 
   @Test
-  void wrongChecksum_isTold() throws IOException {
+  void wrongChecksum_isReported() throws IOException {
     Path file = write(KEYS);
     byte[] all = Files.readAllBytes(file);
     all[all.length - 1] ^= 1;

@@ -392,7 +392,7 @@ class MainTest {
    * serves and persists transactions.
    */
   @Test
-  void memstore_cliConfigFileAndJournal_serveAndKeepTransactions() throws Exception {
+  void serverWithConfigFileAndAppendLog_servesAndPersistsTransactions() throws Exception {
     int port = TestPorts.free();
     int httpPort = TestPorts.free();
     Files.writeString(

@@ -78,7 +78,7 @@ class ClusterEventsTest extends TwoNodes {
 
   private static void move(String key, Hydrion from, Hydrion to) {
     startMove(key, from, to);
-    await().atMost(PATIENCE).until(() -> call(from, "CLUSTER MOVES").contains("moves_done:1"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> call(from, "CLUSTER MOVES").contains("moves_done:1"));
   }
 
   @Test
@@ -201,7 +201,9 @@ class ClusterEventsTest extends TwoNodes {
     Hydrion replica = join();
     call(replica, "CLUSTER REPLICATE " + id(second));
     call(first, "CONFIG SET cluster-acks in-sync");
-    await().atMost(PATIENCE).until(() -> call(second, "INFO replication").contains("state=online"));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> call(second, "INFO replication").contains("state=online"));
     assertThat(append(replica, "b", 0)).contains("\"version\":0");
     move("b", first, second);
 
@@ -217,16 +219,16 @@ class ClusterEventsTest extends TwoNodes {
     Hydrion spare = join();
     call(first, "CONFIG SET repl-diskless-sync-delay 0");
     call(spare, "CLUSTER REPLICATE " + id(first));
-    await().atMost(PATIENCE).until(() -> call(spare, "ROLE").contains("connected"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> call(spare, "ROLE").contains("connected"));
     addSilentReplica(first);
     authority.propose(new TopologyChange.Reassign(id(spare), null)).join();
-    await().atMost(PATIENCE).until(() -> !call(spare, "INFO keyspace").contains("db0"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> !call(spare, "INFO keyspace").contains("db0"));
 
     call(first, "SET b new");
     call(first, "DEL {b}gone");
     call(first, "EVENT.APPEND b x");
     String request = "CLUSTER MIGRATESLOTS SLOTSRANGE 0 8191 NODE " + id(spare);
-    await().atMost(PATIENCE).until(() -> call(first, request).contains("do not belong"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> call(first, request).contains("do not belong"));
     assertThat(call(spare, "MGET b {b}gone")).isEqualTo("[new, null]");
     assertThat(call(spare, "EVENT.INFO b")).contains("events, 2", "next-version, 2");
   }
@@ -241,7 +243,9 @@ class ClusterEventsTest extends TwoNodes {
     Hydrion replica = join();
     call(first, "CONFIG SET repl-diskless-sync-delay 0");
     call(replica, "CLUSTER REPLICATE " + id(first));
-    await().atMost(PATIENCE).until(() -> call(first, "INFO replication").contains("state=online"));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> call(first, "INFO replication").contains("state=online"));
     call(first, "EVENT.APPEND b moved-event ID first");
     call(first, "EVENT.SNAPSHOT SAVE b 0 moved-snapshot");
     call(first, "EVENT.APPEND {b}deleted moved-and-deleted");
@@ -249,7 +253,7 @@ class ClusterEventsTest extends TwoNodes {
     move("b", first, second);
     call(second, "EVENT.DELETE {b}deleted");
     call(second, "EVENT.APPEND b later");
-    await().atMost(PATIENCE).until(() -> !filesWith(replica, "stays").isEmpty());
+    await().atMost(AWAIT_TIMEOUT).until(() -> !filesWith(replica, "stays").isEmpty());
     assertThat(filesWith(first, "moved-and-deleted")).isNotEmpty();
 
     assertThat(call(replica, "DISK.PURGE")).contains("purge its primary first");
@@ -416,7 +420,7 @@ class ClusterEventsTest extends TwoNodes {
       for (String stream : streams) {
         int before = ids.getOrDefault(stream, List.of()).size();
         await()
-            .atMost(PATIENCE)
+            .atMost(AWAIT_TIMEOUT)
             .until(() -> ids.getOrDefault(stream, List.of()).size() > before + 5);
       }
     }
@@ -430,7 +434,9 @@ class ClusterEventsTest extends TwoNodes {
     Hydrion replica = join();
     call(second, "CONFIG SET repl-diskless-sync-delay 0");
     call(replica, "CLUSTER REPLICATE " + id(second));
-    await().atMost(PATIENCE).until(() -> call(second, "INFO replication").contains("state=online"));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> call(second, "INFO replication").contains("state=online"));
     // "a" fails over, "b" moves and then fails over, "c" stays.
     List<String> streams = List.of("a", "b", "c");
     Follower follower = new Follower();
@@ -467,7 +473,7 @@ class ClusterEventsTest extends TwoNodes {
       for (String stream : streams) {
         List<String> stored = read(first, "/streams/" + stream);
         await()
-            .atMost(PATIENCE)
+            .atMost(AWAIT_TIMEOUT)
             .untilAsserted(
                 () ->
                     assertThat(follower.ids.get(stream)).startsWith(stored.toArray(String[]::new)));

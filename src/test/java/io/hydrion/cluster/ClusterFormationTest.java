@@ -28,7 +28,7 @@ import redis.clients.jedis.resps.ClusterShardInfo;
 @Integration
 @SuppressWarnings("deprecation") // JedisCluster is deprecated, but still widely used
 class ClusterFormationTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(60);
 
   private final List<Hydrion> servers = new ArrayList<>();
 
@@ -75,7 +75,7 @@ class ClusterFormationTest {
 
   private void awaitOk() {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .untilAsserted(
             () -> {
               for (Hydrion server : servers) {
@@ -93,13 +93,13 @@ class ClusterFormationTest {
       for (int i = 0; i < 100; i++) {
         client.set("key" + i, "value" + i);
       }
-      await().atMost(PATIENCE).until(this::haveReplicas);
+      await().atMost(AWAIT_TIMEOUT).until(this::haveReplicas);
       Hydrion primary =
           servers.stream().filter(ClusterFormationTest::isPrimary).findFirst().orElseThrow();
       servers.remove(primary);
       primary.close();
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .ignoreExceptionsInstanceOf(JedisException.class)
           .untilAsserted(
               () -> {
@@ -119,7 +119,7 @@ class ClusterFormationTest {
   void inSync_repliesWhenAllThatMayTakeOverHaveTheWrite() {
     start(2, "in-sync");
     awaitOk();
-    await().atMost(PATIENCE).until(this::haveReplicas);
+    await().atMost(AWAIT_TIMEOUT).until(this::haveReplicas);
     boolean isFirst = isPrimary(servers.get(0));
     int primaryPort = servers.get(isFirst ? 0 : 1).port();
     int replicaPort = servers.get(isFirst ? 1 : 0).port();
@@ -141,20 +141,20 @@ class ClusterFormationTest {
                           () -> hanging.evalReadonly("while true do end", List.of("a"), List.of()))
                       .isInstanceOf(JedisException.class),
               Thread::startVirtualThread);
-      await().atMost(PATIENCE).until(() -> replica.clientList().contains("cmd=eval_ro"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> replica.clientList().contains("cmd=eval_ro"));
       try {
         CompletableFuture<String> reply =
             CompletableFuture.supplyAsync(() -> client.set("a", "new"), Thread::startVirtualThread);
         other.sendCommand(Protocol.Command.CLIENT, "ACKS", "ASYNC");
-        await().atMost(PATIENCE).until(() -> other.get("a").equals("new"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> other.get("a").equals("new"));
         assertThat(reply).isNotDone();
         assertThat(reply.join()).isEqualTo("OK");
-        await().atMost(PATIENCE).until(() -> !haveReplicas());
+        await().atMost(AWAIT_TIMEOUT).until(() -> !haveReplicas());
       } finally {
         replica.scriptKill();
       }
       script.join();
-      await().atMost(PATIENCE).until(this::haveReplicas);
+      await().atMost(AWAIT_TIMEOUT).until(this::haveReplicas);
       client.set("a", "newer");
       assertThat(replica.get("a")).isEqualTo("newer");
     }

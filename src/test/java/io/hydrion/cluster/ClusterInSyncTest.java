@@ -121,7 +121,7 @@ class ClusterInSyncTest extends TwoNodes {
     Hydrion replica = join(directives);
     TestServers.engine(replica).setNetwork(this::link);
     assertThat(call(replica, "CLUSTER REPLICATE " + id(first))).isEqualTo("OK");
-    await().atMost(PATIENCE).until(() -> !report(first).inSync().isEmpty());
+    await().atMost(AWAIT_TIMEOUT).until(() -> !report(first).inSync().isEmpty());
     return replica;
   }
 
@@ -151,7 +151,7 @@ class ClusterInSyncTest extends TwoNodes {
     startMove("b", first, second);
 
     SlotMigrations moves = requireNonNull(EngineParts.migrations(TestServers.engine(first)));
-    await().atMost(PATIENCE).until(() -> moves.failed() + moves.done() > 0);
+    await().atMost(AWAIT_TIMEOUT).until(() -> moves.failed() + moves.done() > 0);
     assertThat(authority.topology().owner(slot("b")).id()).isEqualTo(id(first));
   }
 
@@ -169,7 +169,7 @@ class ClusterInSyncTest extends TwoNodes {
       first.store().set("b".getBytes(ISO_8859_1), "2".getBytes(ISO_8859_1));
 
       reader.readonly();
-      await().atMost(PATIENCE).until(() -> "2".equals(reader.get("b")));
+      await().atMost(AWAIT_TIMEOUT).until(() -> "2".equals(reader.get("b")));
     } finally {
       end.complete(null);
       clients.forEach(Jedis::close);
@@ -210,17 +210,17 @@ class ClusterInSyncTest extends TwoNodes {
     hasSpace = false;
     call(first, "DEBUG CHANGE-REPL-ID");
     call(first, "CLIENT KILL TYPE replica");
-    awaitCopyInVain();
+    awaitFailedFullSync();
     assertThat(replica.store().size()).as("in sync").isOne();
 
     cutOff = REPLICA;
     authority.propose(inSync()).join();
-    awaitCopyInVain();
+    awaitFailedFullSync();
     assertThat(replica.store().size()).as("without a lease").isOne();
     assertThat(report(replica).isSuspect()).isFalse();
 
     cutOff = 0;
-    await().atMost(PATIENCE).until(() -> !report(replica).hasKeys());
+    await().atMost(AWAIT_TIMEOUT).until(() -> !report(replica).hasKeys());
     assertThat(report(replica).isSuspect()).isTrue();
 
     hasSpace = true;
@@ -256,8 +256,8 @@ class ClusterInSyncTest extends TwoNodes {
 
     assertThat(call(replica, "CLUSTER REPLICATE " + id(second))).isEqualTo("OK");
 
-    await().atMost(PATIENCE).until(() -> !report(second).inSync().isEmpty());
-    await().atMost(PATIENCE).until(() -> !report(replica).isSuspect());
+    await().atMost(AWAIT_TIMEOUT).until(() -> !report(second).inSync().isEmpty());
+    await().atMost(AWAIT_TIMEOUT).until(() -> !report(replica).isSuspect());
     assertThat(TestServers.settings(replica).resolve("dump.rdb"))
         .content(ISO_8859_1)
         .contains("new-shard");
@@ -290,8 +290,8 @@ class ClusterInSyncTest extends TwoNodes {
    * Waits for a full sync to fail for lack of memory. The start of a second attempt shows that the
    * replica has handled the first failure.
    */
-  private void awaitCopyInVain() {
+  private void awaitFailedFullSync() {
     int before = copiesWithoutMemory.get();
-    await().atMost(PATIENCE).until(() -> copiesWithoutMemory.get() >= before + 2);
+    await().atMost(AWAIT_TIMEOUT).until(() -> copiesWithoutMemory.get() >= before + 2);
   }
 }

@@ -25,7 +25,7 @@ class ClusterJsonTest extends TwoNodes {
       while (n < 50) {
         assertThat(call(proxy, "JSON.NUMINCRBY a n 1")).isEqualTo("" + ++n);
       }
-      await().atMost(PATIENCE).until(() -> call(owner, "JSON.GET a n").equals("50"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> call(owner, "JSON.GET a n").equals("50"));
       assertThat(call(owner, "JSON.MGET a b n")).startsWith("CROSSSLOT");
     }
   }

@@ -1,7 +1,7 @@
 package io.hydrion.cluster;
 
 import static io.hydrion.testing.LargeAllocations.LARGE;
-import static io.hydrion.testing.LargeAllocations.assertThatAllAsk;
+import static io.hydrion.testing.LargeAllocations.assertAllCheckForFreeHeap;
 import static io.hydrion.testing.LargeAllocations.commands;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -51,8 +51,8 @@ class ClusterLargeAllocationsTest extends TwoNodes {
   }
 
   @Test
-  void proxy_asksTheHeap() throws IOException {
-    assertThatAllAsk(
+  void proxy_checksForFreeHeap() throws IOException {
+    assertAllCheckForFreeHeap(
         directory,
         () -> {
           succeed(
@@ -72,16 +72,16 @@ class ClusterLargeAllocationsTest extends TwoNodes {
   }
 
   @Test
-  void notificationsOfOtherNodes_askTheHeap() throws IOException {
+  void notificationsOfOtherNodes_checkForFreeHeap() throws IOException {
     succeed(second, "CONFIG SET notify-keyspace-events E$");
     try (RawSocket subscriber = open(first)) {
       subscriber.call("SUBSCRIBE", "__keyevent@0__:set");
-      assertThatAllAsk(
+      assertAllCheckForFreeHeap(
           directory,
           () -> {
             succeed(second, "SET {a}@ 1");
             try {
-              assertThat(subscriber.reply((int) PATIENCE.toMillis()))
+              assertThat(subscriber.reply((int) AWAIT_TIMEOUT.toMillis()))
                   .hasSizeGreaterThan(LARGE.length());
             } catch (IOException e) {
               throw new UncheckedIOException(e);
@@ -91,7 +91,7 @@ class ClusterLargeAllocationsTest extends TwoNodes {
   }
 
   @Test
-  void slotMove_asksTheHeap() throws IOException {
+  void slotMove_checksForFreeHeap() throws IOException {
     succeed(
         first,
         """
@@ -101,7 +101,7 @@ class ClusterLargeAllocationsTest extends TwoNodes {
     try (RawSocket blocked = open(first)) {
       blocked.send("BLPOP", "{b}l" + LARGE, "0");
       awaitReply(first, "INFO clients", "blocked_clients:1");
-      assertThatAllAsk(
+      assertAllCheckForFreeHeap(
           directory,
           () -> {
             succeed(first, "CLUSTER GETKEYSINSLOT " + slot("b") + " 9");
@@ -117,10 +117,10 @@ class ClusterLargeAllocationsTest extends TwoNodes {
   }
 
   @Test
-  void migrate_asksTheHeap() throws IOException {
+  void migrate_checksForFreeHeap() throws IOException {
     succeed(first, "SET {b}@ @; RPUSH b @");
     succeed(second, "CLUSTER SETSLOT %d IMPORTING %s".formatted(slot("b"), id(first)));
-    assertThatAllAsk(
+    assertAllCheckForFreeHeap(
         directory,
         () -> succeed(first, "MIGRATE 127.0.0.1 %d  0 60000 KEYS b {b}@".formatted(second.port())));
     assertThat(call(second, "CLUSTER COUNTKEYSINSLOT " + slot("b"))).isEqualTo("2");

@@ -69,7 +69,7 @@ class ClusterMembersRouteTest {
       try (Hydrion replica = start()) {
         String meet = "CLUSTER MEET 127.0.0.1 " + primary.port() + " " + primary.clusterPort();
         await()
-            .atMost(TwoNodes.PATIENCE)
+            .atMost(TwoNodes.AWAIT_TIMEOUT)
             .until(
                 () -> {
                   TwoNodes.call(replica, meet);
@@ -84,7 +84,7 @@ class ClusterMembersRouteTest {
             JSON.readTree(get(primary, "/openapi.json", "default:x").body())
                 .at("/components/schemas/ClusterMembers");
         await()
-            .atMost(TwoNodes.PATIENCE)
+            .atMost(TwoNodes.AWAIT_TIMEOUT)
             .untilAsserted(
                 () -> {
                   JsonNode all = members(primary);
@@ -106,7 +106,7 @@ class ClusterMembersRouteTest {
   }
 
   @Test
-  void primaryThatRefusesWrites_isNamedByAllNodes_untilItHasRoom(@TempDir Path directory) {
+  void primaryThatRefusesWrites_isReportedByAllNodes_untilItHasDiskSpace(@TempDir Path directory) {
     FullDisk disk = new FullDisk();
     try (Hydrion other = start();
         Hydrion primary = start(Config.builder().dir(directory).set("appendonly", "yes"), disk)) {
@@ -114,9 +114,9 @@ class ClusterMembersRouteTest {
       Runbook.meet(primary, other);
       TwoNodes.awaitReply(other, "SET a 1", "MOVED");
       TwoNodes.awaitReply(primary, "SET a 1", "OK");
-      disk.setRoom(0);
+      disk.setFreeSpace(0);
       await()
-          .atMost(TwoNodes.PATIENCE)
+          .atMost(TwoNodes.AWAIT_TIMEOUT)
           // A write that hits the full disk is disconnected.
           .ignoreException(JedisConnectionException.class)
           .until(() -> TwoNodes.call(primary, "SET a 2").startsWith("MISCONF"));
@@ -124,7 +124,7 @@ class ClusterMembersRouteTest {
       String problem = primary.port() + " refuses writes because of its disk";
       for (Hydrion node : List.of(primary, other)) {
         await()
-            .atMost(TwoNodes.PATIENCE)
+            .atMost(TwoNodes.AWAIT_TIMEOUT)
             .untilAsserted(
                 () -> {
                   assertThat(TwoNodes.call(node, "CLUSTER INFO")).containsOnlyOnce(problem);
@@ -136,9 +136,9 @@ class ClusterMembersRouteTest {
                 });
       }
 
-      disk.setRoom(Long.MAX_VALUE);
+      disk.setFreeSpace(Long.MAX_VALUE);
       await()
-          .atMost(TwoNodes.PATIENCE)
+          .atMost(TwoNodes.AWAIT_TIMEOUT)
           .until(() -> !TwoNodes.call(other, "CLUSTER INFO").contains("cluster_problem"));
     }
   }

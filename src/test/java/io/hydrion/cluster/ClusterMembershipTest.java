@@ -1,6 +1,6 @@
 package io.hydrion.cluster;
 
-import static io.hydrion.cluster.TwoNodes.PATIENCE;
+import static io.hydrion.cluster.TwoNodes.AWAIT_TIMEOUT;
 import static io.hydrion.cluster.TwoNodes.awaitReply;
 import static io.hydrion.cluster.TwoNodes.call;
 import static io.hydrion.cluster.TwoNodes.id;
@@ -80,7 +80,7 @@ class ClusterMembershipTest extends RealNodes {
     awaitReply(primary, "SET a 1", "OK");
     for (Hydrion node : servers) {
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .until(() -> call(node, "CLUSTER SHARDS").matches("(.*replication-offset, [1-9].*){2}"));
     }
     awaitReply(primary, "CLUSTER LINKS", "to, node, " + id, "from, node, " + id);
@@ -144,13 +144,14 @@ class ClusterMembershipTest extends RealNodes {
   }
 
   @Test
-  void nodeWithAFullDisk_startsAtAnotherAddress_andTakesWritesOnceItHasRoom() throws IOException {
+  void nodeWithAFullDisk_startsAtAnotherAddress_andAcceptsWritesOnceItHasSpace()
+      throws IOException {
     FullDisk disk = new FullDisk();
     Hydrion node = start("a", disk, "appendonly", "yes");
     ok(node, "CLUSTER ADDSLOTSRANGE 0 16383");
     awaitReply(node, "SET a 1", "OK");
     awaitReply(node, "EVENT.APPEND orders paid", "[0, 0]");
-    disk.setRoom(0);
+    disk.setFreeSpace(0);
 
     for (int i = 0; i < 2; i++) {
       node.close();
@@ -160,7 +161,7 @@ class ClusterMembershipTest extends RealNodes {
 
     awaitReply(node, "EVENT.READ orders", "paid");
     assertThat(call(node, "SET a 2")).startsWith("MISCONF").contains("No space left");
-    disk.setRoom(Long.MAX_VALUE);
+    disk.setFreeSpace(Long.MAX_VALUE);
     awaitReply(node, "SET b 2", "OK");
     node.close();
     node = start("a", disk, "appendonly", "yes");

@@ -66,7 +66,7 @@ class ClusterMoveTargetTest extends TwoNodes {
     String before = call(first, "CLUSTER MOVES");
     assertThat(call(first, "CLUSTER MIGRATESLOTS SLOTSRANGE 3300 3300 NODE " + id(second)))
         .isEqualTo("OK");
-    await().atMost(PATIENCE).until(() -> ended(call(first, "CLUSTER MOVES")) > ended(before));
+    await().atMost(AWAIT_TIMEOUT).until(() -> ended(call(first, "CLUSTER MOVES")) > ended(before));
     return authority.topology().slots(id(second)).get(3300);
   }
 
@@ -158,10 +158,10 @@ class ClusterMoveTargetTest extends TwoNodes {
     assertThat(call(first, "XPENDING b g")).isEqualTo(pending);
     try (Jedis client = direct(replica)) {
       call(client, "READONLY");
-      await().atMost(PATIENCE).until(() -> call(client, "XPENDING b g").equals(pending));
+      await().atMost(AWAIT_TIMEOUT).until(() -> call(client, "XPENDING b g").equals(pending));
       call(first, "XNACK b g FAIL IDS 2 4 9 FORCE");
       assertThat(call(first, "XAUTOCLAIM b g d 0 0 JUSTID")).endsWith("[1-0, 2-0, 3-0]]");
-      await().atMost(PATIENCE).until(() -> call(client, "XPENDING b g").startsWith("[1, "));
+      await().atMost(AWAIT_TIMEOUT).until(() -> call(client, "XPENDING b g").startsWith("[1, "));
     }
   }
 }

@@ -36,7 +36,7 @@ import redis.clients.jedis.UnifiedJedis;
 /** Tests that automatic slot migration under load is invisible to clients. */
 @SuppressWarnings("deprecation") // JedisCluster is deprecated, but still widely used
 class ClusterMovesTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(60);
   private static final int COUNTERS = 500;
 
   private final LocalQuorum authority = new LocalQuorum();
@@ -124,7 +124,7 @@ class ClusterMovesTest {
 
     void awaitRounds(int more) {
       long until = rounds + more;
-      await().atMost(PATIENCE).until(() -> rounds >= until || failure.get() != null);
+      await().atMost(AWAIT_TIMEOUT).until(() -> rounds >= until || failure.get() != null);
     }
 
     void end() {
@@ -157,7 +157,7 @@ class ClusterMovesTest {
     plain.awaitRounds(1);
 
     Hydrion joined = join();
-    await().atMost(PATIENCE).until(() -> slots(joined) >= Slots.COUNT / 3);
+    await().atMost(AWAIT_TIMEOUT).until(() -> slots(joined) >= Slots.COUNT / 3);
     aware.awaitRounds(2);
     plain.awaitRounds(2);
 
@@ -188,12 +188,14 @@ class ClusterMovesTest {
           client.hdel("k" + i % 300, "f" + i);
         }
       }
-      await().atMost(PATIENCE).until(() -> slots(joined) >= Slots.COUNT / 3);
+      await().atMost(AWAIT_TIMEOUT).until(() -> slots(joined) >= Slots.COUNT / 3);
       Hydrion leaving = servers.get(1);
-      await().atMost(PATIENCE).until(() -> !call(leaving, "INFO").contains("active_defrag_hits:0"));
+      await()
+          .atMost(AWAIT_TIMEOUT)
+          .until(() -> !call(leaving, "INFO").contains("active_defrag_hits:0"));
       assertThat(call(leaving, "CLUSTER", "LEAVE")).isEqualTo("OK");
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .until(() -> call(leaving, "MEMORY", "MALLOC-STATS").contains("chunks 0,"));
       for (int i = 0; i < 6000; i += 7) {
         assertThat(client.hget("k" + i % 300, "f" + i)).isEqualTo(i + value);
@@ -228,7 +230,7 @@ class ClusterMovesTest {
       List<Object> before = keys.stream().map(key -> digest(jedis, key)).toList();
 
       Hydrion joined = join();
-      await().atMost(PATIENCE).until(() -> slots(joined) >= Slots.COUNT / 3);
+      await().atMost(AWAIT_TIMEOUT).until(() -> slots(joined) >= Slots.COUNT / 3);
 
       assertThat(joined.store().size()).isPositive();
       assertThat(keys.stream().map(key -> digest(jedis, key)).toList()).isEqualTo(before);
@@ -257,12 +259,12 @@ class ClusterMovesTest {
     call(full, "SCRIPT", "LOAD", "return 1"); // a cached script also uses memory
     servers.forEach(server -> call(server, "CONFIG", "SET", "cluster-rebalance", "yes"));
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> !call(servers.getFirst(), "CLUSTER", "MOVES").contains("moves_failed:0"));
     writer.awaitRounds(1);
 
     assertThat(slots(full)).isZero();
-    await().atMost(PATIENCE).until(() -> full.store().size() == 0);
+    await().atMost(AWAIT_TIMEOUT).until(() -> full.store().size() == 0);
     writer.check();
   }
 
@@ -271,7 +273,7 @@ class ClusterMovesTest {
     Hydrion replica = join("cluster-weight", "0");
     assertThat(call(replica, "CLUSTER", "REPLICATE", id(servers.getFirst()))).isEqualTo("OK");
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> call(replica, "INFO", "replication").contains("master_link_status:up"));
     authority
         .propose(new TopologyChange.InSync(id(servers.getFirst()), Set.of(id(replica)), 0))
@@ -298,7 +300,7 @@ class ClusterMovesTest {
     Hydrion replica = join("cluster-weight", "0");
     assertThat(call(replica, "CLUSTER", "REPLICATE", id(primary))).isEqualTo("OK");
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> call(replica, "INFO", "replication").contains("master_link_status:up"));
     Writer writer = new Writer(clusterClient(), "key");
     writer.awaitRounds(2);
@@ -309,7 +311,7 @@ class ClusterMovesTest {
     writer.awaitRounds(2);
     writer.check();
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> call(primary, "INFO", "replication").contains("master_link_status:up"));
   }
 }

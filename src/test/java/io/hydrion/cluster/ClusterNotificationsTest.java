@@ -87,7 +87,7 @@ class ClusterNotificationsTest extends TwoNodes {
     Hydrion replica = join();
     assertThat(call(replica, "CLUSTER REPLICATE " + id(primary))).isEqualTo("OK");
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> call(replica, "INFO replication").contains("master_link_status:up"));
     return replica;
   }
@@ -130,7 +130,7 @@ class ClusterNotificationsTest extends TwoNodes {
       assertThat(next(direct)).isEqualTo("set {a}before");
       assertThat(call(replica, "CLUSTER FAILOVER")).isEqualTo("OK");
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .until(() -> call(second, "INFO replication").contains("master_link_status:up"));
       set(replica, "{a}after");
       for (TestSocket subscriber : List.of(far, onPrimary, onReplica)) {
@@ -156,7 +156,7 @@ class ClusterNotificationsTest extends TwoNodes {
       write.run();
       startMove("a", second, third);
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .pollInterval(Duration.ofMillis(1))
           .until(
               () -> {
@@ -180,7 +180,7 @@ class ClusterNotificationsTest extends TwoNodes {
         assertThat(call(second, "CLIENT KILL TYPE normal")).matches("[1-9]");
         call(second, "CONFIG RESETSTAT");
         await() // wait for a second REPLCONF call, since the first one is the login
-            .atMost(PATIENCE)
+            .atMost(AWAIT_TIMEOUT)
             .untilAsserted(
                 () ->
                     assertThat(call(second, "INFO commandstats"))
@@ -188,7 +188,7 @@ class ClusterNotificationsTest extends TwoNodes {
         call(second, "SET a 1 PX 1");
         assertThat(subscriber.read()).isEqualTo(List.of("message", EVENTS + "expired", "a"));
       }
-      await().atMost(PATIENCE).until(() -> relays(second) == 0);
+      await().atMost(AWAIT_TIMEOUT).until(() -> relays(second) == 0);
     }
   }
 

@@ -105,7 +105,7 @@ class ClusterOperationsTest extends TwoNodes {
     Hydrion replica = join();
     try (Jedis only = direct(second)) {
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .until(() -> call(only, "INFO clients").contains("connected_clients:1\r"));
       call(only, "CONFIG SET maxclients 1");
 
@@ -125,7 +125,7 @@ class ClusterOperationsTest extends TwoNodes {
     try (Jedis only = direct(second)) {
       call(only, "CONFIG SET maxclients 1");
       try (Socket impostor = new Socket("127.0.0.1", second.port())) {
-        impostor.setSoTimeout((int) PATIENCE.toMillis());
+        impostor.setSoTimeout((int) AWAIT_TIMEOUT.toMillis());
         impostor.getOutputStream().write("\r\nPING\r\n".getBytes(UTF_8));
 
         assertThat(impostor.getInputStream().readAllBytes()).as("until it is closed").isNotEmpty();
@@ -177,7 +177,7 @@ class ClusterOperationsTest extends TwoNodes {
     try (Jedis backup = direct(first)) {
       assertThat(call(backup, "REPLCONF pause-moves 1")).isEqualTo("1");
       startMove("b", first, second);
-      await().atMost(PATIENCE).until(() -> call(backup, "REPLCONF pause-moves 1").equals("1"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> call(backup, "REPLCONF pause-moves 1").equals("1"));
       assertThat(call(first, "CLUSTER MOVES")).contains("moves_done:0", "moves_failed:0");
     }
     awaitReply(first, "CLUSTER MOVES", "moves_done:1");
@@ -206,13 +206,13 @@ class ClusterOperationsTest extends TwoNodes {
     try (LogLines log = new LogLines(ServiceLog.class.getName())) {
       Hydrion replica = replicaOf(first, Map.of());
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .until(() -> String.join("", log.lines()).contains("This node serves"));
       call(replica, "CLUSTER FAILOVER");
       authority.propose(new TopologyChange.Failed(id(second), true)).join();
 
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .untilAsserted(
               () ->
                   assertThat(String.join("\n", log.lines()))

@@ -50,7 +50,7 @@ class ClusterProxyLoadTest extends TwoNodes {
 
   private void awaitPausedWrites(int count) {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> call(second, "INFO clients").contains("blocked_clients:" + count + "\r"));
   }
 
@@ -85,7 +85,7 @@ class ClusterProxyLoadTest extends TwoNodes {
     call(first, "CONFIG SET maxmemory-clients 20mb");
     try (TestSocket greedy = socket()) {
       greedy.send(times(1000, "GET", "a"));
-      await().atMost(PATIENCE).until(() -> memory(first).evictedClients() > 0);
+      await().atMost(AWAIT_TIMEOUT).until(() -> memory(first).evictedClients() > 0);
       assertThat(call(first, "STRLEN a")).isEqualTo("2000001");
       assertThat(call(second, "INFO commandstats")).containsPattern("cmdstat_get:calls=\\d{1,3},");
     }
@@ -110,7 +110,7 @@ class ClusterProxyLoadTest extends TwoNodes {
     try (ServerSocket unused = addSilentOwner("b");
         TestSocket client = socket()) {
       client.send(("MGET b " + String.join(" ", keys)).split(" "));
-      await().atMost(PATIENCE).until(() -> memory(first).evictedClients() > 0);
+      await().atMost(AWAIT_TIMEOUT).until(() -> memory(first).evictedClients() > 0);
     }
   }
 
@@ -120,7 +120,7 @@ class ClusterProxyLoadTest extends TwoNodes {
     try (ServerSocket unused = addSilentOwner("a");
         TestSocket client = socket()) {
       client.send(new String[] {"SET", "a", value}, new String[] {"SET", "b", "1"});
-      await().atMost(PATIENCE).until(() -> call(first, "GET b").equals("1"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> call(first, "GET b").equals("1"));
       memory(first).updateAll();
       assertThat(memory(first).total()).isGreaterThan(value.length());
 
@@ -147,7 +147,7 @@ class ClusterProxyLoadTest extends TwoNodes {
   @Test
   void longPipeline_runsToItsEnd_afterTheClientHasEndedItsInput() throws IOException {
     try (Socket client = new Socket("127.0.0.1", TestServers.proxyPort(first))) {
-      client.setSoTimeout((int) PATIENCE.toMillis());
+      client.setSoTimeout((int) AWAIT_TIMEOUT.toMillis());
       String append = Bytes.string(RespWriter.command("APPEND", "a", "v".repeat(1000)));
       client.getOutputStream().write(Bytes.of(append.repeat(3000)));
       client.shutdownOutput();
@@ -156,7 +156,7 @@ class ClusterProxyLoadTest extends TwoNodes {
   }
 
   @Test
-  void clients_takeTurns_whenTheOtherNodeAllowsFewConnections() throws IOException {
+  void clients_areQueued_whenTheOtherNodeAllowsFewConnections() throws IOException {
     List<TestSocket> clients = new ArrayList<>();
     try (Jedis owner = direct(second)) {
       call(first, "GET a");

@@ -38,11 +38,11 @@ class ClusterProxyTest extends TwoNodes {
   /** Migrates the slot of the key "a", and runs a task repeatedly during the migration. */
   private void move(Hydrion from, Hydrion to, Runnable task) {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .pollInterval(Duration.ofMillis(1))
         .untilAsserted(() -> startMove("a", from, to));
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .pollInterval(Duration.ofNanos(1))
         .until(
             () -> {
@@ -282,7 +282,7 @@ class ClusterProxyTest extends TwoNodes {
         .propose(new TopologyChange.CommitMigration(slots, id(second), id(first), false))
         .join();
     try (Jedis client = direct(first)) {
-      await().atMost(PATIENCE).until(() -> call(client, "SET a 1").equals("OK"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> call(client, "SET a 1").equals("OK"));
       assertThat(client.scan("0").getResult()).containsExactly("a");
       assertThat(client.keys("*")).containsExactly("a");
       assertThat(client.dbSize()).isOne();
@@ -318,12 +318,14 @@ class ClusterProxyTest extends TwoNodes {
       String unblock = "CLIENT UNBLOCK " + client.clientId();
       for (String reason : List.of("TIMEOUT", "ERROR")) {
         var reply = CompletableFuture.supplyAsync(() -> call(client, "BLPOP a 0"));
-        await().atMost(PATIENCE).until(() -> call(first, unblock + " " + reason).equals("1"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> call(first, unblock + " " + reason).equals("1"));
         assertThat(reply.join()).startsWith(reason.equals("ERROR") ? "UNBLOCKED" : "null");
         assertThat(call(first, unblock)).isEqualTo("0");
       }
       var replicas = CompletableFuture.supplyAsync(() -> call(client, "WAIT 5 0"));
-      await().atMost(PATIENCE).until(() -> call(first, unblock).equals("0") && replicas.isDone());
+      await()
+          .atMost(AWAIT_TIMEOUT)
+          .until(() -> call(first, unblock).equals("0") && replicas.isDone());
       assertThat(replicas.join()).isEqualTo("0");
     }
   }
@@ -361,7 +363,7 @@ class ClusterProxyTest extends TwoNodes {
       alice.call("AUTH", "alice", "x");
       alice.send(new String[] {"BLPOP", "a", "0"});
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .until(() -> call(second, "INFO clients").contains("blocked_clients:1"));
       call(first, "ACL SETUSER alice ~b");
       call(second, "RPUSH a 1");
@@ -369,7 +371,7 @@ class ClusterProxyTest extends TwoNodes {
 
       alice.send(new String[] {"BLPOP", "a", "0"});
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .until(() -> call(second, "INFO clients").contains("blocked_clients:1"));
       call(first, "ACL SETUSER alice resetkeys");
       assertThat(String.valueOf(alice.read())).contains("NOPERM");

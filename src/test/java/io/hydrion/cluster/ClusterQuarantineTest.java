@@ -87,7 +87,9 @@ class ClusterQuarantineTest extends TwoNodes {
   }
 
   private void awaitSwept() {
-    await().atMost(PATIENCE).until(() -> call(first, "CLUSTER COUNTKEYSINSLOT 3300").equals("0"));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> call(first, "CLUSTER COUNTKEYSINSLOT 3300").equals("0"));
   }
 
   @Test

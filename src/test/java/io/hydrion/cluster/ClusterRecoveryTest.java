@@ -4,7 +4,7 @@ import static io.hydrion.cluster.ClusterStoresTest.awaitOn;
 import static io.hydrion.cluster.ClusterStoresTest.on;
 import static io.hydrion.cluster.Runbook.meet;
 import static io.hydrion.cluster.Runbook.run;
-import static io.hydrion.cluster.TwoNodes.PATIENCE;
+import static io.hydrion.cluster.TwoNodes.AWAIT_TIMEOUT;
 import static io.hydrion.cluster.TwoNodes.awaitReply;
 import static io.hydrion.cluster.TwoNodes.call;
 import static io.hydrion.cluster.TwoNodes.id;
@@ -42,7 +42,7 @@ class ClusterRecoveryTest extends RealNodes {
 
   private static void awaitStatus(Hydrion server, String... parts) {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .untilAsserted(() -> assertThat(run(server, "hydrion cluster status")).contains(parts));
   }
 
@@ -68,7 +68,7 @@ class ClusterRecoveryTest extends RealNodes {
     // cluster.
     String voter =
         await()
-            .atMost(PATIENCE)
+            .atMost(AWAIT_TIMEOUT)
             .until(
                 () -> voters(one),
                 named -> List.of(id(one), id(two)).contains(named) && named.equals(voters(two)));
@@ -90,7 +90,7 @@ class ClusterRecoveryTest extends RealNodes {
   private static void assertFenced(Hydrion old, Hydrion successor) {
     try {
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .pollInterval(Duration.ofMillis(5))
           .until(
               () -> {
@@ -143,7 +143,7 @@ class ClusterRecoveryTest extends RealNodes {
     }
     Hydrion survivor = replica;
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> run(survivor, "hydrion cluster reimport FILE", file).endsWith("exit 0"));
     awaitReply(replica, "GET late", "2");
     awaitReply(replica, "EVENT.READ orders", "paid");
@@ -226,7 +226,7 @@ class ClusterRecoveryTest extends RealNodes {
     awaitReply(survivor, "GET b", "1");
     Hydrion returned = start(names.get(0));
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .pollInterval(Duration.ofMillis(5))
         .until(
             () -> {
@@ -252,7 +252,7 @@ class ClusterRecoveryTest extends RealNodes {
     awaitStatus(third, "CLUSTER FAILOVER FORCE on 127.0.0.1:" + replica.port());
 
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () -> {
               run(replica, "redis-cli cluster failover force");
@@ -261,7 +261,7 @@ class ClusterRecoveryTest extends RealNodes {
     awaitReply(replica, "GET a", "1");
 
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> run(third, "redis-cli cluster forget ID", old).equals("OK"));
     awaitReply(replica, "CLUSTER INFO", "cluster_known_nodes:2", "cluster_state:ok");
   }

@@ -132,7 +132,7 @@ class ClusterReplicasTest extends RealNodes {
             .min(Comparator.comparing(node -> replicas.indexOf(id(node))))
             .orElseThrow();
 
-    disks.get(first == founder ? "founder" : "other").setRoom(0);
+    disks.get(first == founder ? "founder" : "other").setFreeSpace(0);
     call(first, "BGSAVE");
 
     awaitReply(primary, "CLUSTER INFO", "cluster_shard_tolerance:1", "refuses writes");

@@ -1,6 +1,6 @@
 package io.hydrion.cluster;
 
-import static io.hydrion.cluster.TwoNodes.PATIENCE;
+import static io.hydrion.cluster.TwoNodes.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -98,7 +98,7 @@ class ClusterRestartTest {
 
     void awaitReply(String command, String... parts) {
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .ignoreExceptionsInstanceOf(JedisConnectionException.class)
           .untilAsserted(() -> assertThat(call(command)).contains(parts));
     }
@@ -139,7 +139,7 @@ class ClusterRestartTest {
 
   private void meet(int port, int busPort, String id) {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .untilAsserted(
             () -> {
               primary.call("CLUSTER MEET 127.0.0.1 " + port + " " + busPort);
@@ -149,7 +149,7 @@ class ClusterRestartTest {
 
   private void awaitInfo(String... parts) {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .untilAsserted(
             () -> assertThat(TwoNodes.call(bystanders.getFirst(), "CLUSTER INFO")).contains(parts));
   }
@@ -284,7 +284,7 @@ class ClusterRestartTest {
       replica.start();
 
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .until(() -> replica.call("INFO replication").contains("master_link_status:up"));
       assertThat(replica.call("DEBUG DIGEST")).isEqualTo(primary.call("DEBUG DIGEST"));
       assertThat(replica.home.resolve("out")).content().contains("has been quarantined");
@@ -358,7 +358,9 @@ class ClusterRestartTest {
     shell.environment().putAll(Map.of("HOST", "127.0.0.1", "PORT", "" + on.port));
     Process process = shell.start();
     try {
-      assertThat(process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS)).as(commands).isTrue();
+      assertThat(process.waitFor(AWAIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS))
+          .as(commands)
+          .isTrue();
       assertThat(process.exitValue()).as(Files.readString(output)).isZero();
       return Files.readString(output);
     } finally {

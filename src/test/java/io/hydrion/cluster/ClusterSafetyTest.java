@@ -40,7 +40,7 @@ import redis.clients.jedis.Protocol;
  */
 class ClusterSafetyTest extends TwoNodes {
   @Test
-  void scriptThatIsPassedOn_hasTheRightsOfItsClient() {
+  void forwardedScript_hasItsClientsPermissions() {
     call(first, "ACL SETUSER reader on >pw ~a +eval +get +replconf (~{a}own +set)");
     try (Jedis reader = connect(first);
         Jedis admin = connect(first)) {
@@ -63,7 +63,7 @@ class ClusterSafetyTest extends TwoNodes {
     Hydrion replica = join();
     call(first, "SET b 1");
     call(replica, "CLUSTER REPLICATE " + id(first));
-    await().atMost(PATIENCE).until(() -> replica.store().size() == 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> replica.store().size() == 1);
 
     Hydrion empty = join();
     authority
@@ -72,7 +72,9 @@ class ClusterSafetyTest extends TwoNodes {
                 id(first), new NodeInfo("127.0.0.1", empty.port(), 1, "", "", 1)))
         .join();
 
-    await().atMost(PATIENCE).until(() -> call(empty, "INFO errorstats").contains("errorstat_ERR"));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> call(empty, "INFO errorstats").contains("errorstat_ERR"));
     assertThat(call(empty, "INFO stats")).contains("sync_full:0");
     assertThat(replica.store().size()).isOne();
   }
@@ -92,9 +94,11 @@ class ClusterSafetyTest extends TwoNodes {
             + "@127.0.0.1:"
             + replica.port();
     call(replica, "CLUSTER REPLICATE " + id(first));
-    await().atMost(PATIENCE).until(() -> call(first, handshake).equals("OK"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> call(first, handshake).equals("OK"));
     call(replica, "CLUSTER REPLICATE " + id(second));
-    await().atMost(PATIENCE).until(() -> call(first, handshake).contains("not a replica of this"));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> call(first, handshake).contains("not a replica of this"));
   }
 
   @Test
@@ -113,7 +117,9 @@ class ClusterSafetyTest extends TwoNodes {
     call(first, "CONFIG SET cluster-replicas 0");
     call(first, "SET b 1");
     call(replica, "CLUSTER REPLICATE " + id(first));
-    await().atMost(PATIENCE).until(() -> call(first, "INFO replication").contains("state=online"));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> call(first, "INFO replication").contains("state=online"));
 
     assertThat(call(first, "CLUSTER LEAVE")).isEqualTo("OK");
     assertThat(authority.topology().slots(id(replica)).cardinality()).isEqualTo(8192);
@@ -147,7 +153,7 @@ class ClusterSafetyTest extends TwoNodes {
       admin.auth("pw");
       admin.clusterReplicate(primary);
     }
-    await().atMost(PATIENCE).until(() -> replica.store().size() == 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> replica.store().size() == 1);
   }
 
   @Test
@@ -173,7 +179,8 @@ class ClusterSafetyTest extends TwoNodes {
    * Registers a fake primary for the slot of "c", and returns the connection on which a real node
    * forwards commands to it.
    */
-  private Socket lure(ServerSocket impostor, Socket client) throws IOException {
+  private Socket acceptForwardingConnection(ServerSocket impostor, Socket client)
+      throws IOException {
     String id = "e".repeat(40);
     BitSet slots = new BitSet();
     slots.set(slot("c"));
@@ -200,7 +207,7 @@ class ClusterSafetyTest extends TwoNodes {
   void hostWithANodesAddress_getsNoLoginAndNoCommand() throws IOException {
     try (ServerSocket impostor = new ServerSocket(0);
         Socket client = new Socket("127.0.0.1", TestServers.proxyPort(first));
-        Socket link = lure(impostor, client);
+        Socket link = acceptForwardingConnection(impostor, client);
         RawSocket relay = new RawSocket(second.port())) {
       var in = new BufferedReader(new InputStreamReader(link.getInputStream(), ISO_8859_1));
       assertThat(in.readLine()).as("its greeting").isEmpty();
@@ -234,7 +241,7 @@ class ClusterSafetyTest extends TwoNodes {
   }
 
   @Test
-  void commandThatIsPassedOn_waitsAsItsClientWants() {
+  void forwardedCommand_usesItsClientsAckMode() {
     addSilentReplica(second);
     // Simulate the first second in which the replica lags.
     TestServers.engine(second).context().flags().setLagDeadline(ServerFlags.NO_DEADLINE);
@@ -260,7 +267,7 @@ class ClusterSafetyTest extends TwoNodes {
   }
 
   @Test
-  void commandsThatChangeAConnection_areNotPassedOn() {
+  void commandsThatChangeAConnection_areNotForwarded() {
     assertThat(call(first, "EVENT.SUBSCRIBE a")).startsWith("MOVED");
     try (Jedis client = connect(first)) {
       List.of("MULTI", "GET a", "CLIENT REPLY OFF").forEach(command -> call(client, command));
@@ -274,7 +281,7 @@ class ClusterSafetyTest extends TwoNodes {
       client.getConnection().sendCommand(Protocol.Command.BLPOP, "a", "0");
       client.getConnection().getMany(0);
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .until(() -> call(second, "INFO clients").contains("blocked_clients:1"));
       authority
           .propose(
@@ -338,7 +345,7 @@ class ClusterSafetyTest extends TwoNodes {
         .propose(new TopologyChange.CommitMigration(slots("b"), id(first), id(second), true))
         .join();
 
-    await().atMost(PATIENCE).until(() -> count(first, "b").equals("0"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> count(first, "b").equals("0"));
     assertThat(count(first, "c")).as("the only copy").isEqualTo("1");
   }
 
@@ -348,7 +355,7 @@ class ClusterSafetyTest extends TwoNodes {
     authority.propose(new TopologyChange.Assign(slots("b"), id(second), true)).join();
     authority.propose(new TopologyChange.Receive(slots("b"), id(first))).join();
 
-    await().atMost(PATIENCE).until(() -> count(first, "b").equals("0"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> count(first, "b").equals("0"));
     assertThat(
             authority.propose(
                 new TopologyChange.CommitMigration(slots("b"), id(second), id(first), true)))
@@ -361,7 +368,9 @@ class ClusterSafetyTest extends TwoNodes {
     addSilentReplica(second);
     startMove("b", first, second);
 
-    await().atMost(PATIENCE).until(() -> call(first, "CLUSTER MOVES").contains("moves_failed:1"));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> call(first, "CLUSTER MOVES").contains("moves_failed:1"));
     assertThat(count(first, "b")).isEqualTo("1");
   }
 
@@ -408,7 +417,7 @@ class ClusterSafetyTest extends TwoNodes {
       CompletableFuture<Object> reply =
           CompletableFuture.supplyAsync(transfer, Thread::startVirtualThread);
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .until(() -> call(first, "INFO commandstats").contains("cmdstat_decr"));
 
       authority.propose(change).join();
@@ -439,7 +448,9 @@ class ClusterSafetyTest extends TwoNodes {
     call(first, "SAVE");
 
     startMove("b", first, second);
-    await().atMost(PATIENCE).until(() -> call(first, "CLUSTER MOVES").contains("moves_done:1"));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> call(first, "CLUSTER MOVES").contains("moves_done:1"));
 
     try (Jedis owner = connect(second)) {
       Path saved = Path.of(owner.configGet("dir").get("dir"), "dump.rdb");

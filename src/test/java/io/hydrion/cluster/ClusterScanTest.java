@@ -63,7 +63,7 @@ class ClusterScanTest extends TwoNodes {
       assertThat(found).hasSizeBetween(1, 99);
       startMove("b", first, second);
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .until(() -> call(direct, "CLUSTERSCAN " + cursor).startsWith("MOVED " + slot("b")));
       assertThat(scan(client, cursor, "")).hasSameElementsAs(keys);
     }

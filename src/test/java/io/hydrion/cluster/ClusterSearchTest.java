@@ -103,7 +103,7 @@ class ClusterSearchTest extends TwoNodes {
     for (String key : List.of("a", "d", "e")) {
       startMove(key, second, first);
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .pollInterval(Duration.ofMillis(1))
           .until(
               () -> {

@@ -58,7 +58,7 @@ class ClusterSeriesTest extends TwoNodes {
     create();
     startMove("a", second, first);
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .pollInterval(Duration.ofNanos(1))
         .until(
             () -> {

@@ -18,7 +18,7 @@ class ClusterSketchesTest extends TwoNodes {
     List<Object> replies = new ArrayList<>(moved.run(first.client(), 200));
     startMove("a", second, first);
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .pollInterval(Duration.ofMillis(1))
         .until(
             () -> {

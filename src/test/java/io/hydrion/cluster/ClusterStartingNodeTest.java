@@ -88,7 +88,7 @@ class ClusterStartingNodeTest {
     try (TestSocket plain = new TestSocket(TestServers.proxyPort(node))) {
       plain.send(new String[] {"FT._LIST"});
       await()
-          .atMost(TwoNodes.PATIENCE)
+          .atMost(TwoNodes.AWAIT_TIMEOUT)
           .until(() -> plain.hasInput() || call(client, "CLIENT LIST").contains(" flags=b "));
       isStarting = false;
       assertThat(plain.read()).isEqualTo(List.of());

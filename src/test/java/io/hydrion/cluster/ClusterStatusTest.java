@@ -29,7 +29,7 @@ class ClusterStatusTest extends TwoNodes {
 
   private static void awaitStatus(Hydrion node, String... patterns) {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .untilAsserted(
             () -> {
               String status = status(node);
@@ -38,7 +38,9 @@ class ClusterStatusTest extends TwoNodes {
   }
 
   private void awaitNoProblem() {
-    await().atMost(PATIENCE).until(() -> !call(second, "CLUSTER INFO").contains("cluster_problem"));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> !call(second, "CLUSTER INFO").contains("cluster_problem"));
   }
 
   private static String address(Hydrion node) {
@@ -140,7 +142,7 @@ class ClusterStatusTest extends TwoNodes {
           if (topology.slots(target).get(slot("b")) && isFirst.getAndSet(false)) {
             startMove("b", second, first);
             await()
-                .atMost(PATIENCE)
+                .atMost(AWAIT_TIMEOUT)
                 .until(
                     () ->
                         call(second, "CLUSTER MOVES")

@@ -2,7 +2,7 @@ package io.hydrion.cluster;
 
 import static io.hydrion.cluster.ClusterStoresTest.awaitOn;
 import static io.hydrion.cluster.ClusterStoresTest.on;
-import static io.hydrion.cluster.TwoNodes.PATIENCE;
+import static io.hydrion.cluster.TwoNodes.AWAIT_TIMEOUT;
 import static io.hydrion.cluster.TwoNodes.awaitReply;
 import static io.hydrion.cluster.TwoNodes.id;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -59,7 +59,9 @@ class ClusterStoresRestartTest extends RealNodes {
   private void unite() {
     for (Hydrion other : new Hydrion[] {b, c}) {
       String meet = "CLUSTER MEET 127.0.0.1 " + other.port() + " " + other.clusterPort();
-      await().atMost(PATIENCE).until(() -> on(a, meet + "; CLUSTER NODES").contains(id(other)));
+      await()
+          .atMost(AWAIT_TIMEOUT)
+          .until(() -> on(a, meet + "; CLUSTER NODES").contains(id(other)));
     }
     awaitReply(a, "CLUSTER INFO", "cluster_state:ok", "cluster_quorum_tolerance:1");
   }

@@ -63,7 +63,9 @@ class ClusterStoresTest extends TwoNodes {
   }
 
   static void awaitOn(Hydrion node, String commands, String replies) {
-    await().atMost(PATIENCE).untilAsserted(() -> assertThat(on(node, commands)).isEqualTo(replies));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .untilAsserted(() -> assertThat(on(node, commands)).isEqualTo(replies));
   }
 
   private Hydrion replicaOf(Hydrion primary) throws IOException {
@@ -90,7 +92,7 @@ class ClusterStoresTest extends TwoNodes {
 
   private void awaitOwner(String key, Hydrion node) {
     String id = id(node);
-    await().atMost(PATIENCE).until(() -> authority.topology().slots(id).get(slot(key)));
+    await().atMost(AWAIT_TIMEOUT).until(() -> authority.topology().slots(id).get(slot(key)));
   }
 
   /**
@@ -102,7 +104,7 @@ class ClusterStoresTest extends TwoNodes {
     startMove("b", first, second);
     File home = TestServers.settings(first).resolve(".").toFile();
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> home.list((in, name) -> name.startsWith("temp-slots")).length > 0);
   }
 
@@ -301,7 +303,7 @@ class ClusterStoresTest extends TwoNodes {
     assertThat(on(second, "GET b; SELECT s; MGET b {b}c; TTL {b}kept; SELECT t; MGET b {b}t"))
         .isEqualTo("3; OK; [1, 3]; -1; OK; [3, v]");
     viaProxy(first, "SELECT t; DEL other");
-    await().atMost(PATIENCE).until(() -> !call(first, "INFO keyspace").contains("keys="));
+    await().atMost(AWAIT_TIMEOUT).until(() -> !call(first, "INFO keyspace").contains("keys="));
   }
 
   @Test
@@ -406,7 +408,7 @@ class ClusterStoresTest extends TwoNodes {
     authority.propose(new TopologyChange.Assign(slotOf("b"), id(second), true)).join();
     awaitReply(first, "CLUSTER PROBLEMS", "has keys that no client sees");
     authority.propose(new TopologyChange.Receive(slotOf("b"), id(first))).join();
-    await().atMost(PATIENCE).until(() -> !call(first, "INFO keyspace").contains("keys="));
+    await().atMost(AWAIT_TIMEOUT).until(() -> !call(first, "INFO keyspace").contains("keys="));
 
     on(first, "STORE.DROP s; STORE.DROP gone; STORE.CREATE s NUMBER 17");
     try (Stream<Path> files = Files.list(TestServers.settings(first).resolve("quarantine"))) {

@@ -100,9 +100,9 @@ class ClusterTablesTest extends TwoNodes {
     for (int i = 0; i < 5; i++) {
       Hydrion from = owners.get(i % 2);
       Hydrion to = owners.get((i + 1) % 2);
-      await().atMost(PATIENCE).untilAsserted(() -> startMove("a", from, to));
+      await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> startMove("a", from, to));
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .pollInterval(Duration.ofNanos(1))
           .until(
               () -> {

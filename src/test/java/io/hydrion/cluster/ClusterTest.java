@@ -349,7 +349,7 @@ class ClusterTest {
   }
 
   @Test
-  void portOfTheSlotMap_answersForOneNode_whateverTheClientHasAsked() {
+  void mainPort_alwaysAnswersForOneNode() {
     try (Jedis all = plain(0);
         Jedis one = direct(0)) {
       all.set("b", "1");

@@ -52,7 +52,7 @@ class ClusterTlsPortsTest extends TwoNodes {
       assertThat(call(plain, "CLUSTER SHARDS"))
           .contains("port, " + second.port() + ", tls-port, " + tlsPorts.get(1));
       call(second, "CONFIG SET cluster-announce-tls-port 7");
-      await().atMost(PATIENCE).until(() -> call(secure, "GET a").endsWith(":7"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> call(secure, "GET a").endsWith(":7"));
     }
   }
 
@@ -69,7 +69,7 @@ class ClusterTlsPortsTest extends TwoNodes {
     try (Jedis replica = ours.connect(tlsPorts.getLast())) {
       replica.clusterReplicate(id(second));
       replica.readonly();
-      await().atMost(PATIENCE).until(() -> call(replica, "GET a").equals("1"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> call(replica, "GET a").equals("1"));
       assertThat(call(second, "INFO replication")).contains(",port=" + tlsPorts.getLast() + ",");
     }
     ByteArrayOutputStream said = new ByteArrayOutputStream();
@@ -96,7 +96,7 @@ class ClusterTlsPortsTest extends TwoNodes {
       assertThat(node.clusterPort()).isEqualTo(port + 10_000);
       int moved = TestPorts.free();
       client.configSet("tls-port", "" + moved);
-      await().atMost(PATIENCE).until(() -> client.clusterNodes().contains(":" + moved + "@"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> client.clusterNodes().contains(":" + moved + "@"));
       assertThat(client.clusterNodes()).contains("@" + node.clusterPort());
     }
   }

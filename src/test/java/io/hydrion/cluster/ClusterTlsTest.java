@@ -38,9 +38,9 @@ class ClusterTlsTest extends TwoNodes {
       assertThat(client.get("a")).isEqualTo(value);
       replica.clusterReplicate(id(second));
       replica.readonly();
-      await().atMost(PATIENCE).until(() -> call(replica, "GET a").equals(value));
+      await().atMost(AWAIT_TIMEOUT).until(() -> call(replica, "GET a").equals(value));
       client.append("a", value);
-      await().atMost(PATIENCE).until(() -> call(replica, "GET a").equals(value + value));
+      await().atMost(AWAIT_TIMEOUT).until(() -> call(replica, "GET a").equals(value + value));
     }
   }
 

@@ -45,7 +45,9 @@ class ClusterTrackingTest extends TwoNodes {
     Hydrion to = isFirsts ? second : first;
     String command = "CLUSTER MIGRATESLOTS SLOTSRANGE %d %<d NODE %s".formatted(slot(key), id(to));
     awaitReply(isFirsts ? first : second, command, "OK");
-    await().atMost(PATIENCE).until(() -> authority.topology().owner(slot(key)).id().equals(id(to)));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> authority.topology().owner(slot(key)).id().equals(id(to)));
   }
 
   @ParameterizedTest
@@ -67,7 +69,7 @@ class ClusterTrackingTest extends TwoNodes {
       assertThat(direct.takeInvalidated()).containsExactly("b");
     }
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> !TestServers.engine(second).context().tracking().isActive());
   }
 

@@ -20,7 +20,7 @@ class ClusterVectorSetsTest extends TwoNodes {
       unmoved.run(single.client(), 200);
       startMove("a", second, first);
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .pollInterval(Duration.ofMillis(1))
           .until(
               () -> {

@@ -1,6 +1,6 @@
 package io.hydrion.cluster;
 
-import static io.hydrion.cluster.TwoNodes.PATIENCE;
+import static io.hydrion.cluster.TwoNodes.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -59,7 +59,9 @@ class ReplicationGroupFormationTest extends RealNodes {
   }
 
   private static void awaitReply(Hydrion node, String command, String part) {
-    await().atMost(PATIENCE).untilAsserted(() -> assertThat(run(node, command)).contains(part));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .untilAsserted(() -> assertThat(run(node, command)).contains(part));
   }
 
   @Test
@@ -134,7 +136,7 @@ class ReplicationGroupFormationTest extends RealNodes {
 
     Hydrion returned = node("c");
 
-    await().atMost(PATIENCE).until(() -> Files.exists(log));
+    await().atMost(AWAIT_TIMEOUT).until(() -> Files.exists(log));
     awaitReply(returned, "CLUSTER INFO", "cluster_quorum_tolerance:1");
   }
 

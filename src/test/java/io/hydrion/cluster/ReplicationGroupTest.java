@@ -1,6 +1,6 @@
 package io.hydrion.cluster;
 
-import static io.hydrion.cluster.TwoNodes.PATIENCE;
+import static io.hydrion.cluster.TwoNodes.AWAIT_TIMEOUT;
 import static io.hydrion.cluster.TwoNodes.call;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -119,7 +119,7 @@ class ReplicationGroupTest {
     change(new TopologyChange.Assign(all, primary.id, false));
     change(new TopologyChange.Replicate(replica.id, primary.id));
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () ->
                 replica.run("CLUSTER INFO").contains("cluster_ready:1")
@@ -149,7 +149,7 @@ class ReplicationGroupTest {
   }
 
   private static void awaitInfo(Member member, String line) {
-    await().atMost(PATIENCE).until(() -> member.run("INFO").contains(line + "\r\n"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> member.run("INFO").contains(line + "\r\n"));
   }
 
   @AfterEach
@@ -286,7 +286,7 @@ class ReplicationGroupTest {
     form();
     primary.run("SETRANGE large 100000 x");
     wire(replica.proxyPort).send("GET large\r\n".repeat(400) + "SET done 1\r\n");
-    await().atMost(PATIENCE).until(() -> primary.run("EXISTS done").equals("1"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> primary.run("EXISTS done").equals("1"));
     primary.server.client().call("CONFIG", "SET", "client-output-buffer-limit", "normal 8mb 0 0");
     awaitInfo(primary, "client_output_buffer_limit_disconnections:1");
     assertThat(replica.run("CLIENT LIST")).doesNotContainPattern("omem=\\d{8}");
@@ -415,7 +415,7 @@ class ReplicationGroupTest {
           Member current = members.get(i % 2);
           long before = acknowledged.get();
           await()
-              .atMost(PATIENCE)
+              .atMost(AWAIT_TIMEOUT)
               .until(
                   () ->
                       acknowledged.get() > before + 200
@@ -448,7 +448,7 @@ class ReplicationGroupTest {
 
     stopping.cancelStop();
 
-    await().atMost(PATIENCE).until(() -> awaited.get().contains(primary.id));
+    await().atMost(AWAIT_TIMEOUT).until(() -> awaited.get().contains(primary.id));
   }
 
   @Test

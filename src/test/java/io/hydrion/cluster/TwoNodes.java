@@ -33,7 +33,7 @@ import redis.clients.jedis.util.SafeEncoder;
  * owns "a".
  */
 public abstract class TwoNodes {
-  public static final Duration PATIENCE = Duration.ofSeconds(60);
+  public static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(60);
 
   final LocalQuorum authority = new LocalQuorum();
   private final List<Hydrion> servers = new ArrayList<>();
@@ -111,7 +111,9 @@ public abstract class TwoNodes {
   }
 
   static void awaitReply(Hydrion server, String command, String... parts) {
-    await().atMost(PATIENCE).untilAsserted(() -> assertThat(call(server, command)).contains(parts));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .untilAsserted(() -> assertThat(call(server, command)).contains(parts));
   }
 
   static String id(Hydrion server) {

@@ -89,7 +89,7 @@ class ClusterFileTest {
   }
 
   @Test
-  void file_isNamedByHyperionsVariable_unlessAnotherSourceNamesOne() throws Exception {
+  void file_isNamedByAnEnvironmentVariable_unlessAnotherSourceNamesOne() throws Exception {
     Files.writeString(directory.resolve("one.json"), file(node("a", 7001)));
     Files.writeString(directory.resolve("two.json"), file(node("a", 7002)));
     Config.Builder config =

@@ -314,7 +314,7 @@ class ConfigTest {
   }
 
   @Test
-  void directivesOfOld_areStillRead() throws Exception {
+  void legacyDirectives_areStillAccepted() throws Exception {
     assertThat(load("lua-replicate-commands yes\nlist-max-ziplist-value 64\n").warnings())
         .isEmpty();
     assertThat(fault(builder("test.conf", "lua-replicate-commands\n"))).isNotNull();

@@ -53,7 +53,7 @@ class DirectiveTest {
   }
 
   @Test
-  void rows_haveWhatTheServerRelieson() {
+  void directives_haveThePropertiesThatTheServerReliesOn() {
     assertThat(Directive.of("requirepass").sensitive()).isTrue();
     assertThat(Directive.of("databases").mutability()).isEqualTo(Directive.Mutability.IMMUTABLE);
     assertThat(Directive.of("dir").mutability()).isEqualTo(Directive.Mutability.PROTECTED);

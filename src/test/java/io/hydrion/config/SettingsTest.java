@@ -152,7 +152,7 @@ class SettingsTest {
   }
 
   @Test
-  void get_afterSettingWhatItSaid_saysTheSame() {
+  void getAndSet_roundTrip() {
     Settings open = new Settings(Config.builder().set("enable-protected-configs", "yes").build());
     List<String> all = open.get(List.of("*"));
     for (int i = 0; i < all.size(); i += 2) {

@@ -326,7 +326,7 @@ class AofBaseTest {
   }
 
   @Test
-  void wal_takesNoNotice() throws Exception {
+  void wal_ignoresThePreambleSetting() throws Exception {
     try (Hydrion server = start("log-format", "wal")) {
       HydrionClient client = server.client();
       run(client, "SET", "k", "v");
@@ -342,7 +342,7 @@ class AofBaseTest {
   }
 
   @Test
-  void fieldsWithExpiry_areToldAsRedis74Does() throws Exception {
+  void fieldsWithExpiry_areWrittenAsByRedis74() throws Exception {
     String digest;
     try (Hydrion server = start()) {
       HydrionClient client = server.client();
@@ -365,7 +365,7 @@ class AofBaseTest {
 
   /** An AOF rewrite limits each command by its size in bytes as well as by its element count. */
   @Test
-  void largeElements_areSaidInShorterCommands() throws Exception {
+  void largeElements_areSplitIntoShorterCommands() throws Exception {
     String digest;
     try (Hydrion server = start()) {
       HydrionClient client = server.client();

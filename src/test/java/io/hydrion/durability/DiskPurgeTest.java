@@ -39,7 +39,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * intact.
  */
 class DiskPurgeTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(60);
   private static final String FAILED = "-ERR Deleted data may still be on disk: ";
 
   /** Pairs of a command that writes a recognizable string and a command that removes it. */
@@ -88,7 +88,7 @@ class DiskPurgeTest {
 
   private static void awaitRewritten(Hydrion server) {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> KeptServers.info(server.client(), "aof_rewrite_in_progress").equals("0"));
   }
 
@@ -273,8 +273,10 @@ class DiskPurgeTest {
     try (Hydrion primary = start("appendonly", "yes");
         Hydrion replica = start(other, Clock.system(), disk, "appendonly", "yes")) {
       succeed(replica, "REPLICAOF 127.0.0.1 " + primary.port());
-      await().atMost(PATIENCE).until(() -> run(replica, "ROLE").contains("connected"));
-      await().atMost(PATIENCE).until(() -> run(primary, "INFO replication").contains("online"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> run(replica, "ROLE").contains("connected"));
+      await()
+          .atMost(AWAIT_TIMEOUT)
+          .until(() -> run(primary, "INFO replication").contains("online"));
       awaitRewritten(replica);
       write(primary);
       delete(primary);
@@ -334,7 +336,7 @@ class DiskPurgeTest {
 
   private static void awaitPurgeIn(String method) {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () ->
                 Thread.getAllStackTraces().values().stream()
@@ -377,7 +379,7 @@ class DiskPurgeTest {
       }
       succeed(server, "FLUSHDB", "CONFIG SET rdb-key-save-delay 0");
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .until(() -> KeptServers.info(server.client(), "rdb_bgsave_in_progress").equals("0"));
     }
     try (Hydrion server = start()) {

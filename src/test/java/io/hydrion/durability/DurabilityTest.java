@@ -186,7 +186,7 @@ class DurabilityTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"aof", "wal"})
-  void fullDisk_isInTheServersLog_andItsEnd(String format) throws Exception {
+  void fullDiskAndRecovery_areInTheServerLog(String format) throws Exception {
     SimulatedDisk disk = new SimulatedDisk(new Random(1));
     try (LogLines log = new LogLines("io.hydrion.durability.LogFailureReporter");
         Hydrion server = start(disk, "log-format", format);
@@ -245,7 +245,7 @@ class DurabilityTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"aof", "wal"})
-  void fullDisk_refusesWritesOnly_untilThereIsRoom(String format) throws Exception {
+  void fullDisk_refusesOnlyWrites_untilThereIsSpace(String format) throws Exception {
     SimulatedDisk disk = new SimulatedDisk(new Random(TestSeed.get()));
     try (Hydrion server = start(disk, "log-format", format);
         Pusher pusher = new Pusher(server.port());

@@ -24,7 +24,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests that a primary whose disk is full streams a full sync through a small memory buffer. */
 class FullSyncWithoutMemoryTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(30);
   private static final String VALUE = "x".repeat(10_000);
 
   private final FullDisk disk = new FullDisk();
@@ -63,7 +63,7 @@ class FullSyncWithoutMemoryTest {
     start(600, "encryption-key-file", isEncrypted ? key.toString() : "");
     run(primary.client(), "SET", "large", VALUE.repeat(600));
     run(primary.client(), "EVENT.APPEND", "orders", "paid");
-    disk.setRoom(room);
+    disk.setFreeSpace(room);
 
     try (Hydrion replica = Hydrion.start(KeptServers.config(other))) {
       run(replica.client(), "REPLICAOF", "127.0.0.1", "" + primary.port());
@@ -79,10 +79,12 @@ class FullSyncWithoutMemoryTest {
   void primaryThatRefusesWrites_takesANewReplica_andOneThatReconnects(
       String setting, String value, String failing, @TempDir Path other) throws IOException {
     start(10, setting, value);
-    disk.setRoom(-1);
+    disk.setFreeSpace(-1);
     try (FakeReplica client = new FakeReplica(primary.port())) {
       client.send(failing.split(" "));
-      await().atMost(PATIENCE).until(() -> run(primary.client(), "PING").startsWith("-MISCONF"));
+      await()
+          .atMost(AWAIT_TIMEOUT)
+          .until(() -> run(primary.client(), "PING").startsWith("-MISCONF"));
     }
 
     try (Hydrion replica = Hydrion.start(KeptServers.config(other))) {
@@ -95,7 +97,7 @@ class FullSyncWithoutMemoryTest {
   }
 
   private static void awaitInfo(Hydrion server, String part) {
-    await().atMost(PATIENCE).until(() -> run(server.client(), "INFO").contains(part));
+    await().atMost(AWAIT_TIMEOUT).until(() -> run(server.client(), "INFO").contains(part));
   }
 
   @Test
@@ -103,7 +105,7 @@ class FullSyncWithoutMemoryTest {
   void replicaThatTakesNothing_isDroppedOnceWritersWaitForIt() throws IOException {
     int keys = 5000; // far more data than the socket buffers can hold
     start(keys, "repl-timeout", "3600");
-    disk.setRoom(0);
+    disk.setFreeSpace(0);
     try (FakeReplica replica = silentReplica()) {
       for (int i = 0; i < keys; i++) {
         assertThat(run(primary.client(), "STRLEN", "" + i)).isEqualTo("" + VALUE.length());
@@ -120,7 +122,7 @@ class FullSyncWithoutMemoryTest {
   @Test
   void replicaThatNeedsTheLengthFirst_isDisconnected() throws IOException {
     start(1);
-    disk.setRoom(0);
+    disk.setFreeSpace(0);
     assertThatThrownBy(() -> FakeReplica.connected(primary.port()))
         .isInstanceOf(EOFException.class);
   }

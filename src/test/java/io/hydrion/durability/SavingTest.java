@@ -193,7 +193,7 @@ class SavingTest {
   }
 
   @Test
-  void save_thatFails_isToldAndStopsWrites() throws Exception {
+  void failedSave_isReportedAndStopsWrites() throws Exception {
     try (Hydrion server = start("save", "100000 1")) {
       disk.gate.release(10);
       HydrionClient client = server.client();
@@ -378,7 +378,7 @@ class SavingTest {
 
   @Test
   @Integration
-  void bgsave_asSoonAsTheLastIsToldToBeOver_isStarted() {
+  void bgsave_startsAsSoonAsThePreviousOneIsReportedDone() {
     try (Hydrion server = start()) {
       HydrionClient client = server.client();
       for (int i = 0; i < 200; i++) {

@@ -32,7 +32,7 @@ class SeveralSnapshotsTest {
   private final Engine engine = TestClient.newEngine(clock);
 
   @Test
-  void eachHasTheKeysOfItsMoment() {
+  void eachSnapshot_hasTheKeysAsOfItsStart() {
     SnapshotFiles files = new SnapshotFiles(engine, directory);
     long seed = TestSeed.get();
     SplittableRandom random = new SplittableRandom(seed);
@@ -92,7 +92,7 @@ class SeveralSnapshotsTest {
   }
 
   @Test
-  void moreThanThereIsRoomFor_areRefused() {
+  void tooManySnapshots_areRefused() {
     SnapshotFiles files = new SnapshotFiles(engine, directory);
     List<Snapshot> all = new ArrayList<>();
     for (int i = 0; i < Keyspace.SNAPSHOTS_MAX; i++) {

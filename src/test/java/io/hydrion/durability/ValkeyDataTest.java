@@ -140,7 +140,7 @@ class ValkeyDataTest {
    * different formats.
    */
   @Test
-  void ourData_opensThere() throws Exception {
+  void ourData_loadsInValkey() throws Exception {
     String digest;
     try (Hydrion server = Hydrion.start(KeptServers.config(directory, "appendonly", "yes"));
         RawSocket client = new RawSocket(server.port())) {

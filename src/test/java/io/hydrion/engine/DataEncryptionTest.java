@@ -45,7 +45,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class DataEncryptionTest {
   private static final String MARKER = "a-value-to-hide";
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(60);
 
   @TempDir Path data;
   @TempDir Path other;
@@ -82,7 +82,7 @@ class DataEncryptionTest {
   private static void fill(HydrionClient client) {
     run(client, "SET", "early", MARKER);
     run(client, "BGREWRITEAOF");
-    await().atMost(PATIENCE).until(() -> info(client, "aof_rewrite_in_progress").equals("0"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> info(client, "aof_rewrite_in_progress").equals("0"));
     run(client, "SET", "late", MARKER);
     run(client, "EVENT.APPEND", "stream", MARKER, "ID", MARKER);
     assertThat(run(client, "SAVE")).contains("OK");
@@ -351,7 +351,7 @@ class DataEncryptionTest {
       Hydrion replica = Hydrion.start(KeptServers.config(directory, "encryption-key-file", own));
       run(replica.client(), "REPLICAOF", "127.0.0.1", String.valueOf(primary.port()));
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .until(() -> run(replica.client(), "INFO", "replication").contains("link_status:up"));
       assertFilled(replica);
     }
@@ -365,7 +365,7 @@ class DataEncryptionTest {
     String[] cluster = {"cluster-enabled", "yes", "cluster-secret", "secret"};
     try (Hydrion node = start("", cluster)) {
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .until(() -> run(node.client(), "CLUSTER", "ADDSLOTS", "1").matches(".*(OK|busy).*"));
     }
     Path state = data.resolve("cluster");
@@ -373,7 +373,7 @@ class DataEncryptionTest {
     start(key, "cluster-enabled", "yes", "encryption-migrate", "yes").close();
     try (Hydrion node = start(key, cluster)) {
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .until(() -> run(node.client(), "CLUSTER", "ADDSLOTS", "1").contains("busy"));
     }
     assertThat(grep(state, "127.0.0.1")).isEmpty();

@@ -117,7 +117,7 @@ class MetricHistoryTest {
     assertThat(TwoNodes.call(client, "SET b x")).startsWith("OOM");
     client.configSet("maxmemory", "0");
     await()
-        .atMost(TwoNodes.PATIENCE)
+        .atMost(TwoNodes.AWAIT_TIMEOUT)
         .until(
             () -> {
               clock.advanceMillis(1); // samples with the same timestamp replace each other
@@ -131,7 +131,7 @@ class MetricHistoryTest {
   @Integration
   void server_samplesByItself() {
     await()
-        .atMost(TwoNodes.PATIENCE)
+        .atMost(TwoNodes.AWAIT_TIMEOUT)
         .until(() -> TwoNodes.call(client, "INFO.HISTORY").contains("[" + clock.millis() + "]"));
     assertThat(TwoNodes.call(client, "INFO.HISTORY SINCE " + clock.millis()))
         .startsWith("[time, [], millis, [],");

@@ -117,7 +117,7 @@ class UnusedFeaturesTest {
         "local n = 0 local function f() n = n + 1 return n end"
             + " redis.register_function{function_name = 'f', callback = f, flags = {'no-writes'}}"
       })
-  void briefFunction_staysOnItsThread_unlessATransactionCouldReplaceIt(String library) {
+  void boundedFunction_staysOnItsThread_unlessATransactionCouldReplaceIt(String library) {
     loadFunction(library);
     assertThat(client.call("FCALL", "f", "1", "k")).isEqualTo(1L);
     run("MULTI", "FCALL f 1 k");

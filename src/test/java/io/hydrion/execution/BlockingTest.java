@@ -144,7 +144,7 @@ class BlockingTest {
   }
 
   @Test
-  void unblock_endsAWaitAsIfInVainOrWithAnError() {
+  void unblock_endsAWaitWithATimeoutOrAnError() {
     TestClient client = waiting("TBPOP", "q", "0");
     assertThat(pusher.call("CLIENT", "UNBLOCK", client.id())).isEqualTo(1L);
     assertThat(client.awaitReply()).isNull();

@@ -136,7 +136,7 @@ class CommandExecutorTest {
    * that lock all their shards up front.
    */
   @Test
-  void locksTakenOnTheWay_leaveNobodyWaitingForEver_andNobodySeesAHalf() throws Exception {
+  void lockingUndeclaredKeys_neverDeadlocks_andStaysAtomic() throws Exception {
     String[] all = new String[ACCOUNTS + 1];
     all[0] = "MGET";
     for (int i = 0; i < ACCOUNTS; i++) {
@@ -187,7 +187,7 @@ class CommandExecutorTest {
   }
 
   @Test
-  void commandsWithinOthers_areOneRecord() {
+  void nestedCommands_areOneJournalRecord() {
     List<String> records = new ArrayList<>();
     Journal journal = engine.context().journal();
     journal.add((a, off, len, offset) -> records.add(words(Bytes.copy(a, off, len))));
@@ -279,7 +279,7 @@ class CommandExecutorTest {
   }
 
   @Test
-  void guard_looksAtEveryCommandThatRuns() {
+  void guard_checksEveryCommandThatRuns() {
     TestClient blocked = new TestClient(engine);
     assertThat(blocked.call("BLPOP", "mine", "0")).isEqualTo(TestClient.BLOCKED);
     client.call("MULTI");

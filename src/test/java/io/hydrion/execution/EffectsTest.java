@@ -193,7 +193,7 @@ class EffectsTest {
 
   @ParameterizedTest
   @MethodSource("cases")
-  void effects_areRedissOnes(Case of) throws Exception {
+  void effects_matchRedis(Case of) throws Exception {
     for (Server server : List.of(redis, hydrion)) {
       server.reset();
     }

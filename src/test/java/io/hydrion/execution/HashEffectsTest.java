@@ -90,7 +90,7 @@ class HashEffectsTest {
   }
 
   @Test
-  void readingAndWriting_namesWhatItDid() throws IOException {
+  void readWriteCommands_logTheirEffects() throws IOException {
     check("HGETEX h FIELDS 1 a");
     check("HGETEX h EX 10 FIELDS 2 a x", "HPEXPIREAT h " + in(10_000) + " FIELDS 1 a");
     check("HGETEX h PERSIST FIELDS 2 a b", "HPERSIST h FIELDS 1 a");

@@ -1,7 +1,7 @@
 package io.hydrion.memory;
 
 import static io.hydrion.testing.LargeAllocations.LARGE;
-import static io.hydrion.testing.LargeAllocations.assertThatAllAsk;
+import static io.hydrion.testing.LargeAllocations.assertAllCheckForFreeHeap;
 import static io.hydrion.testing.LargeAllocations.commands;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -78,12 +78,12 @@ class LargeAllocationsTest extends CommandTest {
   }
 
   @Test
-  void commands_askTheHeap() throws IOException {
-    assertThatAllAsk(directory, () -> commands(COMMANDS).forEach(this::succeed));
+  void commands_checkForFreeHeap() throws IOException {
+    assertAllCheckForFreeHeap(directory, () -> commands(COMMANDS).forEach(this::succeed));
   }
 
   @Test
-  void defragmentationOfAValueWithALongName_asksTheHeap() throws IOException {
+  void defragmentationOfAValueWithALongName_checksForFreeHeap() throws IOException {
     List<String> fields = IntStream.range(0, 40_000).mapToObj("%060d"::formatted).toList();
     succeed(Stream.concat(Stream.of("SADD", LARGE), fields.stream()).toArray(String[]::new));
     String[] removal =
@@ -98,12 +98,12 @@ class LargeAllocationsTest extends CommandTest {
               .atMost(Duration.ofSeconds(60))
               .until(() -> !succeed("INFO", "stats").contains("active_defrag_hits:0"));
         };
-    assertThat(assertThatAllAsk(directory, use))
+    assertThat(assertAllCheckForFreeHeap(directory, use))
         .anyMatch(frame -> frame.contains("PartitionDefrag"));
   }
 
   @Test
-  void sketches_askTheHeap() throws IOException {
+  void sketches_checkForFreeHeap() throws IOException {
     String uses =
         """
         BF.RESERVE b 0.01 3000000; BF.ADD b @; BF.MEXISTS b @; BF.SCANDUMP b 1; BF.LOADCHUNK b 4000000 @
@@ -114,11 +114,11 @@ class LargeAllocationsTest extends CommandTest {
         """
             + "TDIGEST.MERGE t 9 t t t t t t t t t; ".repeat(5)
             + "COPY t t2";
-    assertThatAllAsk(directory, () -> commands(uses).forEach(this::succeed));
+    assertAllCheckForFreeHeap(directory, () -> commands(uses).forEach(this::succeed));
   }
 
   @Test
-  void vectorSets_askTheHeap() throws IOException {
+  void vectorSets_checkForFreeHeap() throws IOException {
     String uses =
         """
         VADD v VALUES 1 1 @ SETATTR @; VSETATTR v @ @; VGETATTR v @; VSIM v ELE @ WITHATTRIBS FILTER .a
@@ -127,32 +127,32 @@ class LargeAllocationsTest extends CommandTest {
             + "VADD r REDUCE 1024 VALUES 1024 "
             + "1 ".repeat(1024)
             + "e; DUMP r; DEBUG RELOAD";
-    assertThatAllAsk(directory, () -> commands(uses).forEach(this::succeed));
+    assertAllCheckForFreeHeap(directory, () -> commands(uses).forEach(this::succeed));
   }
 
   @Test
-  void search_asksTheHeap() throws IOException {
+  void search_checksForFreeHeap() throws IOException {
     String uses =
         """
         FT.CREATE i SCHEMA t TEXT n NUMERIC; HSET h t word n 1 other @; FT.SEARCH i word; FT.MGET i h
         FT.AGGREGATE i * LOAD *; FT.AGGREGATE i * LOAD 1 other; DEBUG RELOAD; FT.DROPINDEX i DD
         """;
-    assertThatAllAsk(directory, () -> commands(uses).forEach(this::succeed));
+    assertAllCheckForFreeHeap(directory, () -> commands(uses).forEach(this::succeed));
   }
 
   @Test
-  void timeSeries_askTheHeap() throws IOException {
+  void timeSeries_checkForFreeHeap() throws IOException {
     String uses =
         """
         TS.ADD s 0 1 LABELS l v; TS.ADD s 300000 2; TS.RANGE s - + AGGREGATION sum 1 EMPTY
         TS.MRANGE - + AGGREGATION sum 1 EMPTY FILTER l=v GROUPBY l REDUCE p50; DUMP s; DEBUG RELOAD
         """;
-    assertThatAllAsk(directory, () -> commands(uses).forEach(this::succeed));
+    assertAllCheckForFreeHeap(directory, () -> commands(uses).forEach(this::succeed));
   }
 
   @Test
-  void tables_askTheHeap() throws IOException {
-    assertThatAllAsk(directory, this::useTables);
+  void tables_checkForFreeHeap() throws IOException {
+    assertAllCheckForFreeHeap(directory, this::useTables);
   }
 
   private void useTables() {

@@ -1,7 +1,7 @@
 package io.hydrion.memory;
 
 import static io.hydrion.testing.LargeAllocations.LARGE;
-import static io.hydrion.testing.LargeAllocations.assertThatAllAsk;
+import static io.hydrion.testing.LargeAllocations.assertAllCheckForFreeHeap;
 import static io.hydrion.testing.LargeAllocations.commands;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -61,11 +61,11 @@ class LargeTransfersTest extends StoreServers {
   }
 
   @Test
-  void replicas_askTheHeap() throws IOException {
+  void replicas_checkForFreeHeap() throws IOException {
     Hydrion primary = start("primary", "repl-backlog-size 16mb");
     Hydrion replica = start("replica", "appendonly yes", "appendfsync no");
     succeed(primary, VALUES + "EVENT.APPEND e @");
-    assertThatAllAsk(
+    assertAllCheckForFreeHeap(
         directory,
         () -> {
           succeed(replica, "REPLICAOF 127.0.0.1 " + primary.port());
@@ -83,7 +83,7 @@ class LargeTransfersTest extends StoreServers {
   }
 
   @Test
-  void unconfirmedReply_asksTheHeap() throws IOException {
+  void unconfirmedReply_checksForFreeHeap() throws IOException {
     Hydrion primary = start("primary", "min-replicas-sync-timeout 1");
     try (RawSocket blocked = new RawSocket(primary.port());
         RawSocket pushing = new RawSocket(primary.port())) {
@@ -93,7 +93,7 @@ class LargeTransfersTest extends StoreServers {
           () ->
               String.valueOf(run(primary.client(), "INFO clients")).contains("blocked_clients:1"));
       String[] reply = {null};
-      assertThatAllAsk(
+      assertAllCheckForFreeHeap(
           directory,
           () -> {
             pushing.send("RPUSH", "l", LARGE);
@@ -105,7 +105,7 @@ class LargeTransfersTest extends StoreServers {
 
   @ParameterizedTest
   @ValueSource(strings = {"yes", "no"})
-  void rewritingAndLoading_askTheHeap(String preamble) throws IOException {
+  void rewritingAndLoading_checkForFreeHeap(String preamble) throws IOException {
     Hydrion server =
         start(
             "server",
@@ -115,7 +115,7 @@ class LargeTransfersTest extends StoreServers {
             "auto-aof-rewrite-percentage 0");
     succeed(server, VALUES);
     String digest = digest(server);
-    assertThatAllAsk(
+    assertAllCheckForFreeHeap(
         directory,
         () -> {
           succeed(server, "DEBUG LOADAOF; BGREWRITEAOF");
@@ -130,11 +130,11 @@ class LargeTransfersTest extends StoreServers {
 
   @ParameterizedTest
   @ValueSource(strings = {"none", "lz4", "zstd", "brotli"})
-  void diskTier_asksTheHeap(String codec) throws IOException {
+  void diskTier_checksForFreeHeap(String codec) throws IOException {
     Hydrion server = start("server");
     succeed(server, "STORE.CREATE d MAXMEMORY 16mb ENGINE disk COMPRESSION " + codec);
     String values = "SELECT d; SET s @; HSET h @ v; RPUSH l @; XADD x * f @\n";
-    assertThatAllAsk(
+    assertAllCheckForFreeHeap(
         directory,
         () -> {
           succeed(server, values + "STORE.ALTER d MAXMEMORY 1");

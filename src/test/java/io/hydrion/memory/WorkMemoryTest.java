@@ -68,7 +68,7 @@ class WorkMemoryTest {
   }
 
   @Test
-  void objects_leaveRoomForTheCollector() {
+  void objects_leaveHeapForGarbageCollection() {
     budget.setLimits(0, 0);
     long before = budget.limit();
     slabs.addObjectBytes(100 * MB);

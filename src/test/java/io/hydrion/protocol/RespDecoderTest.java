@@ -70,7 +70,7 @@ class RespDecoderTest {
   }
 
   @Test
-  void inline_words_areSplitAndUnquoted() {
+  void inlineArguments_areSplitAndUnquoted() {
     assertInline("set a b", "set", "a", "b");
     assertInline("  set   a\tb  ", "set", "a", "b");
     assertInline("a\u000bb", "a\u000bb");

@@ -46,7 +46,7 @@ class BacklogFileTest {
   }
 
   @Test
-  void read_hasWhatPrecedesThePlace() throws IOException {
+  void read_returnsTheBytesBeforeTheOffset() throws IOException {
     int n = LENGTH - 7;
     Backlog read = read(ID, BEGIN + n);
     read.begin(BEGIN + n); // in a real server, the journal makes this call
@@ -71,7 +71,7 @@ class BacklogFileTest {
   }
 
   @Test
-  void read_ignoresAnotherPlace() throws IOException {
+  void read_ignoresAnotherOffset() throws IOException {
     assertThat(read(ID, BEGIN + LENGTH + 1)).isNull();
     write();
     assertThat(read(ID, BEGIN - 1)).isNull();

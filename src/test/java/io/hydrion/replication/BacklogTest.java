@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that replicas that lag far behind read an intact replication stream from disk. */
 class BacklogTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(30);
   private static final int LENGTH = 4 * Backlog.SPARE;
   private static final int MEMORY_MAX = 2 * Backlog.SPARE;
 
@@ -56,7 +56,7 @@ class BacklogTest {
       backlog.take(bytes, at - n, n, written);
       if (backlog.memory() > MEMORY_MAX) {
         await()
-            .atMost(PATIENCE)
+            .atMost(AWAIT_TIMEOUT)
             .pollDelay(Duration.ZERO)
             .pollInterval(Duration.ofMillis(1))
             .until(() -> backlog.memory() <= MEMORY_MAX);
@@ -102,7 +102,7 @@ class BacklogTest {
     backlog.close(one);
     backlog.close(other);
     assertThat(backlog.length()).isZero();
-    await().atMost(PATIENCE).until(() -> !backlog.isWorking());
+    await().atMost(AWAIT_TIMEOUT).until(() -> !backlog.isWorking());
   }
 
   @Test

@@ -30,7 +30,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 class ConfirmedRepliesTest {
   private static final int WAIT_MILLIS = 20_000;
-  private static final Duration PATIENCE = Duration.ofMillis(WAIT_MILLIS);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofMillis(WAIT_MILLIS);
   private static final String ERROR = "-" + PendingReplies.ERROR + "\r\n";
 
   @TempDir Path directory;
@@ -65,11 +65,11 @@ class ConfirmedRepliesTest {
       client.send("EXEC");
       client.send("EVAL", "return redis.call('INCR', KEYS[1])", "1", "a");
       client.send("GET", "a");
-      await().atMost(PATIENCE).until(() -> other.call("GET", "a").equals("$1\r\n3\r\n"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> other.call("GET", "a").equals("$1\r\n3\r\n"));
       blocked.send("BLPOP", "list", "0");
-      await().atMost(PATIENCE).until(() -> other.call("CLIENT", "LIST").contains("cmd=blpop"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> other.call("CLIENT", "LIST").contains("cmd=blpop"));
       client.send("RPUSH", "list", "b");
-      await().atMost(PATIENCE).until(() -> !other.call("CLIENT", "LIST").contains("flags=b"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> !other.call("CLIENT", "LIST").contains("flags=b"));
       assertThat(client.reply(0)).isNull();
       assertThat(blocked.reply(0)).isNull();
 
@@ -148,7 +148,7 @@ class ConfirmedRepliesTest {
       CompletableFuture<Void> direct =
           CompletableFuture.runAsync(
               () -> server.store().set(key, key), Thread::startVirtualThread);
-      await().atMost(PATIENCE).until(() -> other.call("EXISTS", "a", "k").equals(":2\r\n"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> other.call("EXISTS", "a", "k").equals(":2\r\n"));
       assertThat(command).isNotDone();
       assertThat(direct).isNotDone();
       replica.acknowledge(field(other, "master_repl_offset"));
@@ -213,7 +213,7 @@ class ConfirmedRepliesTest {
     try (Hydrion replica = Hydrion.start(KeptServers.config(own, settings, asReplica));
         RawSocket there = new RawSocket(replica.port());
         RawSocket client = new RawSocket(server.port())) {
-      await().atMost(PATIENCE).until(() -> field(there, "master_link_status").equals("up"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> field(there, "master_link_status").equals("up"));
       assertThat(client.call("SET", "a", "1")).isEqualTo("+OK\r\n");
       assertThat(client.call("WAITAOF", "0", "1", "" + WAIT_MILLIS)).endsWith(":1\r\n");
       for (int i = 0; i < 200; i++) {

@@ -33,7 +33,7 @@ class DivergenceTest extends StoreServers {
   private static final String ID = "0123456789012345678901234567890123456789";
   private static final String EMPTY_COPY =
       "+FULLRESYNC " + ID + " 0\r\n$18\r\nREDIS0011\377\0\0\0\0\0\0\0\0";
-  private static final int PATIENCE_MILLIS = 60_000;
+  private static final int AWAIT_TIMEOUT_MILLIS = 60_000;
 
   private ServerSocket primary;
   private Socket link;
@@ -42,7 +42,7 @@ class DivergenceTest extends StoreServers {
   @BeforeEach
   void listen() throws IOException {
     primary = new ServerSocket(0, 10, InetAddress.getLoopbackAddress());
-    primary.setSoTimeout(PATIENCE_MILLIS);
+    primary.setSoTimeout(AWAIT_TIMEOUT_MILLIS);
   }
 
   @AfterEach
@@ -65,7 +65,7 @@ class DivergenceTest extends StoreServers {
       link.close();
     }
     link = primary.accept();
-    link.setSoTimeout(PATIENCE_MILLIS);
+    link.setSoTimeout(AWAIT_TIMEOUT_MILLIS);
     String request;
     while (!(request = receive()).startsWith("PSYNC")) {
       link.getOutputStream().write("+OK\r\n".getBytes(ISO_8859_1));

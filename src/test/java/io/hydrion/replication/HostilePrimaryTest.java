@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Whatever a primary sends, its replica keeps its keys, serves them, and tries again. */
 @Integration
 class HostilePrimaryTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(30);
   private static final String ID = "0123456789012345678901234567890123456789";
 
   /**
@@ -104,7 +104,7 @@ class HostilePrimaryTest {
     try (RawSocket client = new RawSocket(server.port())) {
       client.call("REPLICAOF", "127.0.0.1", "" + primary.getLocalPort());
     }
-    await().atMost(PATIENCE).until(() -> requests.size() > 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> requests.size() > 1);
     assertThat(requests.get(1)).doesNotContain(ID);
   }
 
@@ -138,7 +138,7 @@ class HostilePrimaryTest {
       client.call("SET", "a", "1");
       client.call("REPLICAOF", "127.0.0.1", "" + primary.getLocalPort());
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .until(
               () -> {
                 assertThat(client.call("GET", "a")).isEqualTo("$1\r\n1\r\n");

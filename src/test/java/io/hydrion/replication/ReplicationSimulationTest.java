@@ -38,7 +38,7 @@ class ReplicationSimulationTest {
   private static final int PRIMARY = 7001;
   private static final int MIDDLE = 7002;
   private static final int LAST = 7003;
-  private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(30);
+  private static final long AWAIT_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(30);
   private static final long CHECK_MILLIS = 3000;
   private static final long POLL_NANOS = 300_000;
 
@@ -183,7 +183,7 @@ class ReplicationSimulationTest {
   }
 
   private void awaitSame() {
-    long until = System.nanoTime() + PATIENCE_NANOS;
+    long until = System.nanoTime() + AWAIT_TIMEOUT_NANOS;
     while (!isSame()) {
       assertThat(System.nanoTime() - until)
           .as(() -> "seed " + seed + ": " + state(middle) + ", " + state(last))
@@ -199,7 +199,7 @@ class ReplicationSimulationTest {
     for (Server server : List.of(middle, last)) {
       replicas += server.replication().link() == null ? 0 : 1;
     }
-    long until = System.nanoTime() + PATIENCE_NANOS;
+    long until = System.nanoTime() + AWAIT_TIMEOUT_NANOS;
     while (!network.isIdle(replicas)) {
       assertThat(System.nanoTime() - until).as("seed %d", seed).isNegative();
       LockSupport.parkNanos(POLL_NANOS);

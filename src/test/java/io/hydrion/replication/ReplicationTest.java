@@ -46,7 +46,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 public class ReplicationTest {
   private final int commandCount = TestEffort.times(200);
-  private static final Duration PATIENCE = Duration.ofSeconds(20);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(20);
   private static final String OWN = "hydrion";
   private static final int DATABASES = 16;
 
@@ -143,7 +143,10 @@ public class ReplicationTest {
 
   /** Returns an Awaitility wait with a short polling interval. */
   public static ConditionFactory soon() {
-    return await().atMost(PATIENCE).pollDelay(Duration.ZERO).pollInterval(Duration.ofMillis(10));
+    return await()
+        .atMost(AWAIT_TIMEOUT)
+        .pollDelay(Duration.ZERO)
+        .pollInterval(Duration.ofMillis(10));
   }
 
   private static String digest(RawSocket server) throws IOException {
@@ -319,7 +322,7 @@ public class ReplicationTest {
         RawSocket replica = new RawSocket(start(OWN, settings))) {
       primary.call("SET", "a", "1");
       replica.call("REPLICAOF", "127.0.0.1", "" + primaryPort);
-      await().atMost(PATIENCE).until(() -> replica.call("GET", "a").equals("$1\r\n1\r\n"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> replica.call("GET", "a").equals("$1\r\n1\r\n"));
       await()
           .during(Duration.ofMillis(1500)) // the primary checks its replicas once per second
           .until(
@@ -409,7 +412,7 @@ public class ReplicationTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"snapshot", "aof", "wal"})
-  void restartedReplica_needsNoNewCopy(String how) throws Exception {
+  void restartedReplica_needsNoFullSync(String how) throws Exception {
     int primaryPort = start(OWN);
     Path own = Files.createDirectories(directory.resolve("restarted"));
     String[] settings = kept(how);
@@ -439,7 +442,7 @@ public class ReplicationTest {
   @ParameterizedTest
   @ValueSource(strings = {"snapshot", "aof", "wal"})
   @Integration
-  void restartedPrimary_copiesNothing(String how) throws Exception {
+  void restartedPrimary_causesNoFullSync(String how) throws Exception {
     int replicaPort = start(OWN);
     Path own = Files.createDirectories(directory.resolve("restarted"));
     String[] settings = kept(how);
@@ -495,7 +498,7 @@ public class ReplicationTest {
    * after the restart, and then becomes a primary.
    */
   @Test
-  void restartedServer_thatFollowsInVainAndThenLeads_copiesNothing() throws Exception {
+  void restartedServer_promotedAfterFailingToConnect_causesNoFullSync() throws Exception {
     Path own = Files.createDirectories(directory.resolve("restarted"));
     String[] settings = kept("aof");
     try (RawSocket replica = new RawSocket(start(OWN))) {
@@ -674,7 +677,7 @@ public class ReplicationTest {
       follow(next, oldPort);
       awaitLink(next);
       soon().until(() -> old.call("FAILOVER").startsWith("+OK"));
-      long count = counting.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+      long count = counting.get(AWAIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
       soon().until(() -> info(next, "role").equals("master"));
       assertThat(next.call("INCR", "count")).isEqualTo(":" + (count + 1) + "\r\n");
       awaitSame(next, old);

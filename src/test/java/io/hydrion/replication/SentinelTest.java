@@ -32,7 +32,7 @@ import redis.clients.jedis.RedisSentinelClient;
  */
 @Integration
 class SentinelTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(90);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(90);
 
   @TempDir Path directory;
 
@@ -75,7 +75,7 @@ class SentinelTest {
     String[] following = {"replicaof", "127.0.0.1 " + port};
     try (Hydrion one = start(TestPorts.free(), following);
         Hydrion other = start(TestPorts.free(), following)) {
-      await().atMost(PATIENCE).until(() -> follows(one, port) && follows(other, port));
+      await().atMost(AWAIT_TIMEOUT).until(() -> follows(one, port) && follows(other, port));
       int sentinelPort = TestPorts.free();
       RedisURI uri = RedisURI.Builder.sentinel("127.0.0.1", sentinelPort, "ours").build();
       try (RealRedis sentinel = watch(port, sentinelPort);
@@ -85,12 +85,12 @@ class SentinelTest {
                   .masterName("ours")
                   .sentinels(Set.of(new HostAndPort("127.0.0.1", sentinelPort)))
                   .build()) {
-        await().atMost(PATIENCE).until(() -> replicas(sentinel) == 2);
+        await().atMost(AWAIT_TIMEOUT).until(() -> replicas(sentinel) == 2);
         assertThat(jedis.set("a", "1")).isEqualTo("OK");
         assertThat(call(primary, "WAIT", "2", "0")).isEqualTo(":2\r\n");
         RedisCommands<String, String> writer = lettuce.connect(uri).sync();
         await()
-            .atMost(PATIENCE)
+            .atMost(AWAIT_TIMEOUT)
             .ignoreExceptions()
             .until(() -> readFromReplica(lettuce, uri, "a").equals("1"));
         assertThat(call(primary, "INFO", "commandstats")).doesNotContain("cmdstat_get:");
@@ -98,17 +98,20 @@ class SentinelTest {
         setDownAfter(sentinel, 2000); // longer than the second that Sentinel needs to reconnect
 
         List<Integer> left = List.of(one.port(), other.port());
-        await().atMost(PATIENCE).until(() -> left.contains(master(sentinel)));
+        await().atMost(AWAIT_TIMEOUT).until(() -> left.contains(master(sentinel)));
         setDownAfter(sentinel, 60_000); // a busy machine must not cause another failover
         Hydrion next = master(sentinel) == one.port() ? one : other;
         Hydrion last = next == one ? other : one;
-        await().atMost(PATIENCE).until(() -> follows(last, next.port()));
+        await().atMost(AWAIT_TIMEOUT).until(() -> follows(last, next.port()));
         assertThat(writer.incr("a")).isEqualTo(2);
-        await().atMost(PATIENCE).ignoreExceptions().until(() -> jedis.set("b", "1").equals("OK"));
+        await()
+            .atMost(AWAIT_TIMEOUT)
+            .ignoreExceptions()
+            .until(() -> jedis.set("b", "1").equals("OK"));
         assertThat(call(next, "EXISTS", "b")).isEqualTo(":1\r\n");
 
         try (Hydrion old = start(port)) {
-          await().atMost(PATIENCE).until(() -> follows(old, next.port()));
+          await().atMost(AWAIT_TIMEOUT).until(() -> follows(old, next.port()));
           assertThat(call(old, "GET", "a")).isEqualTo("$1\r\n2\r\n");
         }
       }

@@ -194,7 +194,7 @@ class ScriptTraitsTest {
           "return rawset(KEYS, 1, 'x')",
           "return setmetatable({}, {__index = redis})");
 
-  static final List<String> BRIEF =
+  static final List<String> BOUNDED =
       List.of(
           "for i = 1, 10000 do end",
           "for i = 100, 1, -1 do for j = 1, 100 do end end",
@@ -290,31 +290,31 @@ class ScriptTraitsTest {
 
   @ParameterizedTest
   @FieldSource("BOTH")
-  void both_isFound(String script) {
+  void boundedScriptOnDeclaredKeys_isRecognized(String script) {
     assertThat(traits(script)).isEqualTo(new ScriptTraits(true, true, true));
   }
 
   @ParameterizedTest
   @FieldSource("KEEPS")
-  void keepsToKeys_isTrue(String script) {
+  void scriptOnDeclaredKeys_isRecognized(String script) {
     assertThat(traits(script).keepsToKeys()).isTrue();
   }
 
   @ParameterizedTest
   @FieldSource("STRAYS")
-  void keepsToKeys_isFalse(String script) {
+  void scriptThatMayUseUndeclaredKeys_isRecognized(String script) {
     assertThat(traits(script).keepsToKeys()).isFalse();
   }
 
   @ParameterizedTest
-  @FieldSource("BRIEF")
-  void isBrief_isTrue(String script) {
+  @FieldSource("BOUNDED")
+  void boundedScript_isRecognized(String script) {
     assertThat(traits(script).isBounded()).isTrue();
   }
 
   @ParameterizedTest
   @FieldSource("LONG")
-  void isBrief_isFalse(String script) {
+  void unboundedScript_isRecognized(String script) {
     assertThat(traits(script).isBounded()).isFalse();
   }
 

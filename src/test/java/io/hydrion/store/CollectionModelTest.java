@@ -45,7 +45,7 @@ class CollectionModelTest extends ModelTest {
   /** Grows and shrinks a set in phases, so that it passes through all encodings. */
   @Test
   @Integration
-  void set_isLikeOneOfJava() {
+  void set_matchesAJavaSet() {
     for (int round = 0; round < TestEffort.times(1); round++) {
       int range = 1 << random.nextInt(17);
       int kind = random.nextInt(4);
@@ -107,7 +107,7 @@ class CollectionModelTest extends ModelTest {
 
   @Test
   @Integration
-  void scan_showsWhatStays() {
+  void scan_returnsAllRemainingElements() {
     for (int round = 0; round < TestEffort.times(1); round++) {
       Set<String> stay = new HashSet<>();
       for (int i = 0; i < 3000; i++) {
@@ -170,7 +170,7 @@ class CollectionModelTest extends ModelTest {
   }
 
   @Test
-  void hash_isLikeOneOfJava() {
+  void hash_matchesAJavaMap() {
     for (int round = 0; round < TestEffort.times(1); round++) {
       int range = 1 << random.nextInt(15);
       Map<String, String> model = new HashMap<>();

@@ -128,7 +128,7 @@ public class KeyspaceLincheckTest {
    * Adds scripts that declare one key and then access another. Competing threads release their
    * locks after a timeout, which never fires under Lincheck's model checking.
    */
-  public static class Reaching extends KeyspaceLincheckTest {
+  public static class WithUndeclaredKeys extends KeyspaceLincheckTest {
     @Operation
     public void moveFurther(int from, int to) {
       ShardLocks locks = keyspace.locks();
@@ -150,7 +150,7 @@ public class KeyspaceLincheckTest {
   }
 
   /** Adds an operation that concurrently changes the number of shard locks. */
-  public static class Restriping extends Reaching {
+  public static class Restriping extends WithUndeclaredKeys {
     @Operation
     public void restripe(int key) {
       keyspace.locks().restripe(1 + key);
@@ -207,8 +207,8 @@ public class KeyspaceLincheckTest {
   }
 
   @Test
-  void locksTakenOnTheWay_underStress() {
-    sized(new StressOptions(), 20, 500).check(Reaching.class);
+  void locksOfUndeclaredKeys_underStress() {
+    sized(new StressOptions(), 20, 500).check(WithUndeclaredKeys.class);
   }
 
   @Test

@@ -9,16 +9,16 @@ import java.util.concurrent.atomic.AtomicLong;
 public final class FullDisk extends FileDisk {
   private static final String ERROR = "No space left on device";
 
-  private final AtomicLong room = new AtomicLong(Long.MAX_VALUE);
+  private final AtomicLong freeSpace = new AtomicLong(Long.MAX_VALUE);
 
   /** Sets how many more bytes can be written. With a negative value, even creating a file fails. */
-  public void setRoom(long bytes) {
-    room.set(bytes);
+  public void setFreeSpace(long bytes) {
+    freeSpace.set(bytes);
   }
 
   @Override
   public Output create(Path file) throws IOException {
-    if (room.get() < 0) {
+    if (freeSpace.get() < 0) {
       throw new IOException(ERROR);
     }
     return new Limited(super.create(file));
@@ -38,7 +38,7 @@ public final class FullDisk extends FileDisk {
 
     @Override
     public void write(byte[] a, int off, int len, int kept) throws IOException {
-      long left = room.getAndUpdate(bytes -> bytes - Math.clamp(bytes, 0, len));
+      long left = freeSpace.getAndUpdate(bytes -> bytes - Math.clamp(bytes, 0, len));
       if (left < len) {
         file.write(a, off, (int) Math.max(0, left), 0);
         throw new IOException(ERROR);

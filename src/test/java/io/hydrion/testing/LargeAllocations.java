@@ -25,7 +25,7 @@ public final class LargeAllocations {
    * Matches the classes and methods that need no heap check, because they reserve memory in advance
    * or copy only a key, whose length is bounded.
    */
-  private static final Pattern ASKED_BEFORE =
+  private static final Pattern EXEMPT_METHODS =
       Pattern.compile(
           "\\.(RequestArguments\\.utf8|Expressions\\.literal|KeyspaceNotifier\\.join|CommandCaller\\.reserve|GeoHits\\.growMembers|ScoredList\\.grow\\w*|Entry\\.(keyBytes|copyKey))"
               + "|^io\\.hydrion\\.(script\\.lua|module\\.table\\.expression\\.RegexCall)\\.");
@@ -52,7 +52,8 @@ public final class LargeAllocations {
    * Asserts that every large allocation in a task checks for free heap. Returns the methods that
    * made such a check, of which there must be at least one.
    */
-  public static Set<String> assertThatAllAsk(Path directory, Runnable use) throws IOException {
+  public static Set<String> assertAllCheckForFreeHeap(Path directory, Runnable use)
+      throws IOException {
     Path file = directory.resolve("allocations.jfr");
     try (Recording recording = new Recording()) {
       recording.enable("jdk.ObjectAllocationOutsideTLAB").withStackTrace();
@@ -71,7 +72,7 @@ public final class LargeAllocations {
         continue;
       } else if (stack.stream().anyMatch(frame -> frame.startsWith(Heap.class.getName() + "."))) {
         checked.addAll(stack);
-      } else if (!ASKED_BEFORE.matcher(place).find()) {
+      } else if (!EXEMPT_METHODS.matcher(place).find()) {
         unchecked.add(place);
       }
     }

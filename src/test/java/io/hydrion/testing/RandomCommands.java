@@ -461,7 +461,7 @@ public final class RandomCommands {
     }
     List<String> words = new ArrayList<>();
     expand(form, words);
-    if (random.nextInt(100) < SPOILT_IN_100 && words.size() > 1 && !isToldExactly(form)) {
+    if (random.nextInt(100) < SPOILT_IN_100 && words.size() > 1 && !mustNotBeCorrupted(form)) {
       spoil(words);
     }
     for (int i = 0; i < words.size(); i++) {
@@ -484,7 +484,7 @@ public final class RandomCommands {
    * differ between servers: it might use newer syntax, become random, make lexicographic ranges
    * undefined, or depend on hash order.
    */
-  private static boolean isToldExactly(String form) {
+  private static boolean mustNotBeCorrupted(String form) {
     return form.startsWith("COMMAND")
         || form.contains("ZRANK")
         || form.startsWith("BITCOUNT")

@@ -11,7 +11,7 @@ public final class TestEffort {
   private TestEffort() {}
 
   /** Multiplies a default number of repetitions by the configured test effort. */
-  public static int times(int brief) {
-    return Math.multiplyExact(brief, Integer.parseInt(System.getProperty(PROPERTY, "1")));
+  public static int times(int baseCount) {
+    return Math.multiplyExact(baseCount, Integer.parseInt(System.getProperty(PROPERTY, "1")));
   }
 }

@@ -1,6 +1,6 @@
 package io.hydrion.testing;
 
-import static io.hydrion.cluster.TwoNodes.PATIENCE;
+import static io.hydrion.cluster.TwoNodes.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -73,7 +73,7 @@ public final class TestGroup implements AutoCloseable {
 
   private void awaitReplica(Hydrion replica, Hydrion primary) {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () ->
                 KeptServers.run(replica.client(), "CLUSTER", "INFO").contains("cluster_ready:1")

@@ -24,7 +24,7 @@ class FairQueueTest {
   }
 
   @Test
-  void flows_takeTurnsAtEachLevel() {
+  void flows_areServedRoundRobinAtEachLevel() {
     add("ax1", "ax2", "ax3", "ay1", "az1", "bx1", "bx2");
     assertThat(queue.peek()).isEqualTo("ax1");
     assertThat(drain()).containsExactly("ax1", "bx1", "ay1", "bx2", "az1", "ax2", "ax3");

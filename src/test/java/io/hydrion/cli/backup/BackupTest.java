@@ -354,7 +354,7 @@ class BackupTest extends Deployments {
     FullDisk disk = new FullDisk();
     Hydrion source = server(disk);
     fill(source);
-    disk.setRoom(0);
+    disk.setFreeSpace(0);
     assertSucceeds(backup(source.port(), "--attempts", "1"));
     Hydrion target = server();
     assertSucceeds(restore(target.port()));

@@ -1,6 +1,6 @@
 package io.hydrion.cli.backup;
 
-import static io.hydrion.cluster.TwoNodes.PATIENCE;
+import static io.hydrion.cluster.TwoNodes.AWAIT_TIMEOUT;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -125,7 +125,7 @@ abstract class Deployments {
   }
 
   static ConditionFactory soon() {
-    return await().atMost(PATIENCE).pollInterval(Duration.ofMillis(10));
+    return await().atMost(AWAIT_TIMEOUT).pollInterval(Duration.ofMillis(10));
   }
 
   /**

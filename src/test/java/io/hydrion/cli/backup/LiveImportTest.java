@@ -1,6 +1,6 @@
 package io.hydrion.cli.backup;
 
-import static io.hydrion.cluster.TwoNodes.PATIENCE;
+import static io.hydrion.cluster.TwoNodes.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -32,11 +32,11 @@ class LiveImportTest extends Deployments {
   private record Running(LiveImport tool, FutureTask<Boolean> result) {
     void finish() throws Exception {
       tool.finish();
-      assertThat(result.get(PATIENCE.toSeconds(), TimeUnit.SECONDS)).isTrue();
+      assertThat(result.get(AWAIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isTrue();
     }
 
     void assertFailsWith(String why) {
-      assertThatThrownBy(() -> result.get(PATIENCE.toSeconds(), TimeUnit.SECONDS))
+      assertThatThrownBy(() -> result.get(AWAIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS))
           .hasMessageContaining(why);
     }
   }

@@ -41,7 +41,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests {@code hydrion cli} without a terminal. */
 @Timeout(120)
 class ShellToolTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(60);
 
   @TempDir Path directory;
   private final ByteArrayOutputStream out = new ByteArrayOutputStream();
@@ -295,9 +295,9 @@ class ShellToolTest {
   })
   void messages_arePrinted_untilTheServerGoes(String command, String confirmation, String cause) {
     CompletableFuture<Integer> status = CompletableFuture.supplyAsync(() -> run(command));
-    await().atMost(PATIENCE).until(() -> out().contains(confirmation));
+    await().atMost(AWAIT_TIMEOUT).until(() -> out().contains(confirmation));
     server.client().call(cause.split(" "));
-    await().atMost(PATIENCE).until(() -> out().contains("news"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> out().contains("news"));
     server.close();
     assertThat(status.join()).isOne();
   }

@@ -40,7 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests cluster agents with real sockets and files, but without any keys. */
 @Integration
 class ClusterAgentTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(60);
 
   @TempDir private Path directory;
   private final List<ClusterAgent> nodes = new ArrayList<>();
@@ -107,7 +107,7 @@ class ClusterAgentTest {
 
   /** Waits until the first node's topology contains all six nodes. */
   private void awaitSix() {
-    await().atMost(PATIENCE).until(() -> nodes.get(0).topology().nodes().size() == 6);
+    await().atMost(AWAIT_TIMEOUT).until(() -> nodes.get(0).topology().nodes().size() == 6);
   }
 
   private void startSix() throws IOException {
@@ -132,7 +132,7 @@ class ClusterAgentTest {
   }
 
   private void awaitServed() {
-    await().atMost(PATIENCE).until(this::isServed);
+    await().atMost(AWAIT_TIMEOUT).until(this::isServed);
   }
 
   private boolean haveReplicas() {
@@ -147,7 +147,7 @@ class ClusterAgentTest {
     startSix();
     awaitServed();
     awaitSix();
-    await().atMost(PATIENCE).until(this::haveReplicas);
+    await().atMost(AWAIT_TIMEOUT).until(this::haveReplicas);
     Topology topology = nodes.get(0).topology();
     assertThat(topology.nodes()).hasSize(6);
     assertThat(topology.nodes().stream().filter(Node::isPrimary)).hasSize(3);
@@ -167,7 +167,7 @@ class ClusterAgentTest {
   void allNodes_comeBackWithOtherAddresses() throws Exception {
     startSix();
     awaitServed();
-    await().atMost(PATIENCE).until(() -> owners().size() == 3);
+    await().atMost(AWAIT_TIMEOUT).until(() -> owners().size() == 3);
     Set<String> before = owners();
     closeAll();
     nodes.clear();
@@ -189,13 +189,13 @@ class ClusterAgentTest {
     }
     seedAll();
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> nodes.stream().allMatch(node -> node.health().voters().size() == 3));
     String old = clusterOf("survivor");
     while (nodes.size() > 1) {
       nodes.removeLast().close();
     }
-    await().atMost(PATIENCE).until(() -> survivor.health().voters().isEmpty());
+    await().atMost(AWAIT_TIMEOUT).until(() -> survivor.health().voters().isEmpty());
     survivor.recover();
     String successor = clusterOf("survivor");
     assertThat(successor).isNotEqualTo(old);
@@ -206,7 +206,7 @@ class ClusterAgentTest {
           .reachOnly(address -> !address.equals(leader) || clusterOf(name).equals(old));
     }
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> names.stream().allMatch(name -> clusterOf(name).equals(successor)));
     nodes
         .get(1)
@@ -217,21 +217,21 @@ class ClusterAgentTest {
 
     nodes.forEach(node -> node.reachOnly(address -> true));
 
-    await().atMost(PATIENCE).until(() -> nodes.stream().allMatch(ClusterAgent::hasMajority));
+    await().atMost(AWAIT_TIMEOUT).until(() -> nodes.stream().allMatch(ClusterAgent::hasMajority));
   }
 
   /** A node that does not vote has no slot map until the leader answers. */
   @Test
   void restartedNode_letsCommandsWaitLongerForItsFirstLease() throws Exception {
     ClusterAgent founder = start("node", "");
-    await().atMost(PATIENCE).until(founder::hasMajority);
+    await().atMost(AWAIT_TIMEOUT).until(founder::hasMajority);
     founder.close();
     Voter.delete(directory.resolve("node"), UUID.fromString(clusterOf("node")));
     ManualClock time = new ManualClock();
     clock = time;
     offset = Heartbeat.LOADING;
     ClusterAgent node = start("node", "");
-    await().atMost(PATIENCE).until(node::isInGracePeriod);
+    await().atMost(AWAIT_TIMEOUT).until(node::isInGracePeriod);
 
     offset = 0;
     time.advanceMillis(4000 + 1999); // just under the node timeout plus two seconds

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Nodes that claim the versions of future builds, with real sockets and files. */
 class ClusterVersionsTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(60);
   private static final ClusterVersions OLD = new ClusterVersions(1, 1);
   private static final ClusterVersions NEW = new ClusterVersions(1, 2);
 
@@ -76,7 +76,7 @@ class ClusterVersionsTest {
 
   private static void awaitMember(ClusterAgent node, ClusterVersions versions) {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .ignoreException(NullPointerException.class)
         .until(
             () ->
@@ -91,7 +91,7 @@ class ClusterVersionsTest {
 
   private static void awaitProblem(ClusterAgent node, String text) {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .untilAsserted(() -> assertThat(node.health().problems()).anyMatch(p -> p.contains(text)));
   }
 
@@ -110,7 +110,7 @@ class ClusterVersionsTest {
   void version_risesWithTheLastNode_andThenKeepsOlderBuildsOut() throws IOException {
     awaitMember(start("a", OLD), OLD);
     for (ClusterAgent node : List.of(start("b", NEW), start("c", NEW))) {
-      await().atMost(PATIENCE).until(() -> node.health().voters().size() == 3);
+      await().atMost(AWAIT_TIMEOUT).until(() -> node.health().voters().size() == 3);
     }
     restart("b", OLD); // a downgrade is still possible
     restart("a", NEW);
@@ -118,7 +118,7 @@ class ClusterVersionsTest {
 
     restart("b", NEW);
     for (ClusterAgent node : nodes.values()) {
-      await().atMost(PATIENCE).until(() -> node.topology().version() == 2);
+      await().atMost(AWAIT_TIMEOUT).until(() -> node.topology().version() == 2);
     }
 
     nodes.remove("b").close();

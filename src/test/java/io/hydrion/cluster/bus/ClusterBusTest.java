@@ -72,7 +72,7 @@ class ClusterBusTest {
   }
 
   @Test
-  void questions_areAnsweredByWhoKnowsTheSecret() throws Exception {
+  void requests_areAnsweredByPeersWithTheSameSecret() throws Exception {
     ClusterBus a = bus("secret", null);
     ClusterBus b = bus("secret", null);
     List<CompletableFuture<byte[]>> answers = new ArrayList<>();
@@ -251,7 +251,7 @@ class ClusterBusTest {
   }
 
   @Test
-  void questionThatNobodyAnswers_fails() throws Exception {
+  void unansweredRequest_fails() throws Exception {
     ClusterBus a = bus("secret", null);
     ClusterBus b = bus("secret", null);
     b.serve(Kind.VOTE, question -> CompletableFuture.failedFuture(new IOException("no votes")));
@@ -263,7 +263,7 @@ class ClusterBusTest {
   }
 
   @Test
-  void portThatDoesNotExist_failsTheQuestion() throws Exception {
+  void requestToAClosedPort_fails() throws Exception {
     assertThatThrownBy(
             bus("secret", null).ask("127.0.0.1:65536", Kind.HELLO, new byte[0], TIMEOUT_MILLIS)
                 ::get)

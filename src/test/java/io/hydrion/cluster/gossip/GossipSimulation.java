@@ -23,7 +23,7 @@ import reactor.core.scheduler.Schedulers;
  */
 public final class GossipSimulation {
   private static final int FRAME_BYTES = 13;
-  private static final long PATIENCE_MILLIS = 120_000;
+  private static final long AWAIT_TIMEOUT_MILLIS = 120_000;
 
   /** A time longer than any gossip message keeps circulating. */
   private static final long RUMOR_MILLIS = 6000;
@@ -133,7 +133,7 @@ public final class GossipSimulation {
     long began = time.millis();
     bytes = 0;
     while (!nodes.values().stream().allMatch(knows)) {
-      if (time.millis() - began > PATIENCE_MILLIS) {
+      if (time.millis() - began > AWAIT_TIMEOUT_MILLIS) {
         throw new AssertionError("some nodes never find out");
       }
       time.advance(10);

@@ -47,7 +47,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 @Integration
 class VotersTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(60);
   private static final UUID CLUSTER = new UUID(1, 2);
 
   @TempDir private Path directory;
@@ -107,11 +107,11 @@ class VotersTest {
     Voters second = node("b");
     first.start(CLUSTER.toString(), Voter.Start.FOUND);
     Voter voter = requireNonNull(first.voter());
-    await().atMost(PATIENCE).until(voter::isLeader);
+    await().atMost(AWAIT_TIMEOUT).until(voter::isLeader);
     first.remoteVoters(voter).begin("b").join();
     voter.setVoters(Set.of("a", "b")).join();
     Controller.Rules rules =
-        new Controller.Rules(PATIENCE.toNanos(), 0, false, false, true, nodes -> true);
+        new Controller.Rules(AWAIT_TIMEOUT.toNanos(), 0, false, false, true, nodes -> true);
     NodeInfo info = new NodeInfo("127.0.0.1", 1, 2, "", "", 1);
     try (SerialExecutor loop = new SerialExecutor("loop")) {
       Leader leader =
@@ -136,15 +136,15 @@ class VotersTest {
             leader.work();
             CompletableFuture<Void> handedOver = leader.handOver();
             leader.work();
-            assertThat(voter.propose(share("still", "leads"))).succeedsWithin(PATIENCE);
+            assertThat(voter.propose(share("still", "leads"))).succeedsWithin(AWAIT_TIMEOUT);
             return handedOver;
           };
       CompletableFuture<Void> handedOver = loop.submit(stopDuringJoin).get();
 
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .until(() -> loop.submit(leader::work).get() == null && handedOver.isDone());
-      await().atMost(PATIENCE).until(requireNonNull(second.voter())::isLeader);
+      await().atMost(AWAIT_TIMEOUT).until(requireNonNull(second.voter())::isLeader);
     }
   }
 
@@ -154,7 +154,7 @@ class VotersTest {
     Voters second = node("b");
     first.start(CLUSTER.toString(), Voter.Start.FOUND);
     Voter leader = requireNonNull(first.voter());
-    await().atMost(PATIENCE).until(leader::isLeader);
+    await().atMost(AWAIT_TIMEOUT).until(leader::isLeader);
     long epoch = leader.propose(share("early", "kept")).join().epoch();
     first.remoteVoters(leader).begin("b").join();
     leader.setVoters(Set.of("a", "b")).join();
@@ -162,7 +162,7 @@ class VotersTest {
     Path obstacle = obstruct("b", "raft-meta.tmp");
     Voter candidate = requireNonNull(second.voter());
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () -> {
               leader.transferLeadership("b");
@@ -189,7 +189,7 @@ class VotersTest {
     Voters second = node("b");
     first.start(CLUSTER.toString(), Voter.Start.FOUND);
     Voter leader = requireNonNull(first.voter());
-    await().atMost(PATIENCE).until(leader::isLeader);
+    await().atMost(AWAIT_TIMEOUT).until(leader::isLeader);
     long epoch = leader.propose(share("early", "kept")).join().epoch();
     first.remoteVoters(leader).begin("b").join();
     leader.setVoters(Set.of("a", "b")).join();
@@ -214,7 +214,7 @@ class VotersTest {
     Voters node = node("a");
     node.start(CLUSTER.toString(), Voter.Start.FOUND);
     Voter old = requireNonNull(node.voter());
-    await().atMost(PATIENCE).until(old::isLeader);
+    await().atMost(AWAIT_TIMEOUT).until(old::isLeader);
     old.propose(share("early", "kept")).join();
     long term = old.term();
     node.close();
@@ -223,7 +223,7 @@ class VotersTest {
     Voter restarted = requireNonNull(restart("a").voter());
 
     assertThat(restarted.term()).isGreaterThan(term);
-    await().atMost(PATIENCE).until(restarted::isLeader);
+    await().atMost(AWAIT_TIMEOUT).until(restarted::isLeader);
     assertThat(restarted.propose(share("late", "new")).join().shared()).containsKey("early");
   }
 
@@ -231,7 +231,7 @@ class VotersTest {
   void voterThatCannotWriteAtItsStart_triesAgain() throws IOException {
     Voters node = node("a");
     node.start(CLUSTER.toString(), Voter.Start.FOUND);
-    await().atMost(PATIENCE).until(requireNonNull(node.voter())::isLeader);
+    await().atMost(AWAIT_TIMEOUT).until(requireNonNull(node.voter())::isLeader);
     node.close();
     Path obstacle = obstruct("a", "raft-meta.tmp");
 
@@ -279,7 +279,7 @@ class VotersTest {
     Voters node = node("a");
     node.start(CLUSTER.toString(), Voter.Start.FOUND);
     Voter old = requireNonNull(node.voter());
-    await().atMost(PATIENCE).until(old::isLeader);
+    await().atMost(AWAIT_TIMEOUT).until(old::isLeader);
     old.propose(share("early", "kept")).join();
 
     // Prevent the creation of the next Raft log segment, whatever its start index.
@@ -299,7 +299,7 @@ class VotersTest {
 
     checkUntil(() -> node.voter() != old);
     Voter restarted = requireNonNull(node.voter());
-    await().atMost(PATIENCE).until(restarted::isLeader);
+    await().atMost(AWAIT_TIMEOUT).until(restarted::isLeader);
     assertThat(restarted.propose(share("late", "new")).join().shared())
         .containsEntry("early", "kept");
     assertThat(node.problem()).isNull();
@@ -310,7 +310,7 @@ class VotersTest {
    * after it closes a log that it cannot write.
    */
   private static ConditionFactory awaitAmidDiskErrors() {
-    return await().atMost(PATIENCE).dontCatchUncaughtExceptions();
+    return await().atMost(AWAIT_TIMEOUT).dontCatchUncaughtExceptions();
   }
 
   private void checkUntil(Callable<Boolean> condition) {
@@ -342,7 +342,7 @@ class VotersTest {
     node("c");
     first.start(CLUSTER.toString(), Voter.Start.FOUND);
     Voter leader = requireNonNull(first.voter());
-    await().atMost(PATIENCE).until(leader::isLeader);
+    await().atMost(AWAIT_TIMEOUT).until(leader::isLeader);
     // Propose enough entries to trigger a snapshot that replaces a Raft log segment.
     for (int i = 0; i < 1100; i++) {
       leader.propose(share("early", "hidden" + i + "x".repeat(2000))).join();
@@ -352,7 +352,7 @@ class VotersTest {
     leader.setVoters(Set.of("a", "b", "c")).join();
     leader.propose(share("late", "hidden")).join();
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> epochs.size() == 3 && Set.copyOf(epochs.values()).size() == 1);
     nodes.forEach(Voters::close);
 
@@ -395,7 +395,7 @@ class VotersTest {
     node("b");
     first.start(CLUSTER.toString(), Voter.Start.FOUND);
     Voter leader = requireNonNull(first.voter());
-    await().atMost(PATIENCE).until(leader::isLeader);
+    await().atMost(AWAIT_TIMEOUT).until(leader::isLeader);
     long term = leader.term();
     first.remoteVoters(leader).begin("b").join();
     leader.setVoters(Set.of("a", "b")).join();
@@ -404,7 +404,8 @@ class VotersTest {
     long cut = clock.nanos();
     long later = cut + 1000;
 
-    assertThat(leader.confirmationAgeNanos(term, later)).isBetween(later - cut, PATIENCE.toNanos());
+    assertThat(leader.confirmationAgeNanos(term, later))
+        .isBetween(later - cut, AWAIT_TIMEOUT.toNanos());
     assertThat(leader.confirmationAgeNanos(term + 1, later)).isEqualTo(FollowerAcks.NEVER);
   }
 

@@ -213,7 +213,7 @@ class ClusterFamiliesTest {
   }
 
   @Test
-  void slotOnItsWay_isServedByBoth() throws Exception {
+  void migratingSlot_isServedByBothNodes() throws Exception {
     compare(
         """
         0 SET {b}1 1

@@ -81,7 +81,7 @@ class ConnectionFamiliesTest extends CommandTest {
   }
 
   @Test
-  void kill_byMaxAge_sparesTheYoung() {
+  void kill_byMaxAge_sparesNewerClients() {
     HydrionClient old = server.newClient();
     clock.advanceMillis(10_000);
     HydrionClient young = server.newClient();
@@ -218,7 +218,7 @@ class ConnectionFamiliesTest extends CommandTest {
   }
 
   @Test
-  void writes_areRefused_whenReplicasAreWantedThatAreNotThere() {
+  void writes_areRefused_withTooFewReplicas() {
     check("OK", "MULTI");
     check("QUEUED", "SET", "k", "v");
     HydrionClient other = server.newClient();

@@ -23,7 +23,7 @@ class GeoHitsTest {
   private final SplittableRandom random = new SplittableRandom(seed);
 
   @Test
-  void sort_anyMost_bestInOrder() {
+  void sort_withAnyLimit_returnsTheBestHitsInOrder() {
     for (int round = 0; round < 3000; round++) {
       int n = random.nextInt(200);
       long most = random.nextInt(4) == 0 ? Long.MAX_VALUE : 1 + random.nextInt(60);

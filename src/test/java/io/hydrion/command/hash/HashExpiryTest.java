@@ -126,7 +126,7 @@ class HashExpiryTest extends CommandTest {
   }
 
   @Test
-  void persist_takesTimesAway() {
+  void persist_removesFieldTtls() {
     run("HSET", "h", "a", "1", "b", "2");
     check("listpack", "OBJECT", "ENCODING", "h");
     run("HEXPIRE", "h", "10", "FIELDS", "1", "a");
@@ -345,7 +345,7 @@ class HashExpiryTest extends CommandTest {
   }
 
   @Test
-  void events_tellWhatBecomesOfFields() throws IOException {
+  void fieldChanges_sendKeyspaceNotifications() throws IOException {
     run("CONFIG", "SET", "notify-keyspace-events", "Kgh");
     stopSweeping();
     try (RawSocket listener = new RawSocket(server.port())) {

@@ -61,7 +61,7 @@ class HotKeysTest extends CommandTest {
   }
 
   @Test
-  void sample_tracksOneCommandInSoMany() {
+  void sample_tracksOneInNCommands() {
     check("OK", "HOTKEYS", "START", "METRICS", "1", "NET", "SAMPLE", "10");
     for (int i = 0; i < 1000; i++) {
       run("SET", "k", "v");

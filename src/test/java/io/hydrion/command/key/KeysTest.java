@@ -101,7 +101,7 @@ class KeysTest extends CommandTest {
 
   @Test
   @Integration
-  void scan_withAnyCount_looksAtNoMoreThanItsBound() {
+  void scan_withAnyCount_visitsABoundedNumberOfKeys() {
     populate(COUNT_MAX + 2_000);
     List<String> seen = new ArrayList<>();
     String cursor = scan("0", seen, "COUNT", "1000000000");
@@ -114,7 +114,7 @@ class KeysTest extends CommandTest {
 
   @Test
   @Integration
-  void scan_matchingAHashTag_looksIntoOneSlotOnly() {
+  void scan_matchingAHashTag_visitsOnlyOneSlot() {
     populate(5_000);
     run("MSET", "{a}1", "v", "{a}2", "v", "{b}1", "v");
     List<String> seen = new ArrayList<>();
@@ -185,7 +185,7 @@ class KeysTest extends CommandTest {
   }
 
   @Test
-  void idleTime_isSetBackByWhatTouches() {
+  void idleTime_isResetByAccesses() {
     run("SET", "k", "v");
     clock.advanceMillis(100_000);
     check(100L, "OBJECT", "IDLETIME", "k");

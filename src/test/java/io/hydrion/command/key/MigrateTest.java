@@ -143,7 +143,7 @@ class MigrateTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void expiry_goesAlong(boolean fromHydrion) throws Exception {
+  void expiry_isMigrated(boolean fromHydrion) throws Exception {
     source(fromHydrion).call("SET", "k", "v", "PX", "100000");
     assertThat(migrate(fromHydrion, "k", "0", "5000", "COPY")).isEqualTo("+OK\r\n");
     String ttl = target(fromHydrion).call("PTTL", "k");
@@ -263,7 +263,7 @@ class MigrateTest {
   }
 
   @Test
-  void itself_isATargetToo() throws Exception {
+  void sameServer_canBeTheTarget() throws Exception {
     hydrion.call("SET", "k", "v");
     String port = Integer.toString(servers.hydrionPort());
     assertThat(hydrion.call("MIGRATE", "127.0.0.1", port, "k", "0", "2000", "REPLACE"))

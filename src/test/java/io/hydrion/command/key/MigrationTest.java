@@ -108,7 +108,7 @@ class MigrationTest {
   }
 
   @Test
-  void greetings_comeFirst() {
+  void setupCommands_areSentFirst() {
     other.call("SET", "k", "v");
     assertThat(migrate("k", "7", "0", "REPLACE", "AUTH2", "user", "secret")).isEqualTo("OK");
     assertThat(sent())
@@ -116,7 +116,7 @@ class MigrationTest {
   }
 
   @Test
-  void greetingThatIsRefused_sendsNothing() {
+  void refusedSetupCommand_sendsNoKeys() {
     other.call("SET", "k", "v");
     network.script = words -> words.contains("AUTH") ? "-WRONGPASS no\r\n" : "+OK\r\n";
     assertThat(migrate("k", "7", "0", "AUTH", "secret"))
@@ -145,7 +145,7 @@ class MigrationTest {
   }
 
   @Test
-  void firstError_winsOverTrouble() {
+  void firstErrorReply_takesPrecedenceOverAnIoError() {
     other.call("MSET", "a", "1", "b", "2");
     network.script = words -> words.contains("b") ? ScriptedNetwork.SILENCE : "-OOM full\r\n";
     assertThat(migrate("", "0", "0", "KEYS", "a", "b"))
@@ -154,7 +154,7 @@ class MigrationTest {
   }
 
   @Test
-  void trouble_keepsTheKey() {
+  void ioError_keepsTheKey() {
     other.call("SET", "k", "v");
     network.script = words -> ScriptedNetwork.SILENCE;
     assertThat(migrate("k", "0", "10")).isEqualTo(READING);
@@ -172,7 +172,7 @@ class MigrationTest {
   }
 
   @Test
-  void garbage_isNoAnswer() {
+  void malformedReply_isAnError() {
     other.call("SET", "k", "v");
     for (String garbage : List.of("HTTP/1.1 200\r\n", "\r\n", "$5\r\n", "\0\0\0", ":1\r\n")) {
       network.script = words -> garbage.equals("\0\0\0") ? garbage.repeat(1 << 20) : garbage;
@@ -182,7 +182,7 @@ class MigrationTest {
   }
 
   @Test
-  void failureOfOurs_isAnswered() {
+  void internalFailure_getsAnErrorReply() {
     other.call("SET", "k", "v");
     network.script =
         words -> {
@@ -408,7 +408,7 @@ class MigrationTest {
   }
 
   @Test
-  void clientThatHasGone_leavesTheErrandToItsEnd() throws Exception {
+  void disconnectedClient_letsItsMigrationFinish() throws Exception {
     CountDownLatch asked = new CountDownLatch(1);
     CountDownLatch answers = new CountDownLatch(1);
     network.script = words -> waited(asked, answers);
@@ -424,7 +424,7 @@ class MigrationTest {
   }
 
   @Test
-  void clientThatIsKilled_endsItsErrand() throws IOException, InterruptedException {
+  void killedClient_cancelsItsMigration() throws IOException, InterruptedException {
     CountDownLatch asked = new CountDownLatch(1);
     network.script = words -> waited(asked, new CountDownLatch(1));
     other.call("SET", "k", "v");
@@ -438,7 +438,7 @@ class MigrationTest {
   }
 
   @Test
-  void serverThatEnds_interruptsErrands() throws Exception {
+  void shutdown_interruptsMigrations() throws Exception {
     CountDownLatch asked = new CountDownLatch(1);
     network.script = words -> waited(asked, new CountDownLatch(1));
     other.call("SET", "k", "v");
@@ -450,7 +450,7 @@ class MigrationTest {
   }
 
   @Test
-  void callerThatGivesUp_endsItsErrand() throws Exception {
+  void callerThatGivesUp_cancelsItsMigration() throws Exception {
     CountDownLatch asked = new CountDownLatch(1);
     network.script = words -> waited(asked, new CountDownLatch(1));
     other.call("SET", "k", "v");

@@ -115,7 +115,7 @@ class ListBlockingTest {
   }
 
   @Test
-  void valueOfAnotherType_isWaitedOut() {
+  void valueOfAnotherType_keepsTheClientBlocked() {
     TestClient client = waiting("BLPOP", "other", "q", "0");
     pusher.call("SET", "other", "text");
     assertThat(client.isWaiting()).isTrue();

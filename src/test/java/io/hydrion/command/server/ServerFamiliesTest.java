@@ -181,7 +181,7 @@ class ServerFamiliesTest extends CommandTest {
   }
 
   @Test
-  void debugDigest_isRediss() {
+  void debugDigest_matchesRedis() {
     check("0".repeat(40), "DEBUG", "DIGEST");
     run("SET", "a", "1");
     check("943d800368fb9c0e951138f1bc0e313ac769d91f", "DEBUG", "DIGEST");

@@ -129,7 +129,7 @@ class StoreHitRateTest extends StoreServers {
   @ParameterizedTest
   @CsvSource({"ECHO, 0.4, 0.7", "DEL, 0, 0.01", "FLUSHDB, 0, 0.01", "expiry, 0, 0.01"})
   @Integration
-  void moreMemory_bringsNoKeyBackThatHasEnded(String end, double least, double most) {
+  void estimate_countsNoHitsOnDeletedOrExpiredKeys(String end, double least, double most) {
     Hydrion server = start("a", "store s maxmemory 1mb ttl 100");
     HydrionClient client = in(server, "s");
     read(client, IntStream.range(0, 2000));

@@ -258,7 +258,7 @@ class SetsTest extends CommandTest {
 
   @Test
   @Integration
-  void scan_withAnyCount_looksAtNoMoreThanItsBound_andFindsAll() {
+  void scan_withAnyCount_doesBoundedWork_andFindsAllMembers() {
     List<String> all = numbered("m", 5 * COUNT_MAX);
     fill("k", all);
     Set<String> seen = new HashSet<>();

@@ -47,7 +47,7 @@ class EvictionTest {
   }
 
   @Test
-  void keyThatWasPersistedSinceItWasLookedAt_isNotEvictedByAVolatilePolicy() {
+  void keyPersistedAfterSampling_isNotEvictedByAVolatilePolicy() {
     client.call("CONFIG", "SET", "maxmemory-policy", "volatile-ttl");
     for (int i = 0; i < 20; i++) {
       client.call("SET", "k" + i, "x".repeat(1000), "EX", "1000");
@@ -91,7 +91,7 @@ class EvictionTest {
   }
 
   @Test
-  void idleTime_isThatOfTheEviction() {
+  void idleTime_isMeasuredAtEvictionTime() {
     client.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory-samples", "64");
     client.call("SET", "old", "x".repeat(1000));
     clock.advanceMillis(100_000); // the evicting worker's cached time is now stale

@@ -298,13 +298,13 @@ class ClientMemoryTest {
   @Test
   void manySmallClientsOfOneUser_areClosedBeforeALargeOneOfAnother() throws Exception {
     limitWork(10 * MB + MB / 2);
-    List<Client> crowd = Stream.generate(() -> new Client(MB)).limit(9).toList();
+    List<Client> manyClients = Stream.generate(() -> new Client(MB)).limit(9).toList();
     Client other = new Client(0);
     other.session.auth().login(engine.context().users().guest("other", "+@all"));
     other.pending = 3 * MB;
     memory.update(other.session);
     assertThat(other.closed).isFalse();
-    assertThat(crowd).filteredOn(each -> each.closed).hasSize(2);
+    assertThat(manyClients).filteredOn(each -> each.closed).hasSize(2);
   }
 
   @Test

@@ -52,7 +52,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class TieringTest extends StoreServers {
   private static final int KEYS = 3000;
   private static final long LIMIT = 512 * 1024;
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(60);
 
   @Parameter String engine;
 
@@ -212,7 +212,7 @@ class TieringTest extends StoreServers {
       for (int i = 0; i == 0 || !writers.getFirst().isDone(); i++) {
         run(admin, "BGSAVE");
         await()
-            .atMost(PATIENCE)
+            .atMost(AWAIT_TIMEOUT)
             .until(() -> !("" + run(admin, "INFO")).contains("bgsave_in_progress:1"));
         Path copy = Files.createDirectory(directory.resolve("copy" + i));
         Files.copy(directory.resolve("a/dump.rdb"), copy.resolve("dump.rdb"));
@@ -337,7 +337,7 @@ class TieringTest extends StoreServers {
       check(client, "SET key-" + i + " " + value(i).repeat(1 + i % 2), "OK");
     }
     NamedStore store = TestServers.engine(first).context().keyspace().stores().find("s");
-    await().atMost(PATIENCE).until(() -> !requireNonNull(store).mayEvictInBackground());
+    await().atMost(AWAIT_TIMEOUT).until(() -> !requireNonNull(store).mayEvictInBackground());
     List<?> keys = (List<?>) requireNonNull(run(client, "KEYS *"));
     assertReadable(first, keys);
     first.close();
@@ -350,14 +350,14 @@ class TieringTest extends StoreServers {
     // Far fewer than the 300 keys that fit in memory.
     assertThat(number(third, "s", "evicted_keys")).isLessThan(60);
     fill(third, "");
-    await().atMost(PATIENCE).until(() -> number(third, "s", "used_disk") <= 1 << 20);
+    await().atMost(AWAIT_TIMEOUT).until(() -> number(third, "s", "used_disk") <= 1 << 20);
   }
 
   private void assertReadable(Hydrion server, List<?> keys) {
     HydrionClient client = in(server, "s");
     for (int round = 0; round < 2; round++) {
       keys.forEach(key -> assertThat(run(client, "GET " + key)).as("%s", key).isNotNull());
-      await().atMost(PATIENCE).until(() -> number(server, "s", "used_disk") < (1 << 20) * 1.1);
+      await().atMost(AWAIT_TIMEOUT).until(() -> number(server, "s", "used_disk") < (1 << 20) * 1.1);
     }
   }
 
@@ -370,14 +370,14 @@ class TieringTest extends StoreServers {
     fill(server, " EX 100");
     IntStream.range(0, 200)
         .forEach(i -> run(client, "SETEX large" + i + " 100 " + value(i).repeat(150)));
-    await().atMost(PATIENCE).until(() -> number(server, "s", "tier_file_bytes") > 20_000_000);
+    await().atMost(AWAIT_TIMEOUT).until(() -> number(server, "s", "tier_file_bytes") > 20_000_000);
     check(client, "PERSIST key-7", 1L);
     check(client, "TTL key-8", 100L);
     clock.advanceMillis(101_000);
-    await().atMost(PATIENCE).until(() -> run(client, "DBSIZE").equals(1L));
+    await().atMost(AWAIT_TIMEOUT).until(() -> run(client, "DBSIZE").equals(1L));
     check(client, "GET key-7", value(7));
     assertThat(number(server, "s", "used_disk")).isLessThan(2000);
-    await().atMost(PATIENCE).until(() -> number(server, "s", "tier_file_bytes") < 1_000_000);
+    await().atMost(AWAIT_TIMEOUT).until(() -> number(server, "s", "tier_file_bytes") < 1_000_000);
   }
 
   @ParameterizedTest
@@ -413,7 +413,7 @@ class TieringTest extends StoreServers {
     Hydrion last = startWith("", files);
     check(last.client(), "GET key-1", value(1));
     clock.advanceMillis(101_000);
-    await().atMost(PATIENCE).until(() -> number(last, "s", "keys") == 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> number(last, "s", "keys") == 1);
   }
 
   @Test
@@ -511,7 +511,7 @@ class TieringTest extends StoreServers {
   }
 
   @Test
-  void keyThatIsOnlyRead_remembersThat() {
+  void keyThatIsOnlyRead_keepsItsAccessHistory() {
     HydrionClient client = start("a", "tier-every-value " + engine).client();
     check(client, "SET k v", "OK");
     for (String read : List.of("GET k", "TOUCH k")) {
@@ -529,7 +529,7 @@ class TieringTest extends StoreServers {
     Hydrion server = start("a", "tier-every-value " + engine);
     check(server.client(), "SET n 0", "OK");
     try (Socket socket = new Socket("127.0.0.1", server.port())) {
-      socket.setSoTimeout((int) PATIENCE.toMillis());
+      socket.setSoTimeout((int) AWAIT_TIMEOUT.toMillis());
       socket.getOutputStream().write("INCR n\r\n".repeat(100).getBytes(ISO_8859_1));
       socket.shutdownOutput();
       assertThat(new String(socket.getInputStream().readAllBytes(), ISO_8859_1))
@@ -554,7 +554,7 @@ class TieringTest extends StoreServers {
     assertThatThrownBy(tier::compact).isInstanceOf(IOException.class);
     IntStream.range(0, 1000).forEach(i -> run(client, "SET filler-" + i + " " + value(i)));
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> ("" + info(server, "s", "tier_status")).contains("a restart repairs it"));
 
     IntStream.range(0, 1000).forEach(i -> check(client, "SET new-" + i + " " + value(i), "OK"));
@@ -628,7 +628,7 @@ class TieringTest extends StoreServers {
     check(client, "DISK.PURGE", "OK");
     damageLargestFile(1); // damages the records, not the expiry times stored after them
     clock.advanceMillis(101_000);
-    await().atMost(PATIENCE).until(() -> (Long) run(client, "DBSIZE") <= 10);
+    await().atMost(AWAIT_TIMEOUT).until(() -> (Long) run(client, "DBSIZE") <= 10);
   }
 
   @Test
@@ -647,13 +647,13 @@ class TieringTest extends StoreServers {
     HydrionClient client = in(primary, "s");
     IntStream.range(0, KEYS).forEach(i -> run(client, "SET new-" + i + " " + value(i)));
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> ("" + run(replica.client(), "INFO")).contains("master_link_status:down"));
     assertThat(number(replica, "s", "used_memory")).isLessThan(2 * LIMIT);
     faults().failsWrites = false;
-    await().atMost(PATIENCE).until(() -> number(replica, "s", "tier_failing") == 0);
+    await().atMost(AWAIT_TIMEOUT).until(() -> number(replica, "s", "tier_failing") == 0);
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () -> {
               clock.advanceMillis(100); // the replica waits before it reconnects

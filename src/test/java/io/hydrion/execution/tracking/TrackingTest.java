@@ -42,7 +42,7 @@ import redis.clients.jedis.csc.CacheConfig;
 
 /** Tests client-side caching on a single server with several I/O threads. */
 class TrackingTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(60);
 
   @TempDir Path directory;
   private final List<AutoCloseable> opened = new ArrayList<>();
@@ -107,7 +107,7 @@ class TrackingTest {
   }
 
   private void awaitInfo(Hydrion of, String line) {
-    await().atMost(PATIENCE).until(() -> run(of, "INFO").contains(line + "\r\n"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> run(of, "INFO").contains(line + "\r\n"));
   }
 
   @ParameterizedTest
@@ -227,7 +227,7 @@ class TrackingTest {
     CachingClient client = client("");
     client.socket.send(new String[] {"EVAL", "redis.call('mget','a','b') while true do end", "0"});
     Tracking tracking = TestServers.engine(server).context().tracking();
-    await().atMost(PATIENCE).until(() -> tracking.evictedKeys() == 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> tracking.evictedKeys() == 1);
     run("SCRIPT KILL");
     assertThat(client.socket.read()).asString().contains("killed");
     assertThat(client.takeInvalidated()).hasSize(1);
@@ -250,7 +250,9 @@ class TrackingTest {
     reader.output().execute(busyLoop::join);
     try {
       writer.send("SET k 1".split(" "));
-      await().atMost(PATIENCE).until(() -> CommandTest.run(server.client(), "GET", "k") != null);
+      await()
+          .atMost(AWAIT_TIMEOUT)
+          .until(() -> CommandTest.run(server.client(), "GET", "k") != null);
       // Two event loop cycles would be enough to send the reply.
       for (int round = 0; round < 2; round++) {
         CompletableFuture.runAsync(() -> {}, writing.output()::execute).join();
@@ -342,7 +344,7 @@ class TrackingTest {
         .contains("tracking_evicted_keys:" + dropped, "tracking_total_keys:" + (300 - dropped));
     assertThat(memory()).isBetween(1L, 16L << 20);
     client.close();
-    await().atMost(PATIENCE).until(() -> memory() == 0);
+    await().atMost(AWAIT_TIMEOUT).until(() -> memory() == 0);
   }
 
   @Test
@@ -428,7 +430,7 @@ class TrackingTest {
     jedis.set("k", "2");
     assertThat(jedis.get("k")).isEqualTo("2");
     run("SET k 3");
-    await().atMost(PATIENCE).until(() -> jedis.get("k").equals("3"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> jedis.get("k").equals("3"));
   }
 
   @Test
@@ -442,7 +444,7 @@ class TrackingTest {
     assertThat(frontend.get("k")).isEqualTo("1");
     assertThat(cache).containsKey("k");
     run("SET k 2");
-    await().atMost(PATIENCE).until(cache::isEmpty);
+    await().atMost(AWAIT_TIMEOUT).until(cache::isEmpty);
     assertThat(frontend.get("k")).isEqualTo("2");
   }
 }

@@ -56,7 +56,7 @@ public class TableTest {
   }
 
   @Test
-  void randomChanges_areThoseOfAList() {
+  void randomChanges_matchAListModel() {
     long seed = TestSeed.get();
     Random random = new Random(seed);
     for (int run = 0; run < TestEffort.times(3); run++) {

@@ -193,7 +193,7 @@ class AofRedisTest {
 
   @ParameterizedTest
   @CsvSource({"yes,yes", "yes,no", "no,yes", "no,no"})
-  void redissToUs(String preamble, String timestamps) throws Exception {
+  void aofOfRedis_isLoaded(String preamble, String timestamps) throws Exception {
     try (RealRedis redis =
         redis("--aof-use-rdb-preamble", preamble, "--aof-timestamp-enabled", timestamps)) {
       for (int i = 0; i < 50; i++) {

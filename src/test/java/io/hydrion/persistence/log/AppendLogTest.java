@@ -173,7 +173,7 @@ class AppendLogTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void noSpace_goesOnWhenThereIs(boolean isWal) throws IOException {
+  void fullDisk_resumesWhenSpaceIsFree(boolean isWal) throws IOException {
     AppendLog log = open(isWal, FsyncPolicy.EVERYSEC);
     append(log);
     assertThat(log.sync()).isTrue();
@@ -219,7 +219,7 @@ class AppendLogTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void failedSync_isNotTriedAgain_butAnewFileIsBegun(boolean isWal) throws IOException {
+  void failedSync_isNotRetried_butStartsANewFile(boolean isWal) throws IOException {
     AppendLog log = open(isWal, FsyncPolicy.ALWAYS);
     assertThat(log.whenAcknowledged(append(log), waiter("a"))).isFalse();
     disk.failAfter(SimulatedDisk.Call.SYNC, 1, "Input/output error");

@@ -182,7 +182,7 @@ public final class LogModel {
       case 18 -> beginRewrite();
       default -> endRewrite();
     }
-    look();
+    recordProgress();
   }
 
   private void append() {
@@ -270,7 +270,7 @@ public final class LogModel {
   }
 
   /** Records how far the append log reports to have written and synced. */
-  private void look() {
+  private void recordProgress() {
     if (log.failure() != null) {
       return;
     }

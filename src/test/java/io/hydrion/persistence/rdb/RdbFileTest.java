@@ -437,7 +437,7 @@ class RdbFileTest {
   }
 
   @Test
-  void rest_isWhatFollows() throws IOException {
+  void rest_returnsTheBytesAfterTheRdb() throws IOException {
     byte[] commands = new byte[RdbInput.WINDOW * 2];
     random.nextBytes(commands);
     byte[] file = summed(file(10, 0, 1, "k", 1, "v", 255));
@@ -510,7 +510,7 @@ class RdbFileTest {
    * usage.
    */
   @Test
-  void writtenFile_isThatToTheByte() throws IOException {
+  void writtenFile_matchesRedisByteForByte() throws IOException {
     MemoryFile file = new MemoryFile();
     RdbFileWriter writer = new RdbFileWriter(file, true);
     writer.head(RdbWriter.VERSION);
@@ -604,7 +604,7 @@ class RdbFileTest {
   }
 
   @Test
-  void failureOfTheDisk_isToldAsItIs() {
+  void diskError_isPropagatedUnchanged() {
     IOException fault = new IOException("fault");
     Disk.Input input =
         new Disk.Input() {

@@ -58,7 +58,7 @@ class SnapshotQueueTest {
   }
 
   @Test
-  void piecesOfSeveral_comeWholeAndInTheOrderOfEach() throws Exception {
+  void chunksOfSeveralProducers_arriveIntactAndInOrder() throws Exception {
     long seed = TestSeed.get();
     List<Thread> putters = new ArrayList<>();
     for (int k = 0; k < PUTTERS; k++) {
@@ -88,7 +88,7 @@ class SnapshotQueueTest {
   }
 
   @Test
-  void fullQueue_waitsUntilThereIsRoom() throws Exception {
+  void fullQueue_blocksUntilThereIsSpace() throws Exception {
     Thread putter = putting(0, 1);
     assertThat(putter.join(Duration.ofMillis(100))).isFalse();
     long full = queue.size();
@@ -104,7 +104,7 @@ class SnapshotQueueTest {
   }
 
   @Test
-  void closed_letsThoseGoWhoWait_andTakesNothing() throws Exception {
+  void closedQueue_releasesWaiters_andAcceptsNothing() throws Exception {
     Thread putter = putting(0, 1);
     assertThat(putter.join(Duration.ofMillis(100))).isFalse();
     SnapshotQueue.Chunk chunk = queue.take();
@@ -130,7 +130,7 @@ class SnapshotQueueTest {
   }
 
   @Test
-  void ended_givesWhatThereIs_thenNothing() {
+  void endedQueue_returnsOnlyItsRemainingData() {
     byte[] a = Bytes.of("key");
     queue.put(a, a.length);
     queue.end();

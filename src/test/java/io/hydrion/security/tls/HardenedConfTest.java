@@ -34,7 +34,7 @@ import redis.clients.jedis.exceptions.JedisConnectionException;
 @Integration
 class HardenedConfTest {
   private static final String SECRET = "a-value-that-no-file-shows";
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(30);
 
   @TempDir Path directory;
   private TestAuthority authority;
@@ -91,9 +91,9 @@ class HardenedConfTest {
       String address = "127.0.0.1 " + port;
       try (Hydrion unusedReplica = Hydrion.start(config(second).set("replicaof", address).build());
           Jedis replica = connect("operator")) {
-        await().atMost(PATIENCE).until(() -> replica.info().contains("master_link_status:up"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> replica.info().contains("master_link_status:up"));
         primary.set("after", "2");
-        await().atMost(PATIENCE).until(() -> primary.waitReplicas(1, 1000) == 1);
+        await().atMost(AWAIT_TIMEOUT).until(() -> primary.waitReplicas(1, 1000) == 1);
         assertThat(replica.mget("before", "after")).containsExactly("1", "2");
         assertThat(primary.clientList()).contains("user=server");
         assertThat(primary.aclLog()).isEmpty();

@@ -45,7 +45,7 @@ import redis.clients.jedis.exceptions.JedisConnectionException;
  */
 @Integration
 class TlsClientsTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(60);
   private static final String BY_THE_JDK = "TLS_AES_256_GCM_SHA384";
 
   private static TestAuthority ours;
@@ -273,14 +273,14 @@ class TlsClientsTest {
     start("maxclients", "2");
     try (Socket silent = plainSocket(port)) {
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .until(() -> admin.clientList().contains(":" + silent.getLocalPort()));
       try (Socket refused = plainSocket(port)) {
         refused.setSoTimeout(5000); // shorter than the TLS handshake timeout
         assertThat(refused.getInputStream().read()).isEqualTo(-1);
       }
     }
-    await().atMost(PATIENCE).until(() -> admin.clientList().lines().count() == 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> admin.clientList().lines().count() == 1);
   }
 
   @Test
@@ -328,9 +328,11 @@ class TlsClientsTest {
     admin.set("k", "x".repeat(1_000_000));
     try (SSLSocket deaf = TestAuthority.socket(ours.client(ours, "alice"), port)) {
       deaf.getOutputStream().write("GET k\r\n".repeat(30).getBytes(UTF_8));
-      await().atMost(PATIENCE).until(() -> admin.clientList().matches("(?s).* omem=\\d{8} .*"));
+      await()
+          .atMost(AWAIT_TIMEOUT)
+          .until(() -> admin.clientList().matches("(?s).* omem=\\d{8} .*"));
       admin.configSet("client-output-buffer-limit", "normal 2mb 0 0");
-      await().atMost(PATIENCE).until(() -> admin.clientList().lines().count() == 1);
+      await().atMost(AWAIT_TIMEOUT).until(() -> admin.clientList().lines().count() == 1);
       assertThat(admin.info("stats")).contains("client_output_buffer_limit_disconnections:1");
     }
   }
@@ -344,7 +346,7 @@ class TlsClientsTest {
       secured.getOutputStream().write("SET a 1\r\n".getBytes(UTF_8));
       assertThat(secured.getInputStream().readNBytes(5)).asString().isEqualTo("+OK\r\n");
       secured.close();
-      await().atMost(PATIENCE).until(() -> admin.clientList().lines().count() == 1);
+      await().atMost(AWAIT_TIMEOUT).until(() -> admin.clientList().lines().count() == 1);
     }
   }
 }

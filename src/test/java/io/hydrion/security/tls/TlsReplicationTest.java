@@ -29,7 +29,7 @@ import redis.clients.jedis.Jedis;
 /** Tests TLS on a server's outgoing connections: to its primary, and for MIGRATE. */
 @Integration
 class TlsReplicationTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(90);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(90);
   private static final String LARGE = "0123456789".repeat(200_000);
 
   private static TestAuthority ours;
@@ -82,10 +82,10 @@ class TlsReplicationTest {
       primary.auth("s3cret");
       replica.configSet("masterauth", "s3cret");
       replica.replicaof("127.0.0.1", primaryPort);
-      await().atMost(PATIENCE).until(() -> replica.info().contains("master_link_status:up"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> replica.info().contains("master_link_status:up"));
       primary.configSet("tls-cert-file", ours.file("server.crt"));
       primary.set("after", LARGE);
-      await().atMost(PATIENCE).until(() -> replica.exists("after"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> replica.exists("after"));
       assertThat(replica.mget("before", "after")).containsOnly(LARGE);
       assertThat(primary.info()).contains(",port=" + replicaPort + ",", "sync_full:1\r\n");
     }
@@ -115,16 +115,16 @@ class TlsReplicationTest {
     int primary = start(ours);
     int replica = start(ours, "replicaof", "127.0.0.1 " + primary);
     try (Jedis client = ours.connect(replica)) {
-      await().atMost(PATIENCE).until(() -> client.info().contains("master_link_status:up"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> client.info().contains("master_link_status:up"));
     }
     RealRedis sentinel =
         startRedis(
             TestPorts.free(), "sentinel monitor ours 127.0.0.1 " + primary + " 1", "--sentinel");
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> sentinel.call("SENTINEL", "FAILOVER", "ours").contains("OK"));
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () ->
                 sentinel

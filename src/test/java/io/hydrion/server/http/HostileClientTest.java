@@ -284,7 +284,7 @@ class HostileClientTest {
 
   @Test
   @Integration
-  void withoutAPassword_onlyAnIncompleteRequestHasToHurry() throws IOException {
+  void withoutAPassword_onlyAnIncompleteRequestTimesOut() throws IOException {
     try (HttpServerFixture http = new HttpServerFixture("auth-timeout", "1");
         Socket silent = new Socket("127.0.0.1", http.server.port())) {
       assertThat(http.exchange("GET /ping HTTP/1.1\r\nHost: loc")).isEmpty();
@@ -301,7 +301,7 @@ class HostileClientTest {
   @ParameterizedTest
   @EnumSource(HttpClient.Version.class)
   @Integration
-  void answeredRequests_countNoMore(HttpClient.Version version) throws Exception {
+  void answeredRequests_stopCountingAsClientMemory(HttpClient.Version version) throws Exception {
     try (HttpServerFixture http = new HttpServerFixture()) {
       try (HttpClient client = HttpClient.newBuilder().version(version).build()) {
         for (int i = 0; i < 100; i++) {

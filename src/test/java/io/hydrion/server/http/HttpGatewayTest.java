@@ -26,7 +26,7 @@ class HttpGatewayTest {
   }
 
   @Test
-  void embeddedServer_hasItOnlyWhenAsked() {
+  void embeddedServer_opensHttpOnlyOnRequest() {
     try (Hydrion server = Hydrion.start(Config.builder().port(0).bind("127.0.0.1").build())) {
       assertThat(server.httpPort()).isZero();
     }
@@ -44,7 +44,7 @@ class HttpGatewayTest {
   }
 
   @Test
-  void bind_doesNotOpenItToOthers() {
+  void bind_doesNotExposeTheHttpPort() {
     try (HttpServerFixture http = new HttpServerFixture("bind", "127.0.0.1 127.0.0.2")) {
       assertThat(accepts("127.0.0.2", http.server.port())).isTrue();
       assertThat(accepts("127.0.0.2", http.server.httpPort())).isFalse();

@@ -281,7 +281,7 @@ class ConnectionLimitsTest {
   }
 
   @Test
-  void maxclients_ofManyAtOnce_admitsExactlySoMany() throws Exception {
+  void maxclients_isExactUnderConcurrentConnects() throws Exception {
     start("maxclients 4", "io-threads 4");
     assertThat(clients()).isZero(); // the count excludes the client that asks
     for (int round = 0; round < 30; round++) {

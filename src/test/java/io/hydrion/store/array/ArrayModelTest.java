@@ -49,7 +49,7 @@ class ArrayModelTest extends ModelTest {
   }
 
   @Test
-  void array_isLikeAMapOfJava() {
+  void array_matchesAJavaMap() {
     for (int round = 0; round < TestEffort.times(10); round++) {
       int kind = round % KINDS;
       NavigableMap<Long, String> model = model();

@@ -50,7 +50,7 @@ class HashExpiryModelTest extends ModelTest {
   }
 
   @Test
-  void hash_isLikeOneOfJava() {
+  void hash_matchesAJavaMap() {
     int range = 1;
     for (int i = 0; i < operationCount; i++) {
       if (i % 2_000 == 0) {

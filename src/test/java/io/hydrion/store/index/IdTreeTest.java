@@ -66,7 +66,7 @@ class IdTreeTest {
   }
 
   @Test
-  void tree_isLikeOneOfJava() {
+  void tree_matchesAJavaTree() {
     for (int round = 0; round < TestEffort.times(10); round++) {
       int kind = random.nextInt(4);
       int range = 1 << random.nextInt(18);

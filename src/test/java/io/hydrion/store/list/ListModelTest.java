@@ -46,7 +46,7 @@ class ListModelTest extends ModelTest {
 
   @Test
   @Integration
-  void list_isLikeOneOfJava() {
+  void list_matchesAJavaList() {
     int[] fills = {-2, -2, -1, -5, 1, 2, 7, 128, 0, -3};
     for (int round = 0; round < TestEffort.times(8); round++) {
       limits = withFill(fills[round % fills.length]);

@@ -148,7 +148,7 @@ class SetMemoryTest {
 
   @Test
   @Integration
-  void copies_ofAnySize_areEqualAndGoAlone() {
+  void copies_ofAnySize_areEqualAndIndependent() {
     for (int size : SIZES) {
       for (boolean sameShard : new boolean[] {true, false}) {
         for (int replaced : SIZES) {
@@ -251,7 +251,7 @@ class SetMemoryTest {
   }
 
   @Test
-  void expiry_comesAndGoesWithoutTheMembers() {
+  void changingTheExpiry_leavesTheMembersAlone() {
     for (int size : SIZES) {
       fill("k", size);
       Entry entry = find(0, "k");

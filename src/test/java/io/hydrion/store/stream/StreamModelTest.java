@@ -72,7 +72,7 @@ class StreamModelTest extends ModelTest {
 
   @Test
   @Integration
-  void stream_isLikeMapsOfJava() {
+  void stream_matchesJavaMaps() {
     for (int round = 0; round < TestEffort.times(6); round++) {
       int shape = random.nextInt(4);
       for (int phase = 0; phase < 4; phase++) {

@@ -70,7 +70,7 @@ class SortedSetModelTest extends ModelTest {
 
   @Test
   @Integration
-  void set_isLikeAMapOfJava() {
+  void sortedSet_matchesAJavaMap() {
     for (int round = 0; round < TestEffort.times(4); round++) {
       int range = 1 << random.nextInt(17);
       int kind = random.nextInt(4);

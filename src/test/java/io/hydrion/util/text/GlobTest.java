@@ -54,14 +54,14 @@ class GlobTest {
   }
 
   @Test
-  void matches_manyStars_takesNoLongerThanTheSquare() {
+  void manyStars_takeAtMostQuadraticTime() {
     String text = "a".repeat(20_000);
     assertThat(matches("*a".repeat(40) + "b", text)).isFalse();
   }
 
   /** Uses a long character class, which the glob matcher rescans for each character of the text. */
   @Test
-  void matches_whatTakesTooManySteps_never() {
+  void matchBeyondTheStepLimit_fails() {
     String open = "*[" + "b".repeat(3_000) + "a]";
     assertThat(matches(open, "c".repeat(2_999) + "a")).isTrue();
     assertThat(matches(open, "c".repeat(5_000) + "a")).isFalse();

@@ -10,14 +10,14 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
 class EmbeddedServerTest {
-  static final int TIMEOUT_MS = 60_000;
+  static final int TIMEOUT_MILLIS = 60_000;
 
   @Test
   void server_isThereForClients_untilItIsClosed() {
     int port;
     try (Hydrion server = Hydrion.start(Config.builder().port(0).build())) {
       port = server.port();
-      try (Jedis jedis = new Jedis("localhost", port, TIMEOUT_MS)) {
+      try (Jedis jedis = new Jedis("localhost", port, TIMEOUT_MILLIS)) {
         jedis.set("a", "1");
         assertEquals(2, jedis.incr("a"));
       }

@@ -29,7 +29,7 @@ class HydrionTestTest {
 
   @Test
   void server_takesClientsAndDirectives(HydrionClient client) {
-    try (Jedis jedis = new Jedis("localhost", server.port(), EmbeddedServerTest.TIMEOUT_MS)) {
+    try (Jedis jedis = new Jedis("localhost", server.port(), EmbeddedServerTest.TIMEOUT_MILLIS)) {
       assertEquals("3", jedis.configGet("databases").get("databases"));
       jedis.set("left", "over");
     }

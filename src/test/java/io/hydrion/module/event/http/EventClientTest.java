@@ -224,7 +224,7 @@ class EventClientTest {
 
   @Test
   @Integration
-  void append_byGrpc_ofMoreThanFitsAnywhere_waitsItsTurn() throws IOException {
+  void append_byGrpc_beyondAllBuffers_getsBackpressure() throws IOException {
     try (HttpServerFixture http = new HttpServerFixture();
         EventClient client = EventClient.open(uri("grpc", http.server.httpPort()))) {
       List<CompletableFuture<AppendResult>> all = new ArrayList<>();
@@ -350,7 +350,7 @@ class EventClientTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"http", "grpc"})
-  void password_standsInTheAddress(String scheme) throws Exception {
+  void password_isTakenFromTheUri(String scheme) throws Exception {
     try (HttpServerFixture http = new HttpServerFixture("requirepass", "se:cret")) {
       String place = "127.0.0.1:" + http.server.httpPort();
       try (EventClient client = EventClient.open(URI.create(scheme + "://:se:cret@" + place))) {

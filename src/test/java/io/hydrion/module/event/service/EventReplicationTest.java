@@ -108,7 +108,7 @@ class EventReplicationTest {
   }
 
   @Test
-  void restarts_needNoNewCopy() throws Exception {
+  void restarts_needNoFullSync() throws Exception {
     String primaryPort = "" + TestPorts.free();
     String[] kept = {"appendonly", "yes", "port", primaryPort};
     Hydrion primary = start("primary", kept);
@@ -174,7 +174,7 @@ class EventReplicationTest {
 
   @Test
   @Integration
-  void replicaOfAnotherMake_isNotBothered() throws Exception {
+  void nonHydrionReplica_isUnaffectedByEvents() throws Exception {
     Hydrion primary = start("primary");
     append(primary, "a", 0, 10);
     int port = TestPorts.free();

@@ -114,7 +114,7 @@ class EventsTest extends CommandTest {
   }
 
   @Test
-  void idempotency_duplicateGetsTheOriginalsPlace() {
+  void duplicateAppend_returnsTheOriginalPosition() {
     check(place(0, 0), "EVENT.APPEND", "a", "x", "ID", "1", "NX");
     check(place(0, 0), "EVENT.APPEND", "a", "x", "ID", "1", "NX");
     check(place(1, 0), "EVENT.APPEND", "b", "x", "ID", "1", "NX");
@@ -194,7 +194,7 @@ class EventsTest extends CommandTest {
   }
 
   @Test
-  void stream_isAKeyForWhoRoutesCommands() {
+  void streamName_isAKeyForRouting() {
     check(List.of("s"), "COMMAND", "GETKEYS", "EVENT.APPEND", "s", "x");
     check(List.of("s"), "COMMAND", "GETKEYS", "EVENT.SNAPSHOT", "LOAD", "s");
   }

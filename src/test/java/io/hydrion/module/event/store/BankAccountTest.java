@@ -28,7 +28,7 @@ class BankAccountTest {
   }
 
   @Test
-  void bankAccount_opensDepositsWithdrawsAndTells() throws IOException {
+  void bankAccount_opensDepositsWithdrawsAndReports() throws IOException {
     assertThat(run().replaceAll("demo-\\w+", "it"))
         .endsWith(
             """

@@ -51,7 +51,7 @@ class FullDiskTest {
     "5000, delete", "5000, purge", "5000, sweep", "5000, restart",
     "60000, delete", "60000, purge", "60000, sweep", "60000, restart"
   })
-  void fullDisk_isFreed_withoutMoreRoom(int capacity, String way) throws IOException {
+  void fullDisk_isFreed_withoutExtraSpace(int capacity, String way) throws IOException {
     test.done(test.store.setRetention("big", new Retention(0, 1000)));
     fill(capacity);
     if (way.equals("restart")) {
@@ -82,7 +82,7 @@ class FullDiskTest {
   }
 
   @Test
-  void diskWithoutAnyRoom_failsScavengeAndPurge_andLeavesNoTemporaryFile() {
+  void diskWithoutAnySpace_failsScavengeAndPurge_andLeavesNoTemporaryFile() {
     test.done(test.store.setRetention("big", new Retention(0, 1000)));
     fill(20_000);
     test.clock.advanceMillis(1000);

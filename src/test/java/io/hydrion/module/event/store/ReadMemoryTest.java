@@ -90,7 +90,7 @@ class ReadMemoryTest {
   }
 
   @Test
-  void readOfAClientThatHasGone_endsBeforeItsTurn_andKeepsNothing() throws Exception {
+  void readOfADisconnectedClient_endsWhileQueued_andKeepsNoMemory() throws Exception {
     AtomicBoolean isThere = new AtomicBoolean(true);
     Held<Long> first = read(false, LARGE);
     FutureTask<?> left = waiting(() -> read(false, new Reader(List.of(), isThere::get), LARGE));

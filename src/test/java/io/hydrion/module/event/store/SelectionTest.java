@@ -74,7 +74,7 @@ class SelectionTest {
   }
 
   @Test
-  void filter_looksAtABoundedPart_andSaysWhereToGoOn() throws IOException {
+  void filter_scansABoundedRange_andReturnsWhereToResume() throws IOException {
     TestStore large = new TestStore(new Random(1));
     large.openLarge();
     for (int i = 0; i < 4; i++) {

@@ -83,7 +83,7 @@ class StoreCopyTest {
   }
 
   @Test
-  void copy_hasTheSame_afterAnyWork() throws IOException {
+  void replica_matchesItsSource_afterRandomOperations() throws IOException {
     long seed = TestSeed.get();
     Random random = new Random(seed);
     for (int i = 0; i < TestEffort.times(600); i++) {
@@ -171,7 +171,7 @@ class StoreCopyTest {
   }
 
   @Test
-  void whatIsThereAlready_isPassedOver_unlessItIsAnother() throws IOException {
+  void existingRecords_areSkipped_unlessTheyDiffer() throws IOException {
     original.append("s1", "1");
     original.append("s1", "2");
     List<Piece> all = List.copyOf(told);
@@ -191,7 +191,7 @@ class StoreCopyTest {
   }
 
   @Test
-  void whatIsMissing_isNoticed() throws IOException {
+  void missingRecords_areDetected() throws IOException {
     original.append("s1", "1");
     original.append("s1", "2");
     assertDiverged(copy, told.getLast().bytes);
@@ -217,7 +217,7 @@ class StoreCopyTest {
   }
 
   @Test
-  void copy_refusesNewEvents_whileItIsOne() {
+  void replica_refusesAppends() {
     AppendException no = new AppendException(Reason.READ_ONLY, "a copy", -1);
     boolean[] isCopy = {true};
     new StoreReplication(copy.store).refuse(() -> isCopy[0] ? no : null);

@@ -47,12 +47,12 @@ class AggregateFuzzTest {
   }
 
   @FuzzTest
-  void formula_anyBytes(FuzzedDataProvider data) {
+  void expression_anyBytes(FuzzedDataProvider data) {
     run(List.of("APPLY", Bytes.string(data.consumeRemainingAsBytes())));
   }
 
   @FuzzTest
-  void steps_anyWords(FuzzedDataProvider data) {
+  void steps_anyArguments(FuzzedDataProvider data) {
     run(AggregateFixture.words(Bytes.string(data.consumeRemainingAsBytes())));
   }
 

@@ -49,7 +49,7 @@ class SearchMemoryTest extends SearchServers {
 
   @Test
   @Integration
-  void buildWithoutRoom_failsVisibly_andIsRepeatedOnceThereIs() {
+  void buildWithoutMemory_failsVisibly_andIsRetriedOnceMemoryIsFree() {
     Hydrion server = start("a");
     HydrionClient client = server.client();
     writeTexts(client, 0, 6000);
@@ -87,7 +87,7 @@ class SearchMemoryTest extends SearchServers {
 
   @Test
   @Integration
-  void eviction_makesRoomForTheIndex_withoutOvershooting() {
+  void eviction_freesMemoryForTheIndex_withoutOvershooting() {
     Hydrion server = start("a", "maxmemory-policy allkeys-random");
     HydrionClient client = server.client();
     check(client, TEXTS, "OK");

@@ -193,7 +193,7 @@ class TableChangesTest extends CommandTest {
 
   @Test
   @Integration
-  void randomChanges_areThoseOfAList() throws IOException {
+  void randomChanges_matchAListModel() throws IOException {
     long seed = TestSeed.get();
     Model model = new Model(new Random(seed));
     for (int step = 0; step < TestEffort.times(60); step++) {
@@ -285,7 +285,7 @@ class TableChangesTest extends CommandTest {
   }
 
   @Test
-  void deletedRows_takeNoRoomInTheEnd() {
+  void deletedRows_areEventuallyReclaimed() {
     run("TABLE.CREATE", "t", "SCHEMA", "2", "id", "I64", "n", "I64");
     for (int i = 0; i < 400; i++) {
       run("TABLE.INSERT", "t", "ROWS", "1", "" + i, "0");

@@ -340,7 +340,7 @@ class TablesTest extends CommandTest {
   }
 
   @Test
-  void cursor_givesTheRowsOfItsMoment_bitByBit() {
+  void cursor_pagesThroughASnapshot() {
     createSales();
     String[] query = "TABLE.QUERY 1 sales PROJECT 1 id SORTBY 1 id WITHCURSOR COUNT 2".split(" ");
     Object head = List.of("id");

@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class SeriesCommandsTest extends SeriesServers {
   @Test
-  void recordedReplies_areRedis() throws IOException {
+  void replies_matchThoseRecordedFromRedis() throws IOException {
     HydrionClient client = start("a").client();
     assertThat(RecordedSession.differences("timeseries", words -> CommandTest.run(client, words)))
         .isEmpty();

@@ -268,7 +268,7 @@ class SeriesCopiesTest extends SeriesServers {
   }
 
   @Test
-  void log_hasTheTimesOfStars() {
+  void log_hasResolvedAutomaticTimestamps() {
     Hydrion server = start("a", "appendonly yes");
     for (int i = 0; i < 2; i++) {
       script(server.client(), "TS.ADD a * 1; TS.INCRBY b 1; TS.DECRBY c 1 TIMESTAMP *");

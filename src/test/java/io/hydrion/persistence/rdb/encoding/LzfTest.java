@@ -66,7 +66,7 @@ class LzfTest {
   }
 
   @Test
-  void crc64_isThatOfJones() {
+  void crc64_usesTheJonesPolynomial() {
     byte[] a = Bytes.of("xx123456789yy");
     assertThat(Crc64.update(0, a, 2, 9)).isEqualTo(0xe9c6d914c4b8d9caL);
     assertThat(Crc64.update(Crc64.update(0, a, 2, 4), a, 6, 5)).isEqualTo(0xe9c6d914c4b8d9caL);

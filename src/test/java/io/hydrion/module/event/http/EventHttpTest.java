@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the event store's HTTP API. */
 @Timeout(60)
-class HydraDbHttpTest {
+class EventHttpTest {
   private final HttpServerFixture http = new HttpServerFixture();
 
   @AfterEach
@@ -45,7 +45,7 @@ class HydraDbHttpTest {
   private List<String> lines(String path) {
     HttpResponse<String> response = http.send(http.request(path));
     assertThat(response.headers().firstValue("content-type")).hasValue("application/x-ndjson");
-    return response.body().lines().map(HydraDbHttpTest::withoutTime).toList();
+    return response.body().lines().map(EventHttpTest::withoutTime).toList();
   }
 
   private static String withoutTime(String line) {
@@ -62,7 +62,7 @@ class HydraDbHttpTest {
   }
 
   @Test
-  void quickStart_needsNoEventId_andLinesNameTheStreamInSnakeCase() {
+  void append_needsNoEventId_andReadsNameTheStreamInSnakeCase() {
     String body = "{\"data\": \"aGk=\", \"expected_version\": 0}";
     assertThat(http.post("/streams/user-123", body, "content-type", "application/json"))
         .isEqualTo("201 {\"position\":0,\"version\":0}");
@@ -101,7 +101,7 @@ class HydraDbHttpTest {
   }
 
   @Test
-  void idempotency_duplicateGetsTheOriginalsPlace() {
+  void duplicateAppend_returnsTheOriginalPosition() {
     append("a", "\"eventId\":\"1\"");
     append("a", "\"eventId\":\"2\"");
     assertThat(append("a", "\"eventId\":\"1\",\"expectedVersion\":0"))
@@ -218,7 +218,7 @@ class HydraDbHttpTest {
   }
 
   @Test
-  void subscribe_lastEventId_goesOnBehindIt() throws Exception {
+  void subscribe_withLastEventId_resumesAfterIt() throws Exception {
     for (int i = 0; i < 3; i++) {
       append("a", "\"eventId\":\"" + i + "\"");
     }

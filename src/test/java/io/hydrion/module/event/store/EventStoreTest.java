@@ -36,10 +36,10 @@ import org.junit.jupiter.api.io.TempDir;
  * cover its network APIs, {@code EventClientTest} its client, {@code BankAccountTest} its example,
  * and {@code StressTest} its tools.
  */
-class HydraDbTest {
+class EventStoreTest {
   private final TestStore test;
 
-  HydraDbTest() throws IOException {
+  EventStoreTest() throws IOException {
     test = TestStore.open();
   }
 
@@ -98,7 +98,7 @@ class HydraDbTest {
   }
 
   @Test
-  void expectedVersion_number_isThatOfEvents() {
+  void expectedVersion_number_mustEqualTheEventCount() {
     AppendException none = refusal("a", "1", 1);
     assertThat(none.reason()).isEqualTo(Reason.WRONG_VERSION);
     assertThat(none.currentVersion()).isEqualTo(0);
@@ -111,7 +111,7 @@ class HydraDbTest {
   }
 
   @Test
-  void expectedVersion_ofTwoAtOnce_oneIsRight() {
+  void expectedVersion_ofTwoConcurrentAppends_admitsOne() {
     CompletableFuture<AppendResult> first = test.store.append("a", TestStore.event("1", ""), 0);
     CompletableFuture<AppendResult> second = test.store.append("a", TestStore.event("2", ""), 0);
     assertThat(test.refusal(second)).isEqualTo(Reason.STREAM_EXISTS);
@@ -125,7 +125,7 @@ class HydraDbTest {
   // ---- idempotent appends
 
   @Test
-  void idempotency_duplicateReturnsTheOriginalsPlace_beforeTheVersionIsLookedAt() {
+  void duplicateAppend_returnsTheOriginalPosition_beforeTheVersionIsChecked() {
     AppendResult first = test.append("a", "1", NO_STREAM);
     test.append("a", "2");
     AppendResult again = test.append("a", "1", NO_STREAM);
@@ -161,7 +161,7 @@ class HydraDbTest {
   }
 
   @Test
-  void idempotency_withoutId_thereIsNone() {
+  void appendWithoutId_isNeverADuplicate() {
     test.append("a", "");
     assertThat(test.append("a", "")).isEqualTo(new AppendResult(1, 1, false));
   }
@@ -443,7 +443,7 @@ class HydraDbTest {
   }
 
   @Test
-  void durability_everySecond_syncsThen() throws IOException {
+  void durability_everySecond_syncsAfterASecond() throws IOException {
     test.store.close();
     test.open(SyncPolicy.everySecond());
     int[] syncs = new int[1];
@@ -549,7 +549,7 @@ class HydraDbTest {
    */
   @Test
   @Nightly
-  void figures_appendsTakeWhatIsClaimed(@TempDir Path directory) throws IOException {
+  void appends_meetTheMinimumRate(@TempDir Path directory) throws IOException {
     try (EventStore store = EventStore.open(directory.resolve("synced"))) {
       assertThat(bestRate(store, 100)).isGreaterThan(50);
     }

@@ -18,7 +18,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests that functions and the writes made by scripts survive a restart. */
-class KeptFunctionsTest {
+class FunctionPersistenceTest {
   private static final String LIBRARY =
       "#!lua name=lib\nredis.register_function('f', function(keys) return 'from ' .. keys[1] end)";
 

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests transactions over the HTTP route {@code POST /v1/execute}. */
 @Timeout(120)
-class MemstoreTest {
+class HttpTransactionsTest {
   private static final HttpServerFixture HTTP = new HttpServerFixture();
 
   @BeforeEach

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 
 /** Tests that a client's pipeline runs in bounded batches, with other clients served in between. */
-class TurnsTest {
+class ConnectionFairnessTest {
   private static final int VALUE = 1 << 20;
   private static final Duration WAIT_MAX = Duration.ofSeconds(20);
   private Hydrion server;
@@ -57,7 +57,7 @@ class TurnsTest {
 
   @Test
   @Integration
-  void endlessMessages_letOthersBetween() throws Exception {
+  void endlessMessages_doNotStarveOtherClients() throws Exception {
     AtomicBoolean isOver = new AtomicBoolean();
     try (WireClient subscriber = connect();
         WireClient other = connect()) {
@@ -101,7 +101,7 @@ class TurnsTest {
   }
 
   @Test
-  void largeReplies_letOthersBetween() throws Exception {
+  void largeReplies_doNotStarveOtherClients() throws Exception {
     try (WireClient large = connect();
         WireClient other = connect()) {
       // Sent in advance, so that EXISTS cannot arrive late.
@@ -124,7 +124,7 @@ class TurnsTest {
 
   @Test
   @Integration
-  void longCommands_letOthersBetween() throws Exception {
+  void longCommands_doNotStarveOtherClients() throws Exception {
     try (WireClient slow = connect();
         WireClient other = connect()) {
       slow.send("PING\r\n" + "DEBUG SLEEP 0.02\r\n".repeat(100) + "SET done 1\r\n");
@@ -190,7 +190,7 @@ class TurnsTest {
   }
 
   @Test
-  void pause_amidTurns_holdsTheRestBack() throws Exception {
+  void pause_betweenBatches_holdsBackTheRest() throws Exception {
     try (WireClient wire = connect();
         WireClient other = connect()) {
       wire.send("GET big\r\n".repeat(6) + "CLIENT PAUSE 100000 WRITE\r\n");
@@ -207,7 +207,7 @@ class TurnsTest {
   }
 
   @Test
-  void quit_amidTurns_endsAfterItsReplies() throws Exception {
+  void quit_betweenBatches_closesAfterAllReplies() throws Exception {
     try (WireClient wire = connect();
         WireClient other = connect()) {
       wire.send("GET big\r\n".repeat(6) + "QUIT\r\nSET done 1\r\n");
@@ -219,7 +219,7 @@ class TurnsTest {
   }
 
   @Test
-  void clientThatLeaves_hasWhatItSentDone() throws Exception {
+  void commandsOfADisconnectedClient_stillRun() throws Exception {
     try (WireClient other = connect()) {
       try (WireClient wire = connect()) {
         wire.send("DEBUG SLEEP 0.02\r\n".repeat(10) + "SET done 1\r\n");
@@ -242,7 +242,7 @@ class TurnsTest {
   }
 
   @Test
-  void clientThatIsKilled_hasTheRestNotDone() throws Exception {
+  void remainingCommandsOfAKilledClient_doNotRun() throws Exception {
     try (WireClient wire = connect();
         WireClient other = connect()) {
       assertThat(wire.ask("CLIENT ID")).startsWith(":");

@@ -40,7 +40,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Tests the event store's gRPC API. */
 @Timeout(180)
-class HydraDbGrpcTest {
+class EventGrpcTest {
   private static final int WAIT_SECONDS = 60;
 
   private final HttpServerFixture http = new HttpServerFixture();
@@ -198,7 +198,7 @@ class HydraDbGrpcTest {
     assertThat(all).hasSize(600).last().isEqualTo("OK");
     assertThat(text(all.getFirst())).isEqualTo("1 b/0 1");
     List<Object> one = call("ReadStream", "stream_id", "a", "from_version", 298L);
-    assertThat(one.stream().limit(2).map(HydraDbGrpcTest::text))
+    assertThat(one.stream().limit(2).map(EventGrpcTest::text))
         .containsExactly("596 a/298 596", "598 a/299 598");
     assertThat(one).hasSize(3);
     assertThat(call("ReadStream", "stream_id", "never"))

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Timeout;
  */
 @Timeout(120)
 @Integration
-class MemstoreShardingTest {
+class ClusterReshardingTest {
   private static final int PAIRS = 20;
 
   private final LocalQuorum authority = new LocalQuorum();
@@ -93,7 +93,7 @@ class MemstoreShardingTest {
   }
 
   @Test
-  void sharding_shardsJoinAndLeaveAtRunTime_andAreRebalancedUnderTransactions() throws Exception {
+  void joiningAndLeavingNodes_areRebalancedWhileTransactionsRun() throws Exception {
     try (http;
         Hydrion first = join()) {
       BitSet all = new BitSet();
