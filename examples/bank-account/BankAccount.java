@@ -12,7 +12,8 @@ import java.util.UUID;
 import java.util.concurrent.CompletionException;
 
 /**
- * Event-sourced bank accounts. Each account is an append-only event stream, and its balance is the sum of its events.
+ * Event-sourced bank accounts. Each account is an append-only event stream, and its balance is the
+ * sum of its events.
  */
 public final class BankAccount {
   private static final String USAGE =
@@ -26,9 +27,7 @@ public final class BankAccount {
       run all                             what has happened to all of them\
       """;
 
-  /**
-   * An account's balance and the number of events from which it was computed.
-   */
+  /** An account's balance and the number of events from which it was computed. */
   private record State(long balance, long version) {}
 
   private final EventStore store;
@@ -97,7 +96,8 @@ public final class BankAccount {
   }
 
   /**
-   * Checks the current balance and appends the change. Retries if another writer has changed the account in between.
+   * Checks the current balance and appends the change. Retries if another writer has changed the
+   * account in between.
    */
   private void change(String account, long amount, String type, String note) throws IOException {
     State state;
@@ -111,9 +111,7 @@ public final class BankAccount {
     } while (!append(account, type, amount, note, state.version()));
   }
 
-  /**
-   * Appends an event only if the account is still at the expected version.
-   */
+  /** Appends an event only if the account is still at the expected version. */
   private boolean append(
       String account, String type, long amount, String note, long expectedVersion) {
     byte[] data = "%+d%s".formatted(amount, note).getBytes(StandardCharsets.UTF_8);
@@ -148,9 +146,7 @@ public final class BankAccount {
     return Long.parseLong(text(event).split(" ", 2)[0]);
   }
 
-  /**
-   * Returns the event's data as text: a signed amount and an optional note.
-   */
+  /** Returns the event's data as text: a signed amount and an optional note. */
   private static String text(Event event) {
     return new String(event.data(), StandardCharsets.UTF_8);
   }

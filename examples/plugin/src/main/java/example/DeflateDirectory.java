@@ -38,7 +38,8 @@ final class DeflateDirectory extends LogDirectory {
   }
 
   /**
-   * Returns all files in numerical order. A snapshot comes before the change log that has the same number.
+   * Returns all files in numerical order. A snapshot comes before the change log that has the same
+   * number.
    */
   private List<Part> parts() throws IOException {
     return disk.list(folder).stream()
@@ -49,9 +50,7 @@ final class DeflateDirectory extends LogDirectory {
         .toList();
   }
 
-  /**
-   * Returns the files that the server loads at startup.
-   */
+  /** Returns the files that the server loads at startup. */
   private List<Part> live() throws IOException {
     List<Part> all = parts();
     long base = all.stream().filter(Part::isSnapshot).mapToLong(Part::number).max().orElse(0);

@@ -39,7 +39,8 @@ public final class FileEngine implements StorageEngine {
   private final TreeMap<byte[], Long> index = new TreeMap<>(Arrays::compareUnsigned);
 
   /**
-   * Files of overwritten or deleted entries, which are kept because open snapshots may still read them.
+   * Files of overwritten or deleted entries, which are kept because open snapshots may still read
+   * them.
    */
   private final List<Path> obsolete = new ArrayList<>();
 

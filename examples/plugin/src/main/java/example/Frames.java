@@ -12,14 +12,13 @@ import java.util.zip.DeflaterOutputStream;
 import java.util.zip.InflaterInputStream;
 
 /**
- * A file that stores each write as a frame. A frame consists of the data length, its bitwise complement, and the zlib-compressed data, which includes a checksum.
+ * A file that stores each write as a frame. A frame consists of the data length, its bitwise
+ * complement, and the zlib-compressed data, which includes a checksum.
  */
 final class Frames implements Disk.Output {
   private static final int HEAD = 2 * Integer.BYTES;
 
-  /**
-   * The reason why reading a log file stopped.
-   */
+  /** The reason why reading a log file stopped. */
   enum End {
     CLEAN,
     /** The file ends within a frame, as after a crash. */
@@ -28,20 +27,17 @@ final class Frames implements Disk.Output {
   }
 
   /**
-   * The result of reading a log file: the number of intact frames, their total size in bytes, and why reading stopped.
+   * The result of reading a log file: the number of intact frames, their total size in bytes, and
+   * why reading stopped.
    */
   record Summary(long frames, long valid, End end) {}
 
   private final Disk.Output file;
 
-  /**
-   * The file offset at which the last complete frame ends.
-   */
+  /** The file offset at which the last complete frame ends. */
   private long end;
 
-  /**
-   * The logical file size that the server sees, which counts writes before compression.
-   */
+  /** The logical file size that the server sees, which counts writes before compression. */
   private long size;
 
   Frames(Disk.Output file) {
@@ -65,7 +61,8 @@ final class Frames implements Disk.Output {
   }
 
   /**
-   * Removes the partial data of a failed write. This log format has no padding, so no other truncation is needed.
+   * Removes the partial data of a failed write. This log format has no padding, so no other
+   * truncation is needed.
    */
   @Override
   public void truncate(long newSize) throws IOException {
@@ -90,9 +87,7 @@ final class Frames implements Disk.Output {
     file.close();
   }
 
-  /**
-   * Reads the file and passes the content of each complete frame to the sink.
-   */
+  /** Reads the file and passes the content of each complete frame to the sink. */
   static Summary read(Disk.Input in, LogSink sink) throws IOException {
     long valid = 0;
     for (long frames = 0; ; frames++) {
@@ -120,9 +115,7 @@ final class Frames implements Disk.Output {
     }
   }
 
-  /**
-   * Reads {@code count} bytes, or fewer at the end of the file.
-   */
+  /** Reads {@code count} bytes, or fewer at the end of the file. */
   private static ByteBuffer read(Disk.Input in, int count) throws IOException {
     byte[] bytes = new byte[count];
     int have = 0;

@@ -10,9 +10,7 @@ public final class LargestFirst implements EvictionPolicy, EvictionPolicy.Provid
     return List.of("largest-first");
   }
 
-  /**
-   * This eviction policy is stateless, so all stores can share one instance.
-   */
+  /** This eviction policy is stateless, so all stores can share one instance. */
   @Override
   public EvictionPolicy create(String name, Parameters parameters) {
     return this;

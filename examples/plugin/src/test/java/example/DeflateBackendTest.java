@@ -36,9 +36,7 @@ class DeflateBackendTest {
     return start("deflate", "yes");
   }
 
-  /**
-   * Writes two keys and returns the log file that contains them.
-   */
+  /** Writes two keys and returns the log file that contains them. */
   private Path writeTwoKeys() {
     try (Hydrion server = start()) {
       server.client().set("page", PAGE);

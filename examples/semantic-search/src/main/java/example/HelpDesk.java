@@ -24,9 +24,7 @@ public final class HelpDesk {
   private final UnifiedJedis redis;
   private final EmbeddingModel model;
 
-  /**
-   * Creates the search index if it does not exist yet.
-   */
+  /** Creates the search index if it does not exist yet. */
   public HelpDesk(UnifiedJedis redis, EmbeddingModel model) {
     this.redis = redis;
     this.model = model;
@@ -47,23 +45,17 @@ public final class HelpDesk {
     redis.jsonSetWithEscape(PREFIX + id, Path2.ROOT_PATH, article);
   }
 
-  /**
-   * Makes an article expire after the given number of seconds.
-   */
+  /** Makes an article expire after the given number of seconds. */
   public void withdrawIn(String id, long seconds) {
     redis.expire(PREFIX + id, seconds);
   }
 
-  /**
-   * Returns the three articles that best match the question, best first.
-   */
+  /** Returns the three articles that best match the question, best first. */
   public List<Answer> ask(String question) {
     return nearest("*", question, new FTSearchParams());
   }
 
-  /**
-   * Returns the three articles on the given topic that best match the question.
-   */
+  /** Returns the three articles on the given topic that best match the question. */
   public List<Answer> ask(String question, String topic) {
     return nearest("@topic:{$topic}", question, new FTSearchParams().addParam("topic", topic));
   }

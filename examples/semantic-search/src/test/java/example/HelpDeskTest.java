@@ -18,9 +18,7 @@ import redis.clients.jedis.RedisClient;
 
 @HydrionTest
 class HelpDeskTest {
-  /**
-   * The embedding model, which is bundled in a jar and runs in this process.
-   */
+  /** The embedding model, which is bundled in a jar and runs in this process. */
   private static final EmbeddingModel MODEL = new AllMiniLmL6V2QuantizedEmbeddingModel();
 
   private RedisClient redis;

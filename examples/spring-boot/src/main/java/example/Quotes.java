@@ -6,9 +6,7 @@ import org.springframework.stereotype.Service;
 
 @Service
 public class Quotes {
-  /**
-   * Returns a quote ID for the article. The ID stays the same for as long as it is cached.
-   */
+  /** Returns a quote ID for the article. The ID stays the same for as long as it is cached. */
   @Cacheable("quotes")
   public String quote(String article) {
     return article + "-" + UUID.randomUUID();

@@ -33,7 +33,8 @@ class CacheTest extends ShopTest {
   @Nested
   class Counters {
     /**
-     * JUnit starts these test repetitions in parallel, but only one at a time may use the shared server.
+     * JUnit starts these test repetitions in parallel, but only one at a time may use the shared
+     * server.
      */
     @RepeatedTest(8)
     void eachTest_beginsWithoutKeys(@Autowired StringRedisTemplate template) {

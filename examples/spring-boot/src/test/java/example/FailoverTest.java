@@ -36,7 +36,8 @@ class FailoverTest {
   }
 
   /**
-   * Retries a step until it succeeds. Commands may fail until the client has noticed a failover, including one from the previous test.
+   * Retries a step until it succeeds. Commands may fail until the client has noticed a failover,
+   * including one from the previous test.
    */
   private static void eventually(Runnable step) {
     await().atMost(Duration.ofMinutes(2)).ignoreExceptions().untilAsserted(step::run);

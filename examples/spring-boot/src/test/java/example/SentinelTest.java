@@ -13,9 +13,7 @@ import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.test.context.TestPropertySource;
 
-/**
- * Tests an application with production Sentinel settings, which {@code HydrionTest} overrides.
- */
+/** Tests an application with production Sentinel settings, which {@code HydrionTest} overrides. */
 @SpringBootTest(
     properties = {
       "spring.data.redis.sentinel.master=shop",

@@ -4,7 +4,8 @@ import io.hydrion.junit.HydrionTest;
 import org.springframework.boot.test.context.SpringBootTest;
 
 /**
- * The base class of the shop tests. Its subclasses share one application context, and therefore one server.
+ * The base class of the shop tests. Its subclasses share one application context, and therefore one
+ * server.
  */
 @SpringBootTest(webEnvironment = SpringBootTest.WebEnvironment.RANDOM_PORT)
 @HydrionTest({"maxmemory 64mb", "requirepass \"open sesame\""})

@@ -53,7 +53,7 @@ public final class LongCommands {
   private final ServerContext context;
   private final CommandExecutor executor;
   private final ExecutorService threads = threads("hydrion-long-", THREADS);
-  private final ExecutorService undeclaredKeysThread = threads("hydrion-reach-", 1);
+  private final ExecutorService undeclaredKeysThread = threads("hydrion-undeclared-", 1);
   private final WorkerPool workers;
 
   LongCommands(ServerContext context, CommandExecutor executor, WorkerPool workers) {

@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A value that is a Java object. Its methods are called under the lock of its key's shard, except
- * on what {@link #capture} returns. After changing an object, call {@code Database.changedObject},
- * so that its new size counts. The defaults suit immutable objects.
+ * on what {@link #capture} returns. After changing an object, call {@code
+ * KeySignals.changedObject}, so that its new size counts. The defaults suit immutable objects.
  */
 public interface ObjectValue extends Value {
   ObjectType type();
