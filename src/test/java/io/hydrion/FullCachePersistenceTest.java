@@ -222,7 +222,6 @@ class FullCachePersistenceTest extends FullCacheFixture {
         default ->
             client.sendCommand(() -> Bytes.of("CF.RESERVE"), "large" + i, "" + value.length());
       }
-      ;
     }
     client.set("last", "write");
     restart(options + " --maxmemory-policy noeviction");

@@ -836,10 +836,10 @@ public final class Cluster implements AutoCloseable {
       return false;
     } else if (old.primary() == null) {
       Node heir = before.topology().node(primaryOf(self));
-      return !self.isPrimary() && !(heir != null && old.id().equals(heir.primary()));
+      return !self.isPrimary() && (heir == null || !old.id().equals(heir.primary()));
     }
     Node former = next.node(old.primary());
-    return !(former != null && primaryOf(former).equals(primaryOf(self)));
+    return former == null || !primaryOf(former).equals(primaryOf(self));
   }
 
   private static String primaryOf(Node node) {
@@ -873,7 +873,7 @@ public final class Cluster implements AutoCloseable {
       Node self = next.node(id);
       if (old != null
           && old.primary() != null
-          && !(self != null && old.primary().equals(self.primary()))) {
+          && (self == null || !old.primary().equals(self.primary()))) {
         moved.or(before.topology().slots(old.primary()));
       }
       if (!moved.isEmpty()) {

@@ -92,7 +92,7 @@ public final class NodeProblems {
   private @Nullable String brokenLink() {
     PrimaryLink link = replication.link();
     PrimaryLink.Failure failure = link != null ? link.failure() : null;
-    return failure != null && hasLasted(failure.sinceMillis())
+    return link != null && failure != null && hasLasted(failure.sinceMillis())
         ? "cannot follow its primary %s, and keeps trying. The last error is: %s"
             .formatted(Addresses.text(link.host(), link.port()), failure.reason())
         : null;
@@ -137,7 +137,7 @@ public final class NodeProblems {
    */
   private @Nullable String findOrphanKeys(TopologyView view) {
     Node self = view.self();
-    if (!(self != null && self.isPrimary() && cluster.hasMajority())) {
+    if (self == null || !self.isPrimary() || !cluster.hasMajority()) {
       return null;
     }
     Topology topology = view.topology();

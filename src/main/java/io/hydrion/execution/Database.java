@@ -454,7 +454,4 @@ public final class Database implements AggregateValue.Owner {
       worker.storeRules().exempt(index, entry);
     }
   }
-
-  // ---- ChangeOrigin implementation
-
 }

@@ -588,6 +588,7 @@ public final class Effects {
    * #takeOver}. Used when a replica applies its primary's commands in parallel.
    */
   public void collect() {
+    assert mode != Mode.DISCARD;
     mode = Mode.COLLECT;
   }
 

@@ -34,11 +34,7 @@ public final class RequestLocks {
       return request.keyspace().allShards();
     }
     ShardSet set = new ShardSet();
-    request
-        .command()
-        .keys(
-            request,
-            (i, flags) -> set.bits |= 1L << request.keyspace().shardIndexOfSlot(request.slot(i)));
+    request.command().keys(request, (i, flags) -> set.bits |= 1L << shardOfKey(i));
     return set.bits;
   }
 

@@ -191,7 +191,8 @@ public final class StoreRules {
   private void wantIfCold(Request request, int argument) {
     Partition partition = partitionOf(request, argument);
     ColdKeys cold = partition != null ? partition.cold() : null;
-    if (cold != null
+    if (partition != null
+        && cold != null
         && partition.isHeld()
         && cold.needsRead(entry, true)
         && cold.needsRead(entry, request.command().needsValues(request))) {
@@ -304,7 +305,7 @@ public final class StoreRules {
    */
   void demote(NamedStore store, boolean mayTakeLong) {
     Stores.Tier tier = stores.tier();
-    if (store.isTiered() && (mayTakeLong || !(tier != null && tier.disk().isBehind()))) {
+    if (store.isTiered() && (mayTakeLong || tier == null || !tier.disk().isBehind())) {
       store.demote(store.options().maxmemory(), worker.nowMillis(), mayTakeLong);
     }
   }

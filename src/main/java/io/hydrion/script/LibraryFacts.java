@@ -202,10 +202,8 @@ final class LibraryFacts {
   }
 
   /**
-   * Whether the time to search for a pattern is proportional to the text's length: where an item
-   * repeats, nothing may follow that could fail and make the search backtrack.
-   *
-   * @param isAnchored whether {@code ^} ties the pattern to the start of the text
+   * Whether matching a Lua pattern takes linear time. After a quantifier, an unanchored pattern may
+   * only close captures, and an anchored pattern may have no further quantifier.
    */
   static boolean isLinear(LuaString pattern, boolean isAnchored) {
     int length = pattern.length();

@@ -378,7 +378,7 @@ public final class NamedStore implements EvictionPolicy.Store {
                 return cold != null ? cold.copyBytes() : 0;
               });
       ColdKeys cold = partition == null ? null : partition.cold();
-      if (cold == null) {
+      if (partition == null || cold == null) {
         return;
       }
       partition.shard().lock();

@@ -411,8 +411,11 @@ public final class Partition {
    * stub.
    */
   public boolean find(Entry entry) {
+    if (findInMemory(entry)) {
+      return true;
+    }
     ColdKeys disk = cold;
-    return findInMemory(entry) || (disk != null && disk.find(entry));
+    return disk != null && disk.find(entry);
   }
 
   /**

@@ -394,7 +394,7 @@ class DiskPurgeTest {
       succeed(server, "DEBUG POPULATE 10000", "SET a 1", "CONFIG SET rdb-key-save-delay 20000");
       String id = caller.call("CLIENT", "ID").substring(1).trim();
       caller.send("DISK.PURGE");
-      awaitPurgeIn("alone");
+      awaitPurgeIn("runWithSnapshotPermit");
       assertThat(run(server, "CLIENT KILL ID " + id)).isEqualTo("1");
       assertThat(caller.reply(60_000)).doesNotContain("OK");
       succeed(server, "SET b 2");

@@ -68,7 +68,7 @@ import org.slf4j.LoggerFactory;
 public final class ClusterAgent implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ClusterAgent.class);
 
-  /** The number of heartbeats sent per lease period. */
+  /** The minimum number of heartbeats per lease period. */
   private static final int HEARTBEATS_PER_LEASE = 10;
 
   /**

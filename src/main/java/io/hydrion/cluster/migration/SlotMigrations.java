@@ -363,12 +363,12 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
    */
   private @Nullable String failedMove() {
     Failure last = lastFailure;
-    Node to =
-        last == null
-                || now() - last.atMillis > FAILURE_MILLIS
-                || !cluster.owns(cluster.id(), last.move.slots())
-            ? null
-            : cluster.view().topology().node(last.move.to());
+    if (last == null
+        || now() - last.atMillis > FAILURE_MILLIS
+        || !cluster.owns(cluster.id(), last.move.slots())) {
+      return null;
+    }
+    Node to = cluster.view().topology().node(last.move.to());
     if (to == null) {
       return null;
     }

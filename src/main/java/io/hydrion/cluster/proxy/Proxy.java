@@ -464,7 +464,7 @@ public final class Proxy {
     }
   }
 
-  /** Ends the wait for replies from nodes that have failed, or have another address now. */
+  /** Ends the wait for replies from nodes that have failed, or have another host now. */
   private void disconnectFailed(Topology before, Topology next) {
     for (Node old : before.nodes()) {
       Node node = next.node(old.id());

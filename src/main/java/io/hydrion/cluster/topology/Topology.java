@@ -498,7 +498,7 @@ public final class Topology {
         }
       }
       try {
-        new StoreCatalog(change.values());
+        new StoreCatalog(change.values()); // throws if a store definition is invalid
       } catch (IllegalArgumentException e) {
         throw new ChangeRefusedException("ERR Not a store: " + e.getMessage());
       }

@@ -149,8 +149,9 @@ public final class ClusterScanCommand {
 
   private static boolean replicates(TopologyView view, int slot) {
     Node self = view.self();
-    Node owner = self != null ? view.topology().owner(slot) : null;
-    return owner != null
+    Node owner = view.topology().owner(slot);
+    return self != null
+        && owner != null
         && owner.id().equals(self.primary())
         && view.topology().target(slot) == null;
   }

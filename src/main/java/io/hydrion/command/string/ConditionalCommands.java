@@ -160,11 +160,8 @@ public final class ConditionalCommands {
   /** Sets one key of MSETEX, and propagates it as SET for servers that lack MSETEX. */
   private static void set(Request request, Entry entry, int i, long expireAt, boolean isNewExpiry) {
     if (isNewExpiry) {
-      request
-          .db()
-          // As in Redis, "expire" is notified before "set".
-          .signals()
-          .signalChange(entry, KeyspaceEvents.GENERIC, "expire");
+      // As in Redis, "expire" is notified before "set".
+      request.db().signals().signalChange(entry, KeyspaceEvents.GENERIC, "expire");
     }
     request.db().strings().set(entry, i + 1, expireAt);
     Effects effect =

@@ -49,6 +49,7 @@ public interface ChangeOrigin {
     }
 
     @Override
+    @SuppressWarnings("ReturnValueIgnored") // there is no reply that could wait for the task
     public void beforeReply(Supplier<? extends CompletionStage<?>> task) {
       task.get();
     }

@@ -128,7 +128,7 @@ public final class TierDirectory implements AutoCloseable {
         at += n;
       }
       List<String> lines = new String(text, StandardCharsets.UTF_8).lines().toList();
-      Long.parseLong(lines.isEmpty() ? "" : lines.getFirst());
+      Long.parseLong(lines.isEmpty() ? "" : lines.getFirst()); // validates the first line
       return lines.size() > 2 && lines.getLast().equals(END) ? lines : List.of();
     } catch (IOException | NumberFormatException e) {
       LOG.warn("Cannot read {}: {}", file, e.getMessage());

@@ -129,7 +129,10 @@ public final class Tiering implements AutoCloseable {
         });
   }
 
-  /** Suspends a client until the given keys are loaded from disk and its store has free memory. */
+  /**
+   * Suspends a client while a background thread tries to free memory in its store and to read its
+   * keys from disk, up to a size limit.
+   */
   public void postpone(Session session, List<StoreRules.Wanted> keys) {
     NamedStore store = stores.of(session.database());
     session.waiting().hasWaitedForDisk = true;
@@ -211,7 +214,7 @@ public final class Tiering implements AutoCloseable {
                 return cold != null ? cold.onDisk() : 0;
               });
       ColdKeys cold = partition == null ? null : partition.cold();
-      if (cold == null) {
+      if (partition == null || cold == null) {
         return;
       }
       List<Entry> victims =

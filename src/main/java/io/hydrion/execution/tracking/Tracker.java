@@ -260,8 +260,9 @@ public final class Tracker implements TrackingState {
 
   /** Whether the user's ACL permissions allow the client to see a key's name. */
   boolean maySee(int database, byte[] key) {
-    if (session.isLimited() && session.auth().account() != null) {
-      AclRules rules = session.auth().account().rules();
+    User user = session.isLimited() ? session.auth().account() : null;
+    if (user != null) {
+      AclRules rules = user.rules();
       // Skip the ACL check for a truncated key name. It cannot be matched, and is never sent to the
       // client.
       if (key.length <= Tracking.NAME_MAX && !rules.allowKey(database, key)) {

@@ -363,7 +363,7 @@ public final class RangeQuery {
       return switch (aggregator.kind()) {
         case SUM, COUNT, COUNTNAN, COUNTALL -> 0;
         case LAST -> {
-          Sample last = (swapsEnds ? next : previous);
+          Sample last = swapsEnds ? next : previous;
           yield last != null ? last.value() : Double.NaN;
         }
         case TWA ->

@@ -123,6 +123,7 @@ final class GraphWalk {
    *     other results
    * @return false if the search stopped at the step limit
    */
+  @SuppressWarnings("ReturnValueIgnored") // testing the start node only marks it as visited
   boolean walk(
       int start, int layer, IntPredicate accepts, int copiesMax, long stepsMax, Candidates found) {
     IntPredicate isNew = newVisitedSet();

@@ -71,7 +71,7 @@ public final class RdbFileWriter {
   }
 
   /**
-   * Writes the auxiliary fields of Redis 7.0, and our own.
+   * Writes the auxiliary fields of Redis 7.0.
    *
    * @param isLogBase whether the file is the base of a log of commands (aof-base)
    */

@@ -169,6 +169,7 @@ public final class RespServer implements AutoCloseable {
               if (settings.get(TRANSPORT) != Transport.NIO) {
                 Epoll.isAvailable();
               }
+              // Using these objects makes the JVM initialize their classes.
               List.of(
                   DefaultChannelId.newInstance(),
                   PooledByteBufAllocator.DEFAULT,

@@ -49,7 +49,7 @@ public class FileDisk implements Disk {
     try {
       deleteTree(directory);
     } catch (IOException e) {
-      // Retry at exit, as a file in the directory may still be open.
+      // removes the directory at exit, if it is empty by then
       directory.toFile().deleteOnExit();
     }
   }

@@ -82,10 +82,8 @@ public final class EventService implements AutoCloseable {
     settings = context.environment().settings();
     clock = context.environment().clock();
     readMemory = new ReadMemory(context.data().budget().work());
-    recentBytesMax =
-        () ->
-            context.data().budget().smallShare()
-                / 2; // halved, because one index part fills in memory while another is flushed
+    // The limit is halved, because one index part fills in memory while another is flushed.
+    recentBytesMax = () -> context.data().budget().smallShare() / 2;
     warnings = new LogThrottle(clock);
     subscriptions = new EventSubscriptions(readMemory, context.controls().clientMemory());
     replication =

@@ -368,8 +368,8 @@ final class Indexes implements KeyListener {
     IndexesByPrefix.Match first = byPrefix.find(change.database(), key, 0, key.length);
     for (IndexesByPrefix.Match match = first; match != null; match = match.outer()) {
       LiveIndex live = match.live();
-      IndexScan scan = live.scan();
-      if (!(context.isLoading() && scan != null && scan.progress() == 0)) {
+      IndexScan scan = context.isLoading() ? live.scan() : null;
+      if (scan == null || scan.progress() != 0) {
         if (origin.isCompound()) {
           live.beginCompoundWrite(change.shard());
         }

@@ -359,7 +359,10 @@ final class Retrieval {
         sort != null && sort.count() < snapshot.count() / 2
             ? columnField(loads.get(sort.load()))
             : null;
-    if (field != null && shortlistField(field.name()) != null && !snapshot.omitsNumbers(field)) {
+    if (sort != null
+        && field != null
+        && shortlistField(field.name()) != null
+        && !snapshot.omitsNumbers(field)) {
       Shortlist list =
           new Shortlist(
               searcher,

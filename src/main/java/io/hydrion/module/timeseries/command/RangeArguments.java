@@ -173,7 +173,7 @@ final class RangeArguments {
       requireArity(request, end + 4 == argc && is(end + 2, "reduce"));
       Aggregator reducer =
           Aggregator.named(request.text(end + 3, SeriesArguments.ARGUMENT_LENGTH_MAX));
-      if (!(reducer != null && reducer.isReducer())) {
+      if (reducer == null || !reducer.isReducer()) {
         throw error("Invalid reducer type");
       }
       grouping = new Grouping(request.text(end + 1), reducer);

@@ -79,7 +79,7 @@ final class SeriesReadCommands {
     boolean wantsLatest = request.argc() == 3;
     SeriesArguments.require(!wantsLatest || request.is(2, "latest"), "wrong 3rd argument");
     Sample latest = wantsLatest ? new SeriesLinks(context, request, 1).latest(series) : null;
-    Sample last = (latest == null ? series.last() : latest);
+    Sample last = latest == null ? series.last() : latest;
     if (last != null) {
       SeriesReplies.sample(last.time(), last.value(), out);
     } else {

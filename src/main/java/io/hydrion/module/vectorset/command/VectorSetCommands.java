@@ -261,7 +261,7 @@ final class VectorSetCommands {
     }
     VectorSetValue set = read(request);
     VectorElement element = set == null ? null : element(request, set);
-    if (element == null) {
+    if (set == null || element == null) {
       out.nil();
       return;
     }
@@ -288,7 +288,7 @@ final class VectorSetCommands {
     requireArity(request, request.argc() == 3 || withScores);
     VectorSetValue set = read(request);
     VectorElement element = set == null ? null : element(request, set);
-    if (element == null) {
+    if (set == null || element == null) {
       out.nil();
       return;
     }

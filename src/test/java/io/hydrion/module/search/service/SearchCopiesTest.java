@@ -141,7 +141,7 @@ class SearchCopiesTest extends SearchServers {
     check(client, "FT._LIST", List.of("i"));
     assertThat(run(client, "FT._RESTOREIFNX SCHEMA 25 x"))
         .asString()
-        .startsWith("-ERR Only the log");
+        .startsWith("-ERR Only the AOF");
   }
 
   private List<Path> graphFiles(String server) throws IOException {
