@@ -3,7 +3,6 @@ package io.hydrion;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.protocol.RespWriter;
@@ -570,7 +569,11 @@ class FullCacheTest extends FullCacheFixture {
     }
     fill();
 
-    catchThrowable(() -> call(command.toString())); // the server may refuse or disconnect
+    try {
+      call(command.toString());
+    } catch (Exception | AssertionError e) {
+      // The server may refuse the command or close the connection.
+    }
 
     assertThat(reconnect().set("b", "c")).isEqualTo("OK");
   }

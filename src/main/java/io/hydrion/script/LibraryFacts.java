@@ -204,6 +204,8 @@ final class LibraryFacts {
   /**
    * Whether matching a Lua pattern takes linear time. After a quantifier, an unanchored pattern may
    * only close captures, and an anchored pattern may have no further quantifier.
+   *
+   * @param isAnchored whether {@code ^} ties the pattern to the start of the text
    */
   static boolean isLinear(LuaString pattern, boolean isAnchored) {
     int length = pattern.length();
