@@ -167,7 +167,7 @@ public final class ThreadScaling {
       this.server = server;
       worker = server.engine().backend().newWorker();
       session = new Session(100 + number, this, new SessionAddresses("-:0", "-:0", true, false), 0);
-      session.setAuthenticated(true);
+      session.auth().setAuthenticated(true);
       SplittableRandom random = new SplittableRandom(number);
       long bytes = 0;
       while (!commands.isEmpty() && bytes < BYTES_PER_THREAD && pipelines.size() < PIPELINES_MAX) {
