@@ -12,7 +12,6 @@ import time
 from common import Server, commands, encode, fail, need_tools, pipe, report, say, table
 
 KEY, ELEMENT, ELEMENTS = 16, 8, 10
-TARGET_BYTES, TARGET_RATIO = 75, 0.5
 GROUP = 100
 
 
@@ -74,8 +73,7 @@ def main():
             servers.append(s)
             over[name] = (full - empty) * 2**20 / a.collections - KEY - ELEMENTS * payload
             say(f"{kind}, {s.label}: {over[name]:.1f} bytes over the payload")
-        rows.append([kind, f"{over['redis']:.1f}", f"{over['hydrion']:.1f}", TARGET_BYTES,
-                     "ok" if over["hydrion"] <= TARGET_BYTES else "MISS"])
+        rows.append([kind, f"{over['redis']:.1f}", f"{over['hydrion']:.1f}"])
     for kind in ("set", "sorted set"):
         mib = {}
         size = "SCARD" if kind == "set" else "ZCARD"
@@ -85,14 +83,13 @@ def main():
             servers.append(s)
             say(f"{kind}, {s.label}: {mib[name]:.0f} MiB")
         ratio = mib["hydrion"] / mib["redis"]
-        largest.append([f"{kind} of {a.members:,}", f"{mib['redis']:.0f}", f"{mib['hydrion']:.0f}", f"{ratio:.2f}",
-                        TARGET_RATIO, "ok" if ratio <= TARGET_RATIO else "MISS"])
+        largest.append([f"{kind} of {a.members:,}", f"{mib['redis']:.0f}", f"{mib['hydrion']:.0f}", f"{ratio:.2f}"])
     body = "\n\n".join([
-        f"{a.collections:,} collections of {ELEMENTS} elements of {ELEMENT} bytes, through `redis-cli --pipe`: resident bytes a"
-        f" collection over its payload, {a.settle:g} s after the load.",
-        table(["type", "Redis", "Hydrion", "target", ""], rows),
+        f"{a.collections:,} collections of {ELEMENTS} elements of {ELEMENT} bytes, through `redis-cli --pipe`: resident bytes per"
+        f" collection beyond its payload, {a.settle:g} s after the load.",
+        table(["type", "Redis", "Hydrion"], rows),
         "One large collection of members of 16 bytes; sorted sets have scores in no order. Resident size of the server.",
-        table(["collection", "Redis MiB", "Hydrion MiB", "ratio", "target", ""], largest)])
+        table(["collection", "Redis MiB", "Hydrion MiB", "ratio"], largest)])
     report("Memory of collections", servers, body,
            a.out or (a.collections, a.members) == (1_000_000, 10_000_000))
 

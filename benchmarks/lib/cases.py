@@ -1,4 +1,4 @@
-"""The cases of benchmarks/run: what redis-benchmark sends, what must be there before, and the target."""
+"""The cases of benchmarks/run: what redis-benchmark sends, and what must be there before."""
 import hashlib
 import random
 
@@ -14,14 +14,13 @@ class Case:
     """
     :param args: the end of redis-benchmark's command line
     :param keys: how many different numbers __rand_int__ stands for
-    :param target: of the ratio of CPU per operation, at most
     :param once: called with the server, before the first measurement after its start
     :param each: called with the server and the number of operations, before each measurement
     :param ops_max: operations of one measurement, at most
     """
 
-    def __init__(self, name, args, pipeline, target, keys=MILLION, once=None, each=None, ops_max=None):
-        self.name, self.args, self.pipeline, self.target = name, args, pipeline, target
+    def __init__(self, name, args, pipeline, keys=MILLION, once=None, each=None, ops_max=None):
+        self.name, self.args, self.pipeline = name, args, pipeline
         self.keys, self.once, self.each, self.ops_max = keys, once, each, ops_max
         # A first burst that is short for commands on 100,000 elements, too.
         self.first_ops = 100 if name.endswith(("-100k", "-1m")) else 20_000 * pipeline ** 0.7
@@ -76,16 +75,16 @@ def strings(millions):
 MSET10 = ["mset", *(f for _ in range(10) for f in ("key:" + ANY, VALUE))]
 
 CORE = [
-    Case("get-p1", ["-t", "get"], 1, 1.05, once=strings(1)),
-    Case("set-p1", ["-t", "set"], 1, 1.05, once=strings(1)),
-    Case("get-p16", ["-t", "get"], 16, 0.65, once=strings(1)),
-    Case("set-p16", ["-t", "set"], 16, 0.60, once=strings(1)),
-    Case("get-p64", ["-t", "get"], 64, 0.33, once=strings(1)),
-    Case("set-p64", ["-t", "set"], 64, 0.35, once=strings(1)),
-    Case("incr-p64", ["-t", "incr"], 64, 0.45, once=strings(1)),
-    Case("mset10-p16", MSET10, 16, 0.35, once=strings(1)),
-    Case("get-p16-5m", ["-t", "get"], 16, 0.65, 5 * MILLION, once=strings(5)),
-    Case("get-p64-5m", ["-t", "get"], 64, 0.33, 5 * MILLION, once=strings(5)),
+    Case("get-p1", ["-t", "get"], 1, once=strings(1)),
+    Case("set-p1", ["-t", "set"], 1, once=strings(1)),
+    Case("get-p16", ["-t", "get"], 16, once=strings(1)),
+    Case("set-p16", ["-t", "set"], 16, once=strings(1)),
+    Case("get-p64", ["-t", "get"], 64, once=strings(1)),
+    Case("set-p64", ["-t", "set"], 64, once=strings(1)),
+    Case("incr-p64", ["-t", "incr"], 64, once=strings(1)),
+    Case("mset10-p16", MSET10, 16, once=strings(1)),
+    Case("get-p16-5m", ["-t", "get"], 16, 5 * MILLION, once=strings(5)),
+    Case("get-p64-5m", ["-t", "get"], 64, 5 * MILLION, once=strings(5)),
 ]
 
 ELEMENT = "element:" + ANY
@@ -125,31 +124,31 @@ def places(server):
 
 
 TYPES = [
-    Case("lpush-p64", ["lpush", "l", VALUE], 64, 0.80, each=deleted("l")),
-    Case("rpop-p64", ["rpop", "l"], 64, 0.80, each=filled("l", ["LPUSH", "l"], lambda i: [VALUE], MILLION), ops_max=MILLION),
-    Case("lrange100-p1", ["lrange", "l100", "0", "99"], 1, 0.80, once=filled("l100", ["RPUSH", "l100"], lambda i: [VALUE], 100)),
-    Case("lrange100-p16", ["lrange", "l100", "0", "99"], 16, 0.80, once=filled("l100", ["RPUSH", "l100"], lambda i: [VALUE], 100)),
-    Case("hset-p64", ["hset", "h", ELEMENT, VALUE], 64, 0.60),
-    Case("hget-1m-p64", ["hget", "h1m", ELEMENT], 64, 0.60,
+    Case("lpush-p64", ["lpush", "l", VALUE], 64, each=deleted("l")),
+    Case("rpop-p64", ["rpop", "l"], 64, each=filled("l", ["LPUSH", "l"], lambda i: [VALUE], MILLION), ops_max=MILLION),
+    Case("lrange100-p1", ["lrange", "l100", "0", "99"], 1, once=filled("l100", ["RPUSH", "l100"], lambda i: [VALUE], 100)),
+    Case("lrange100-p16", ["lrange", "l100", "0", "99"], 16, once=filled("l100", ["RPUSH", "l100"], lambda i: [VALUE], 100)),
+    Case("hset-p64", ["hset", "h", ELEMENT, VALUE], 64),
+    Case("hget-1m-p64", ["hget", "h1m", ELEMENT], 64,
          once=filled("h1m", ["HSET", "h1m"], lambda i: ["element:" + i, VALUE], MILLION)),
-    Case("sadd-p64", ["sadd", "s", ELEMENT], 64, 0.60, each=deleted("s")),
-    Case("spop-p64", ["spop", "s"], 64, 0.60, each=filled("s", ["SADD", "s"], lambda i: ["element:" + i], MILLION), ops_max=MILLION),
-    Case("sismember-1m-p64", ["sismember", "s1m", ELEMENT], 64, 0.60,
+    Case("sadd-p64", ["sadd", "s", ELEMENT], 64, each=deleted("s")),
+    Case("spop-p64", ["spop", "s"], 64, each=filled("s", ["SADD", "s"], lambda i: ["element:" + i], MILLION), ops_max=MILLION),
+    Case("sismember-1m-p64", ["sismember", "s1m", ELEMENT], 64,
          once=filled("s1m", ["SADD", "s1m"], lambda i: ["element:" + i], MILLION)),
-    Case("zadd-p64", ["zadd", "z", ANY, ELEMENT], 64, 0.50, each=deleted("z")),
-    Case("zrank-1m-p64", ["zrank", "z1m", ELEMENT], 64, 0.50,
+    Case("zadd-p64", ["zadd", "z", ANY, ELEMENT], 64, each=deleted("z")),
+    Case("zrank-1m-p64", ["zrank", "z1m", ELEMENT], 64,
          once=filled("z1m", ["ZADD", "z1m"], lambda i: [i, "element:" + i], MILLION)),
-    Case("zrangebyscore-1m-p64", ["zrangebyscore", "z1m", ANY, "+inf", "LIMIT", "0", "10"], 64, 0.50,
+    Case("zrangebyscore-1m-p64", ["zrangebyscore", "z1m", ANY, "+inf", "LIMIT", "0", "10"], 64,
          once=filled("z1m", ["ZADD", "z1m"], lambda i: [i, "element:" + i], MILLION)),
-    Case("zpopmin-p64", ["zpopmin", "z"], 64, 0.50, each=filled("z", ["ZADD", "z"], lambda i: [i, "element:" + i], MILLION), ops_max=MILLION),
-    Case("sinter-100k", ["sinter", "sa", "sb"], 1, 0.50, once=halves("s", "SADD", lambda i: ["element:" + i])),
-    Case("zunionstore-100k", ["zunionstore", "zu", "2", "za", "zb"], 1, 0.50, once=halves("z", "ZADD", lambda i: [i, "element:" + i])),
-    Case("xadd-p64", ["xadd", "x", "*", "field", VALUE], 64, 0.70, each=deleted("x")),
-    Case("xreadgroup-p64", ["xreadgroup", "GROUP", "g", "c", "COUNT", "1", "STREAMS", "xs", ">"], 64, 0.70, each=entries, ops_max=MILLION),
-    Case("xack-p64", ["xack", "xs", "g", ANY + "-1"], 64, 0.70, each=delivered, ops_max=MILLION),
-    Case("pfadd-p64", ["pfadd", "hll", ELEMENT], 64, 0.70),
-    Case("pfcount10-p16", ["pfcount", *(f"hll{k}" for k in range(10))], 16, 0.70, once=hyperloglogs),
-    Case("geosearch-1m-p16", ["geosearch", "geo", "FROMLONLAT", "13.361", "38.115", "BYRADIUS", "100", "km"], 16, 0.70, once=places),
+    Case("zpopmin-p64", ["zpopmin", "z"], 64, each=filled("z", ["ZADD", "z"], lambda i: [i, "element:" + i], MILLION), ops_max=MILLION),
+    Case("sinter-100k", ["sinter", "sa", "sb"], 1, once=halves("s", "SADD", lambda i: ["element:" + i])),
+    Case("zunionstore-100k", ["zunionstore", "zu", "2", "za", "zb"], 1, once=halves("z", "ZADD", lambda i: [i, "element:" + i])),
+    Case("xadd-p64", ["xadd", "x", "*", "field", VALUE], 64, each=deleted("x")),
+    Case("xreadgroup-p64", ["xreadgroup", "GROUP", "g", "c", "COUNT", "1", "STREAMS", "xs", ">"], 64, each=entries, ops_max=MILLION),
+    Case("xack-p64", ["xack", "xs", "g", ANY + "-1"], 64, each=delivered, ops_max=MILLION),
+    Case("pfadd-p64", ["pfadd", "hll", ELEMENT], 64),
+    Case("pfcount10-p16", ["pfcount", *(f"hll{k}" for k in range(10))], 16, once=hyperloglogs),
+    Case("geosearch-1m-p16", ["geosearch", "geo", "FROMLONLAT", "13.361", "38.115", "BYRADIUS", "100", "km"], 16, once=places),
 ]
 
 
@@ -181,13 +180,13 @@ def load_function(server):
 
 
 SCRIPTS = [
-    Case("fcall-p16", ["fcall", "sum", "1", "sum:" + ANY], 16, 0.80, 100_000, once=load_function),
-    Case("evalsha-p1", ["evalsha", ONE, "0"], 1, 1.00, once=load_one),
-    Case("evalsha-p16", ["evalsha", ONE, "0"], 16, 0.50, once=load_one),
-    Case("limiter-p16", ["evalsha", LIMITER, *LIMIT], 16, 0.60, 100_000, once=load_limiter),
-    Case("declared-p16", ["evalsha", SUM_OF_KEY, "1", "sum:" + ANY], 16, 0.60, 100_000, once=load_sum_of_key),
-    Case("undeclared-p16", ["evalsha", SUM, "0", ANY], 16, 0.60, 100_000, once=load_sum),
-    Case("new-text-p16", ["eval", "return " + ANY, "0"], 16, 1.50, 1_000 * MILLION),
+    Case("fcall-p16", ["fcall", "sum", "1", "sum:" + ANY], 16, 100_000, once=load_function),
+    Case("evalsha-p1", ["evalsha", ONE, "0"], 1, once=load_one),
+    Case("evalsha-p16", ["evalsha", ONE, "0"], 16, once=load_one),
+    Case("limiter-p16", ["evalsha", LIMITER, *LIMIT], 16, 100_000, once=load_limiter),
+    Case("declared-p16", ["evalsha", SUM_OF_KEY, "1", "sum:" + ANY], 16, 100_000, once=load_sum_of_key),
+    Case("undeclared-p16", ["evalsha", SUM, "0", ANY], 16, 100_000, once=load_sum),
+    Case("new-text-p16", ["eval", "return " + ANY, "0"], 16, 1_000 * MILLION),
 ]
 
 SIZES = {"1k": 1 << 10, "16k": 16 << 10, "100k": 100 << 10, "1m": 1 << 20}
@@ -205,15 +204,15 @@ def cache(size, maxmemory):
 def sized(name, size):
     pipeline, keys = 16 if size <= 1024 else 1, (100 << 20) // size
     args = lambda test: ["-d", str(size), "-t", test]
-    return [Case(f"get-{name}", args("get"), pipeline, 1.0, keys, once=cache(size, 0)),
-            Case(f"set-{name}", args("set"), pipeline, 1.0, keys, once=cache(size, 0)),
-            Case(f"evict-{name}", args("set"), pipeline, 1.0, 1_000 * MILLION, once=cache(size, 256 << 20))]
+    return [Case(f"get-{name}", args("get"), pipeline, keys, once=cache(size, 0)),
+            Case(f"set-{name}", args("set"), pipeline, keys, once=cache(size, 0)),
+            Case(f"evict-{name}", args("set"), pipeline, 1_000 * MILLION, once=cache(size, 256 << 20))]
 
 
 VALUES = [case for name, size in SIZES.items() for case in sized(name, size)]
-VALUES.append(Case("connect", ["-k", "0", "-t", "ping_mbulk"], 1, 1.3))
+VALUES.append(Case("connect", ["-k", "0", "-t", "ping_mbulk"], 1))
 
-TLS = [Case(f"get-p{depth}", ["-t", "get"], depth, 1.0, once=strings(1)) for depth in (1, 16)]
+TLS = [Case(f"get-p{depth}", ["-t", "get"], depth, once=strings(1)) for depth in (1, 16)]
 
 SMALL = 20_000  # keys of each type
 
@@ -228,7 +227,7 @@ def small_values(server):
                       + encode("RPUSH", "l:" + i, *names) for i in numbers(SMALL)))
 
 
-EVERYDAY = [Case(line.split()[0] + "-small", line.replace("#", ANY).split(), 16, 1.0, SMALL, once=small_values) for line in [
+EVERYDAY = [Case(line.split()[0] + "-small", line.replace("#", ANY).split(), 16, SMALL, once=small_values) for line in [
     "mget key:# key:# key:# key:# key:#", "exists key:#", f"setex ttl:# 1000 {VALUE}", "expire key:# 100000",
     "hget h:# 5", "hgetall h:#", "hincrby h:# count 1", "lrange l:# 0 -1", "lmove l:# l:# LEFT RIGHT",
     "smembers s:#", "sinter s:# s:#", "zincrby z:# 1 name5", "zrange z:# 0 -1 WITHSCORES",
@@ -249,11 +248,11 @@ def configured(*settings, keys=0):
 
 FULL = ["maxmemory", "64mb", "maxmemory-policy", "allkeys-lru"]
 PRODUCTION = [
-    Case("set-log-p16", ["-t", "set"], 16, 1.0, once=configured("appendonly", "yes", "auto-aof-rewrite-percentage", 0, keys=MILLION)),
-    Case("set-full-p16", ["-t", "set"], 16, 1.0, 1_000 * MILLION, once=configured(*FULL, keys=MILLION)),
-    Case("get-full-p16", ["-t", "get"], 16, 1.0, once=configured(*FULL, keys=MILLION)),
-    Case("set-events-p16", ["-t", "set"], 16, 1.0, once=configured("notify-keyspace-events", "Ex", keys=MILLION)),
-    Case("get-acl-p16", ["--user", "app", "-a", "secret", "-t", "get"], 16, 1.0, once=configured(keys=MILLION)),
+    Case("set-log-p16", ["-t", "set"], 16, once=configured("appendonly", "yes", "auto-aof-rewrite-percentage", 0, keys=MILLION)),
+    Case("set-full-p16", ["-t", "set"], 16, 1_000 * MILLION, once=configured(*FULL, keys=MILLION)),
+    Case("get-full-p16", ["-t", "get"], 16, once=configured(*FULL, keys=MILLION)),
+    Case("set-events-p16", ["-t", "set"], 16, once=configured("notify-keyspace-events", "Ex", keys=MILLION)),
+    Case("get-acl-p16", ["--user", "app", "-a", "secret", "-t", "get"], 16, once=configured(keys=MILLION)),
 ]
 
 SUITES = {"core": CORE, "everyday": EVERYDAY, "production": PRODUCTION,

@@ -129,7 +129,7 @@ def main():
         head = ["after", "server", "refused", "keys", "used MiB", "RSS MiB", "peak RSS", "p99.9 ms"]
         parts.append(f"## {name}\n\n" + (f"`{options}`\n\n" if options else "") + table(head, rows))
     intro = "One client writes as fast as it can; p99.9 is the latency of another. Nothing is pinned to a core."
-    report("Memory after churn", servers, "\n\n".join([intro, *parts]), a.out or not (a.case or a.only))
+    report("Memory use after many writes and deletions", servers, "\n\n".join([intro, *parts]), a.out or not (a.case or a.only))
 
 
 main()

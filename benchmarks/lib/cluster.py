@@ -9,7 +9,7 @@ import subprocess
 import threading
 import time
 
-from common import ROOT, commands, fail, median, need_tools, process_cpu_ns, rate_text, report, say, spread, table
+from common import ROOT, commands, fail, label_of, median, need_tools, process_cpu_ns, rate_text, report, say, spread, table
 from nodes import PORT, PRIMARY_NAME, PROXY_PORT, SENTINEL_PORT, Cluster, Connection, Group, RedisGroup, slot_of
 
 KEYS_OF_SLOT = 1_000_000
@@ -25,8 +25,9 @@ RETRY_S = 10 # as long as JedisCluster tries by default
 class Versions:
     """What the report says of a server that has ended."""
 
-    def __init__(self, label):
-        self.label, self.server_info = label, {}
+    def __init__(self, name, info):
+        self.server_info = dict(line.split(":", 1) for line in info.splitlines() if ":" in line)
+        self.label = label_of(self.server_info, name)
         self.process = subprocess.CompletedProcess([], 0)
 
 
@@ -342,46 +343,46 @@ def in_sync(c):
 
 
 CASES = {
-    "formation": ("six fresh processes until all slots are served", "≤ 15 s", formation),
-    "idle": (f"share of a core that an idle node takes after {SETTLE_S} s", "≤ 2 %", idle),
-    "failover": ("primary killed until its slots take writes", "≤ Redis", failover),
-    "leader": (f"leader killed {LEADER_KILLS} times: writes to other shards", "0 errors", leader),
-    "minority": (f"primary cut off with its clients for {CUT_S} s: acknowledged writes lost", "≤ 1 s of them", minority),
-    "minority-in-sync": ("the same, cluster-acks in-sync", "0", lambda c: minority(c, "in-sync")),
-    "proxy": ("CPU of a command that another node passes on, -P 16", "≤ 2.2 ×", proxy),
-    "move": ("move of a slot with 1 M keys under load", "no error, ≤ 20 ms", move),
-    "rolling": ("restart of all nodes in turn, with new addresses, under load", "0 errors, 0 lost", rolling),
-    "failover-3000": ("primary killed, cluster-node-timeout 3000 in both", "≤ Redis", failover),
-    "failover-1000": ("primary killed, cluster-node-timeout 1000 in both", "≤ Redis", failover),
-    "in-sync": ("in-sync SET on three nodes, relative to async, -P 16", "≥ 0.5 ×", in_sync),
+    "formation": ("six fresh processes until all slots are served", formation),
+    "idle": (f"share of a core that an idle node takes after {SETTLE_S} s", idle),
+    "failover": ("primary killed until its slots take writes", failover),
+    "leader": (f"leader killed {LEADER_KILLS} times: writes to other shards", leader),
+    "minority": (f"primary cut off with its clients for {CUT_S} s: acknowledged writes lost", minority),
+    "minority-in-sync": ("the same, cluster-acks in-sync", lambda c: minority(c, "in-sync")),
+    "proxy": ("CPU of a command that another node passes on, -P 16", proxy),
+    "move": ("move of a slot with 1 M keys under load", move),
+    "rolling": ("restart of all nodes in turn, with new addresses, under load", rolling),
+    "failover-3000": ("primary killed, cluster-node-timeout 3000 in both", failover),
+    "failover-1000": ("primary killed, cluster-node-timeout 1000 in both", failover),
+    "in-sync": ("in-sync SET on three nodes, relative to async, -P 16", in_sync),
 }
 GROUP_CASES = {
-    "relay": ("GET, relayed against direct: CPU of all nodes; throughput", "", lambda c: relay(c, 1)),
-    "relay-pipelined": ("the same, -P 16", "", lambda c: relay(c, 16)),
-    "connect": ("new connection until its first reply, relayed against direct", "", connect),
-    "planned": ("SENTINEL FAILOVER: longest pause of a writer; acknowledged writes lost", "0 lost", planned),
-    "minority": (f"primary cut off with its client for {GROUP_CUT_S} s: acknowledged writes lost", "0", minority),
-    "minority-async": ("the same, cluster-acks async", "≤ 1 s of them", lambda c: minority(c, "async")),
-    "failover": ("primary killed until a client writes again", "≤ Redis", failovers),
+    "relay": ("GET, relayed against direct: CPU of all nodes; throughput", lambda c: relay(c, 1)),
+    "relay-pipelined": ("the same, -P 16", lambda c: relay(c, 16)),
+    "connect": ("new connection until its first reply, relayed against direct", connect),
+    "planned": ("SENTINEL FAILOVER: longest pause of a writer; acknowledged writes lost", planned),
+    "minority": (f"primary cut off with its client for {GROUP_CUT_S} s: acknowledged writes lost", minority),
+    "minority-async": ("the same, cluster-acks async", lambda c: minority(c, "async")),
+    "failover": ("primary killed until a client writes again", failovers),
 }
 NOT_IN_REDIS = {"leader", "minority-in-sync", "minority-async", "proxy", "in-sync", "relay", "relay-pipelined", "connect"}
 
 SETUP = ("Writes are acknowledged before replicas have them, unless a case says in-sync. Redis's clusters are made by"
          " `redis-cli --cluster create`.")
-GROUP_SETUP = ("A group has three data nodes, and each Redis has a Sentinel beside it. Both take a node for failed after 3 s."
+GROUP_SETUP = ("A group has three data nodes, and each Redis has a Sentinel beside it. Both consider a node failed after 3 s."
                " Both replicate as they do by default: Hydrion in sync, and Redis asynchronously, without `min-replicas-to-write`."
                " A client asks a Sentinel whenever its connection fails. One that follows `+switch-master` would lose less in"
                " Redis's planned failover.")
 
 
 def measure_all(name, command, cases, is_group):
-    """Runs cases on one cluster, as long as they need the same options and none fails."""
+    """Runs cases on one cluster, as long as they need the same options and none fails. Returns the results and the Versions."""
     options = {"failover-3000": {"timeout_ms": 3000}, "failover-1000": {"timeout_ms": 1000},
                "in-sync": {"size": 3, "args": ["--cluster-replicas", "2"]}}
     kind = (RedisGroup if name == "redis" else Group) if is_group else Cluster
-    results, running = {}, None
+    results, running, info = {}, None, ""
     with contextlib.ExitStack() as stack:
-        for case, (_, _, measure) in cases.items():
+        for case, (_, measure) in cases.items():
             if name == "redis" and case in NOT_IN_REDIS:
                 results[case] = "not available"
                 continue
@@ -393,12 +394,13 @@ def measure_all(name, command, cases, is_group):
                     c = stack.enter_context(contextlib.closing(kind(name, command, **running)))
                 c.await_ok()
                 c.await_replicas()
+                info = info or c.nodes[0].call("INFO", "server").decode()
                 results[case] = measure(c)
             except (OSError, RuntimeError, subprocess.SubprocessError) as e:
                 say(str(e))
                 results[case], running = f"failed: {str(e).splitlines()[0]}", None
             say(f"{name} {case}: {results[case]} [{time.monotonic() - began_s:.0f} s]")
-    return results
+    return results, Versions(name, info)
 
 
 def main():
@@ -438,13 +440,13 @@ def main():
         global KEYS_OF_SLOT, REQUESTS, CUT_S, SETTLE_S, IDLE_S, GROUP_KILLS
         KEYS_OF_SLOT, REQUESTS, CUT_S, SETTLE_S, IDLE_S, GROUP_KILLS = 10_000, 8000, 4, 0, 1, 2
     cases = {case: known[case] for case in a.cases or known}
-    results = {name: measure_all(name, command, cases, a.group) for name, command in both.items()}
-    rows = [[*known[case][:2], *(results.get(name, {}).get(case, "") for name in ("hydrion", "redis"))] for case in cases]
+    results, servers = zip(*(measure_all(name, command, cases, a.group) for name, command in both.items()))
+    rows = [[known[case][0], *(of[case] for of in reversed(results))] for case in cases]
     body = "\n\n".join([
         "Each node is a process in a network namespace of its own; all share the machine. " + (GROUP_SETUP if a.group else SETUP),
-        table(["case", "target", "Hydrion", "Redis"], rows)])
+        table(["case", *(s.label for s in reversed(servers))], rows)])
     title, file = ("Replication groups", "high-availability") if a.group else ("Clusters", "cluster")
-    report(title, [Versions(name) for name in both], body, a.out or not (a.cases or a.quick or a.only), file)
+    report(title, servers, body, a.out or not (a.cases or a.quick or a.only), file)
 
 
 signal.signal(signal.SIGTERM, lambda *_: fail("stopped"))

@@ -71,6 +71,14 @@ def process_cpu_ns(pid):
     return time.clock_gettime_ns(((~pid) << 3) | 2)
 
 
+def label_of(info, default):
+    """A server's name and version, from the fields of its INFO. Hydrion and Valkey have a redis_version too."""
+    for make in ("Hydrion", "Valkey", "Redis"):
+        if version := info.get(f"{make.lower()}_version"):
+            return f"{make} {version}"
+    return default
+
+
 class Server:
     """A server process that this script started, and its connection for questions.
 
@@ -108,14 +116,9 @@ class Server:
             info = self.server_info = self.info("server")
             # The launcher may have started the server as a child.
             self.pid = int(info.get("process_id", self.process.pid))
-            if "hydrion_version" in info:
-                self.label = f"Hydrion {info['hydrion_version']}"
-                if not is_cold:
-                    self._await_warm_up()
-            elif "valkey_version" in info:
-                self.label = f"Valkey {info['valkey_version']}"
-            elif "redis_version" in info:
-                self.label = f"Redis {info['redis_version']}"
+            self.label = label_of(info, name)
+            if "hydrion_version" in info and not is_cold:
+                self._await_warm_up()
         except BaseException:
             self.stop()
             raise
@@ -161,15 +164,6 @@ class Server:
 
     def cpu_ns(self):
         return process_cpu_ns(self.pid)
-
-    def user_share(self, before=(0, 0)):
-        """The part of the CPU time since `before` (a pair of ticks) spent in user mode."""
-        user, system = (a - b for a, b in zip(self.ticks(), before))
-        return user / (user + system) if user + system else float("nan")
-
-    def ticks(self):
-        fields = pathlib.Path(f"/proc/{self.pid}/stat").read_text().rsplit(")", 1)[1].split()
-        return int(fields[11]), int(fields[12])
 
     def memory_mib(self, field="VmRSS"):
         status = pathlib.Path(f"/proc/{self.pid}/status").read_text()

@@ -34,9 +34,8 @@ def main():
              ("one wide object", compact({key(i): i for i in range(members)}), "$.k__rand_int__", members)]
     rows = []
 
-    def add(case, samples, target=None):
-        verdict = "" if target is None else "ok" if median(samples) <= target else "MISS"
-        rows.append([case, spread(samples) if len(samples) > 1 else f"{samples[0]:.2f}", target or "", verdict])
+    def add(case, samples):
+        rows.append([case, spread(samples) if len(samples) > 1 else f"{samples[0]:.2f}"])
         say(" ".join(map(str, rows[-1])))
 
     with Server("hydrion", commands()["hydrion"], core=server_core, args=("--bind", "127.0.0.1")) as server:
@@ -48,28 +47,28 @@ def main():
                 samples.append((server.cpu_ns() - before) / 1e3 / requests)
             return samples[a.rounds:]
 
-        def memory(case, target):
+        def memory(case):
             length = len(server.call("JSON.GET", "doc"))
-            add(f"memory / text: {case}, {length:,} bytes", [server.call("MEMORY", "USAGE", "doc") / length], target)
+            add(f"memory / text: {case}, {length:,} bytes", [server.call("MEMORY", "USAGE", "doc") / length])
 
         for case, text in (("one record", compact(record(1))), ("12 records", small)):
             server.call("JSON.SET", "doc", "$", text)
-            memory(case, 1.5)
+            memory(case)
         for i in range(1000):
             server.call("SET", "s" + key(i), small)
             server.call("JSON.SET", key(i), "$", small)
         plain = cpu_us(["GET", "sk__rand_int__"], 1000)
         add("GET of 1 KB, µs", plain)
         for path in (".", "$"):
-            add(f"JSON.GET {path} of 1 KB / GET", [x / median(plain) for x in cpu_us(["JSON.GET", "k__rand_int__", path], 1000)], 3)
+            add(f"JSON.GET {path} of 1 KB / GET", [x / median(plain) for x in cpu_us(["JSON.GET", "k__rand_int__", path], 1000)])
         add("JSON.SET $ of 1 KB, µs", cpu_us(["JSON.SET", "k__rand_int__", "$", small], 1000, a.requests // 4))
         for case, text, path, size in large:
             server.call("JSON.SET", "doc", "$", text)
-            add(f"JSON.SET of a random field in {case}, µs", cpu_us(["JSON.SET", "doc", path, '"red"'], size), 20)
-            memory(case + " after that", 1.5)
-        intro = (f"The server on one core, load on another, in pipelines of 16. CPU time of the server for a command, user and system:"
-                 f" median (min–max) of {a.rounds} rounds. Memory is what MEMORY USAGE says, with the key.")
-        report("JSON documents", [server], intro + "\n\n" + table(["case", "figure", "target", ""], rows), a.out or True, "json")
+            add(f"JSON.SET of a random field in {case}, µs", cpu_us(["JSON.SET", "doc", path, '"red"'], size))
+            memory(case + " after that")
+        intro = (f"The server runs on one core, and redis-benchmark on another with pipelines of 16. Times are the server's CPU time per command:"
+                 f" median (min–max) of {a.rounds} rounds. Memory is what MEMORY USAGE says, with the key. A case written as A / B is a ratio.")
+        report("JSON documents", [server], intro + "\n\n" + table(["case", "figure"], rows), a.out or True, "json")
 
 
 main()

@@ -18,12 +18,6 @@ WAL = ("--log-format", "wal")
 
 # appendfsync, commands in a pipeline, operations of the first burst
 COSTS = [("everysec", 1, 50_000), ("everysec", 16, 400_000), ("always", 1, 20_000), ("always", 16, 200_000)]
-TARGETS = {("everysec", 1): "<= 1.05", ("everysec", 16): "<= 0.60", ("always", 1): ">= 1.3", ("always", 16): ">= 1.3"}
-
-
-def meets(target, value):
-    sign, bound = target.split()
-    return value <= float(bound) if sign == "<=" else value >= float(bound)
 
 
 class Sample:
@@ -65,12 +59,11 @@ def costs(start, a, rows, ours):
         pairs = list(zip(samples["redis"], samples["hydrion"]))
         by_cpu = fsync == "everysec"
         ratios = [h.us / x.us if by_cpu else h.rate / x.rate for x, h in pairs]
-        target = TARGETS[fsync, pipeline]
         of = lambda name, field: median([getattr(x, field) for x in samples[name]])
         row = [f"SET {fsync} -P {pipeline}", "wal" if ours else "aof"]
         for name in samples:
             row += [rate_text(of(name, "rate")), f"{of(name, 'us'):.2f}", f"{of(name, 'p999'):.1f}"]
-        row += ["CPU" if by_cpu else "throughput", spread(ratios), target, "ok" if meets(target, median(ratios)) else "MISS"]
+        row += ["CPU" if by_cpu else "throughput", spread(ratios)]
         rows.append(row)
         say("  ".join(row))
     return servers
@@ -78,7 +71,7 @@ def costs(start, a, rows, ours):
 
 def restarts(start, rounds, rows, keys):
     """Measures restarts from a snapshot and from a log."""
-    for what, args, target in (("a snapshot", ("--appendonly", "no"), "<= 0.5"), ("a log", LOG, "<= 0.6")):
+    for what, args in (("a snapshot", ("--appendonly", "no")), ("a log", LOG)):
         times, directories = {"redis": [], "hydrion": []}, {}
         try:
             for name in times:
@@ -97,8 +90,7 @@ def restarts(start, rounds, rows, keys):
             for directory in directories.values():
                 shutil.rmtree(directory, ignore_errors=True)
         ratios = [h / x for x, h in zip(times["redis"], times["hydrion"])]
-        row = [f"from {what}", *(spread(times[n], "%.1f") for n in times), spread(ratios), target,
-               "ok" if meets(target, median(ratios)) else "MISS"]
+        row = [f"from {what}", *(spread(times[n], "%.1f") for n in times), spread(ratios)]
         rows.append(row)
         say("  ".join(row))
 
@@ -123,12 +115,12 @@ def main():
         f"Servers on core {cores()[0]}, load on core {cores()[1]}; 50 connections, values of 64 bytes, {KEYS:,} random"
         f" keys, no rewrites; {a.rounds} interleaved rounds of {a.seconds:g} s, twice as many under always, over"
         f" {a.launches} launches of both. Medians."
-        f" µs/op is the server's CPU time per command. The ratio is {names[1]} / {names[0]}, of that under everysec,"
-        " of op/s under always, paired by round: median (min–max).",
-        table(head + ["ratio of", "ratio", "target", ""], rows),
+        f" µs/op is the server's CPU time per command. The ratio is {names[1]} / {names[0]} within a round: median (min–max)."
+        " It compares CPU time with `appendfsync everysec`, and throughput with `appendfsync always`.",
+        table(head + ["ratio of", "ratio"], rows),
         f"Restart with {a.keys:,} strings: seconds from the start of the process to its first PONG, all cores;"
         f" {restart_rounds} interleaved rounds.",
-        table(["restart", *names, "ratio", "target", ""], restart_rows),
+        table(["restart", *names, "ratio"], restart_rows),
         f"It ran {(time.monotonic() - begun_s) / 60:.1f} minutes."])
     report("What durability costs", servers, body, a.out or True)
 

@@ -10,34 +10,26 @@ import tempfile
 
 from common import ROOT, Server, commands, fail, free_port, report, say, table
 
-# case, figure, name in the report, unit, target
+# case, figure, name in the report, unit
 ROWS = [
-    ("synced-1", "appends-per-s", "appends, synced each, 1 client", "/s", ""),
-    ("synced-64", "appends-per-s", "appends, synced each, 64 clients", "/s", ">= 15000"),
-    ("grpc-synced", "appends-per-s", "the same by gRPC, on a server beside the client", "/s", ">= 15000"),
-    ("async", "appends-per-s", "appends, async 10 ms", "/s", ">= 500000"),
-    ("grpc", "appends-per-s", "the same by gRPC", "/s", ">= 100000"),
-    ("open", "open-s", "opening it", "s", "<= 3"),
-    ("open", "heap-bytes-per-event", "memory of the open store", "bytes an event", "<= 16"),
-    ("open", "first-read-ms", "first read of a stream", "ms", ""),
-    ("open", "read-p50-us", "reads of other streams, median", "µs", "<= 5000"),
-    ("open", "read-p99-us", "the same, p99", "µs", ""),
-    ("open", "all-events-per-s", "reading all events", "/s", ""),
-    ("live-1", "live-p50-us", "append to a live subscriber, median", "µs", ""),
-    ("live-1", "live-p99-us", "the same, p99", "µs", "<= 2000"),
-    ("many", "alone-p99-us", "append by HTTP to 900 SSE subscribers, p99", "µs", ""),
-    ("many", "beside-p99-us", "the same with 100 more that are stuck", "µs", ""),
-    ("many", "ratio", "relative to that without them", "×", "<= 2"),
-    ("many", "clients-mib", "memory that all these clients hold", "MiB", ""),
+    ("synced-1", "appends-per-s", "appends, synced each, 1 client", "/s"),
+    ("synced-64", "appends-per-s", "appends, synced each, 64 clients", "/s"),
+    ("grpc-synced", "appends-per-s", "the same by gRPC, on a server beside the client", "/s"),
+    ("async", "appends-per-s", "appends, async 10 ms", "/s"),
+    ("grpc", "appends-per-s", "the same by gRPC", "/s"),
+    ("open", "open-s", "opening it", "s"),
+    ("open", "heap-bytes-per-event", "memory of the open store", "bytes an event"),
+    ("open", "first-read-ms", "first read of a stream", "ms"),
+    ("open", "read-p50-us", "reads of other streams, median", "µs"),
+    ("open", "read-p99-us", "the same, p99", "µs"),
+    ("open", "all-events-per-s", "reading all events", "/s"),
+    ("live-1", "live-p50-us", "append to a live subscriber, median", "µs"),
+    ("live-1", "live-p99-us", "the same, p99", "µs"),
+    ("many", "alone-p99-us", "append by HTTP to 900 SSE subscribers, p99", "µs"),
+    ("many", "beside-p99-us", "the same with 100 more that are stuck", "µs"),
+    ("many", "ratio", "relative to that without them", "×"),
+    ("many", "clients-mib", "memory that all these clients hold", "MiB"),
 ]
-
-
-def verdict(value, target):
-    if not target:
-        return ""
-    sign, bound = target.split()
-    good = value <= float(bound) if sign == "<=" else value >= float(bound)
-    return "ok" if good else "MISS"
 
 
 def measure(java, case, *args):
@@ -87,13 +79,14 @@ def main():
     finally:
         shutil.rmtree(folder, ignore_errors=True)
     figures["many"]["ratio"] = figures["many"]["beside-p99-us"] / figures["many"]["alone-p99-us"]
-    rows = [[title, f"{figures[case][figure]:,.{1 if figures[case][figure] < 100 else 0}f} {unit}", target,
-             verdict(figures[case][figure], target)] for case, figure, title, unit, target in ROWS]
+    rows = [[title, f"{figures[case][figure]:,.{1 if figures[case][figure] < 100 else 0}f} {unit}"]
+            for case, figure, title, unit in ROWS]
     body = "\n\n".join([
         f"Events have 32 bytes of data, an id and a type. The store that is opened has {a.events:,} of them in 10,000 streams, written"
-        " in turn, so that a stream's events lie all over the files; these are in the system's memory, the index is not read yet. An"
-        f" event comes to live subscribers under every-second; {a.rate:,} a second for one, {a.many_rate} for many, of 1,000 bytes.",
-        table(["case", "figure", "target", ""], rows)])
+        " in turn, so that a stream's events lie all over the files; the files are in the page cache, but the index has not been read yet."
+        f" With live subscribers, the store is synced every second. One subscriber gets {a.rate:,} events a second; many get"
+        f" {a.many_rate} a second, of 1,000 bytes each.",
+        table(["case", "figure"], rows)])
     report("Event store", [], body, a.out or True)
 
 

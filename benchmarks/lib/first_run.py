@@ -51,8 +51,9 @@ def main():
         ("p99 of the median test", "%.2f ms", typical_p99), ("p99 of the worst test", "%.2f ms", lambda run: max(run.p99_ms.values())))]
     tests = [[test, rate_text(median(run.rate[test] for run in theirs)), *ratios(lambda run: run.rate[test])] for test in theirs[0].rate]
     body = "\n\n".join([
-        f"`redis-benchmark -n {a.requests}` on a new server, so long after its first PONG; default settings, nothing pinned. Hydrion's figure"
-        f" over the other server's in the same round: median (min–max) of {a.rounds} rounds. Less is better:",
+        f"`redis-benchmark -n {a.requests}` runs on a new server with default settings; nothing is pinned to a core. A column headed"
+        " “after” says how long Hydrion had been up, and gives its figure"
+        f" divided by the other server's in the same round: median (min–max) of {a.rounds} rounds. Less is better:",
         table(["", *head], totals), "Throughput; more is better:", table(["test", *head], tests)])
     report("The first run of redis-benchmark", list(servers.values()), body, a.out or True)
 

@@ -20,7 +20,6 @@ from common import (ROOT, VALUE_BYTES, Server, commands, cores, fail, free_port,
 
 CONNECTIONS, PIPELINE = 50, 100
 VARIANTS = 2000 # prepared requests, so that the generator only sends
-TARGET_REQUEST_US, TARGET_COMMAND_US, TARGET_OF_PROXY = 25, 0.6, 0.5
 LIBRARIES = pathlib.Path(os.environ.get("XDG_CACHE_HOME", pathlib.Path.home() / ".cache")) / "hydrion" / "libraries"
 PROXY = """require('./upstash-server.cjs').open('127.0.0.1', process.argv[1]).then(({url}) => console.log(url))"""
 
@@ -136,8 +135,8 @@ def main():
     rows, servers = [], []
     has_proxy = shutil.which("node") and (LIBRARIES / "node_modules" / "ioredis").exists()
 
-    def add(case, samples, target):
-        rows.append([case, spread(samples), target, "ok" if median(samples) <= target else "MISS"])
+    def add(case, samples):
+        rows.append([case, spread(samples)])
         say(" ".join(map(str, rows[-1])))
 
     with contextlib.ExitStack() as stack:
@@ -155,19 +154,19 @@ def main():
         for name in ("SET", "GET"):
             prepared = requests(name, a.keys, False)
             ours = measure(server, http, prepared, a.requests, a.rounds, warm_ups=10)
-            add(f"{name} by POST /, µs", ours, TARGET_REQUEST_US)
+            add(f"{name} by POST /, µs", ours)
             if has_proxy:
                 theirs = measure(proxied, proxied.port, prepared, a.requests // 2, a.rounds)
                 say(f"{name} by POST / to Redis behind a proxy: {spread(theirs)} µs")
                 add(f"the same relative to Redis behind a proxy, which takes {median(theirs):.0f} µs",
-                    [x / median(theirs) for x in ours], TARGET_OF_PROXY)
+                    [x / median(theirs) for x in ours])
             piped = measure(server, http, requests(name, a.keys, True), max(a.requests // 4, 1), a.rounds, warm_ups=5)
-            add(f"{name} by /pipeline of {PIPELINE}, µs a command", [x / PIPELINE for x in piped], TARGET_COMMAND_US)
+            add(f"{name} by /pipeline of {PIPELINE}, µs a command", [x / PIPELINE for x in piped])
         body = "\n\n".join([
             f"Servers on one core, load on another; {CONNECTIONS} keep-alive connections, values of {VALUE_BYTES} bytes, random keys"
             f" of {a.keys:,}. CPU time of the server for a request, user and system: median (min–max) of {a.rounds} rounds."
             + (" The proxy's CPU time and that of its redis-server count together." if has_proxy else ""),
-            table(["case", "figure", "target", ""], rows)])
+            table(["case", "figure"], rows)])
         report("Commands over HTTP", servers, body, a.out or True)
 
 

@@ -9,7 +9,6 @@ import subprocess
 from common import ROOT, cores, fail, median, need_tools, report, say, spread, table
 
 HERE = pathlib.Path(__file__).parent
-TARGET = 0.5
 
 
 def hydrion_command():
@@ -45,11 +44,11 @@ def main():
     for program in rounds[0]["lua5.1"]:
         ratios = [r["hydrion"][program] / r["lua5.1"][program] for r in rounds]
         times = [f"{median([r[name][program] for r in rounds]):.2f}" for name in commands]
-        rows.append([program, *times, spread(ratios), "ok" if median(ratios) <= TARGET else "MISS"])
+        rows.append([program, *times, spread(ratios)])
         say(" ".join(rows[-1]))
     body = "\n\n".join([
-        f"Milliseconds of the fastest run, median of {a.rounds} rounds, and the ratio within a round. Target: {TARGET:g}.",
-        table(["program", "lua5.1, ms", "Hydrion, ms", "ratio", ""], rows)])
+        f"Milliseconds of the fastest run, median of {a.rounds} rounds, and the ratio within a round.",
+        table(["program", "lua5.1, ms", "Hydrion, ms", "ratio"], rows)])
     report("Lua programs", [], body, a.out or True)
 
 

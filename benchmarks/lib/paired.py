@@ -10,12 +10,11 @@ class Sample:
     def __init__(self, server, case, ops, core):
         if case.each:
             case.each(server, ops)
-        ticks, cpu_ns, start_s = server.ticks(), server.cpu_ns(), time.monotonic()
+        cpu_ns, start_s = server.cpu_ns(), time.monotonic()
         x = Load(server, case.args, ops, case.keys, case.pipeline, core=core).finish()
         self.us = (server.cpu_ns() - cpu_ns) / ops / 1000
-        self.user = server.user_share(ticks)
         self.seconds = time.monotonic() - start_s
-        self.rate, self.p50, self.p99, self.p999 = x.rate, x.p50_ms, x.p99_ms, x.p999_ms
+        self.rate, self.p99 = x.rate, x.p99_ms
 
 
 def warm(server, case, seconds, core):
@@ -39,6 +38,7 @@ def measure(cases, start, rounds, first_round, seconds, samples, tls):
     with (Server(names[0], start[names[0]], server_core, tls=tls) as one,
           Server(names[1], start[names[1]], server_core, tls=tls) as two):
         by_name = {one.name: one, two.name: two}
+        say("A is %s, B is %s" % tuple(by_name[name].label for name in start))
         for case in cases:
             for s in (one, two):
                 if case.once:

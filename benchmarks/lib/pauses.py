@@ -15,7 +15,7 @@ import time
 from cases import fill
 from common import Server, commands, cores, encode, fail, load, need_tools, report, say, table
 
-TARGET_MS, EXPIRING = 5, 1_000_000
+EXPIRING = 1_000_000
 BIG_BYTES = 256 << 20
 MEMBERS = 10_000_000
 
@@ -169,17 +169,15 @@ def main():
             for phase, prober in phases(s, a.keys, load_core):
                 row = rows.setdefault(phase, [phase])
                 row += [f"{prober.p999_ms:.2f}", f"{prober.longest_ms:.2f}"]
-                if name == "hydrion":
-                    row.append("ok" if prober.longest_ms <= TARGET_MS else "MISS")
                 say(f"{s.label}: {phase}: longest {prober.longest_ms:.2f} ms")
     a_name, b_name = (s.label for s in servers)
     if a_name == b_name:
         a_name, b_name = a_name + " (A)", b_name + " (B)"
     body = "\n\n".join([
-        f"Server on core {server_core}, prober and load on core {load_core}; both servers had held the keys once before. A GET every millisecond. What it waited, ms; target: never"
-        f" more than {TARGET_MS} ms.",
-        table(["while", f"{a_name}: p99.9", "longest", f"{b_name}: p99.9", "longest", ""], list(rows.values()))])
-    report("Pauses", servers, body, a.out or a.keys == 5_000_000)
+        "A client sends a GET every millisecond while the server does something big. The table shows how long it waited, in ms."
+        f" The server runs on core {server_core} and the clients on core {load_core}. Each server was filled and emptied once to warm it up.",
+        table(["while", f"{a_name}: p99.9", "longest", f"{b_name}: p99.9", "longest"], list(rows.values()))])
+    report("How long clients wait during large operations", servers, body, a.out or a.keys == 5_000_000)
 
 
 main()

@@ -194,12 +194,12 @@ def main():
         memcached, cache_table = cache(hydrion, a.millions * 1_000_000, a.rounds)
         *databases, tables_table = tables(hydrion, a.millions * 1_000_000, a.rounds)
         body = "\n\n".join([
-            f"Nothing is pinned. Medians (min–max) of {a.rounds} interleaved rounds; less is better.",
+            f"No process is pinned to a core. Figures are medians (min–max) of {a.rounds} interleaved rounds; less is better.",
             f"## Cache\nKeys of 16 bytes and values of {VALUE_BYTES}, over {CONNECTIONS} connections. Memory is the resident size. A pipeline has single GETs; the multi-get that Memcached offers for this is not measured.", cache_table,
             "## Tables\nOne client: the command-line program of each server, whose own time counts. No server waits for its disk, and"
             " Hydrion writes nothing to it; the other two keep rows, have transactions, and hold more than fits in memory. All give the same answers.",
             tables_table])
-        report("Memcached, PostgreSQL and MariaDB", [memcached, *databases, hydrion], body, a.out or True)
+        report("Hydrion compared with Memcached, PostgreSQL and MariaDB", [memcached, *databases, hydrion], body, a.out or True)
 
 
 main()

@@ -253,10 +253,6 @@ def failover_s(name, command, sentinel_command):
         return time.monotonic() - begun_s
 
 
-def verdict(good):
-    return "ok" if good else "MISS"
-
-
 def main():
     p = argparse.ArgumentParser(prog="benchmarks/replication", description=__doc__)
     p.add_argument("--rounds", type=int, default=3, help="rounds of the cases that have some (3)")
@@ -291,39 +287,31 @@ def main():
     redis, ours = start
     say("failovers by Sentinel")
     failovers = {name: [failover_s(name, start[name], start[redis]) for _ in range(a.rounds)] for name in start}
-    ratio = copies[ours][0] / copies[redis][0]
     wait_50 = {name: median(waited[name]) for name in start}
     lag_99 = {name: percentile(lagged[name], 0.99) for name in start}
     rows = [
-        ["CPU of the primary per SET -P 16, with a replica over none", *(spread(costs[n]) for n in start), "<= 1.15",
-         verdict(median(costs[ours]) <= 1.15)],
-        ["CPU of the replica per SET, over that of its primary", *(spread(shares[n]) for n in start), "", ""],
-        ["lag under full load, 2 I/O threads, p99", *(f"{lag_99[n]:.1f} ms" for n in start), "<= 50 ms",
-         verdict(lag_99[ours] <= 50)],
-        [f"first copy of {a.keys:,} keys under load", *(f"{copies[n][0]:.1f} s" for n in start), "<= 0.6 of Redis's",
-         f"{verdict(ratio <= 0.6)} ({ratio:.2f})"],
-        ["longest wait of a client meanwhile", *(f"{copies[n][1]:.0f} ms" for n in start), "that with BGSAVE",
-         verdict(copies[ours][1] <= saves[ours][1])],
-        ["the same with BGSAVE", *(f"{saves[n][1]:.0f} ms" for n in start), "", ""],
-        ["memory of the primary during the copy", *(f"+{copies[n][2]:.0f} %" for n in start), "<= +10 %",
-         verdict(copies[ours][2] <= 10)],
-        [f"a replica that was away for {a.away:g} s of full load gets", *(f"{gone[n][0]}, {gone[n][1]:.1f} s" for n in start),
-         "a part", verdict(gone[ours][0] == "part")],
-        ["SET and WAIT 1, p50", *(f"{wait_50[n]:.3f} ms" for n in start), "Redis's", verdict(wait_50[ours] <= wait_50[redis])],
-        ["failover by Sentinel with down-after 2 s, seconds", *(spread(failovers[n]) for n in start), "", ""],
+        ["CPU of the primary per SET -P 16, with a replica over none", *(spread(costs[n]) for n in start)],
+        ["CPU of the replica per SET, over that of its primary", *(spread(shares[n]) for n in start)],
+        ["lag under full load, 2 I/O threads, p99", *(f"{lag_99[n]:.1f} ms" for n in start)],
+        [f"first copy of {a.keys:,} keys under load", *(f"{copies[n][0]:.1f} s" for n in start)],
+        ["longest wait of a client meanwhile", *(f"{copies[n][1]:.0f} ms" for n in start)],
+        ["the same with BGSAVE", *(f"{saves[n][1]:.0f} ms" for n in start)],
+        ["memory of the primary during the copy", *(f"+{copies[n][2]:.0f} %" for n in start)],
+        [f"a replica that was away for {a.away:g} s of full load gets", *(f"{gone[n][0]}, {gone[n][1]:.1f} s" for n in start)],
+        ["SET and WAIT 1, p50", *(f"{wait_50[n]:.3f} ms" for n in start)],
+        ["failover by Sentinel with down-after 2 s, seconds", *(spread(failovers[n]) for n in start)],
     ]
     if synced:
-        rows.append(["SET -P 16 with min-replicas-sync 1, over 0: throughput", "", spread(synced), ">= 0.5",
-                     verdict(median(synced) >= 0.5)])
+        rows.append(["SET -P 16 with min-replicas-sync 1, over 0: throughput", "", spread(synced)])
         speeds, cpu = catch_up(start[ours], a.rounds)
-        rows.append(["a replica catches up, two threads over one: throughput", "", spread(speeds), "", ""])
-        rows.append(["the same: CPU per SET", "", spread(cpu), "", ""])
+        rows.append(["a replica catches up, two threads over one: throughput", "", spread(speeds)])
+        rows.append(["the same: CPU per SET", "", spread(cpu)])
     names = [s.label for s in servers]
     body = "\n\n".join([
         f"Primary on core {cores()[0]}, its replica and the load on core {cores()[1]}; for the lag all cores. 50 connections,"
         f" values of 64 bytes, {KEYS:,} random keys; {a.rounds} rounds of {a.seconds:g} s: median (min–max). Memory is the"
         " proportional set size of the server and its children.",
-        table(["case", *names, "target", ""], rows),
+        table(["case", *names], rows),
         f"It ran {(time.monotonic() - begun_s) / 60:.1f} minutes."])
     report("What replication costs", servers, body, a.out or True)
 

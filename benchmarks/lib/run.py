@@ -22,12 +22,12 @@ def main():
     p.add_argument("--quick", action="store_true", help="2 short rounds, no case of 5 M keys: a look, not a result")
     p.add_argument("--out", help="write the report there (default: results/run.md or types.md after a run of all cases)")
     p.add_argument("--suite", choices=SUITES, default="core", help="which cases: strings (core), small values of all types (everyday), production settings, large collections (types), scripts, sizes of values, or GET over TLS")
-    p.add_argument("--list", action="store_true", help="print the cases and their targets")
+    p.add_argument("--list", action="store_true", help="print the cases")
     a = p.parse_args()
     suite = SUITES[a.suite]
     if a.list:
         for c in suite:
-            say(f"{c.name:20} -P {c.pipeline:<3} <= {c.target:.2f}  {' '.join(c.args)[:60]}")
+            say(f"{c.name:20} -P {c.pipeline:<3} {' '.join(c.args)[:60]}")
         return
     cases = [c for c in suite if not a.pattern or any(fnmatch.fnmatch(c.name, t) for t in a.pattern)]
     if not cases:
@@ -38,45 +38,40 @@ def main():
     seconds = a.seconds or (0.7 if a.quick else 2.0)
     need_tools("redis-server", "redis-benchmark")
     start, begun_s, samples, done = commands(), time.monotonic(), {}, 0
-    say(f"{len(cases)} cases, {rounds} rounds of {seconds:g} s each, over {launches} launches of A (Redis) and B (Hydrion)")
+    say(f"{len(cases)} cases, {rounds} rounds of {seconds:g} s each, over {launches} launches")
     for launch in range(launches):
         now = (rounds - done) // (launches - launch)
         redis, hydrion = measure(cases, start, now, done, seconds, samples, a.suite == "tls")
         done += now
-    rows, detail, misses = [], [], 0
+    rows = []
     for case in cases:
         mine = samples[case.name]
-        ok = median(ratios(mine)) <= case.target
-        misses += not ok
-        row = [case.name]
-        for server in ("redis", "hydrion"):
-            of = lambda field: median([getattr(x, field) for x in mine[server]])
-            row += [rate_text(of("rate")), f"{of('us'):.2f}", f"{of('us') * of('user'):.2f}",
-                    f"{of('p50'):.2f} / {of('p99'):.2f} / {of('p999'):.2f}"]
-        rows.append(row + [spread(ratios(mine)), f"≤ {case.target:.2f}", "ok" if ok else "MISS"])
-        detail.append([case.name] + [f"{x.us:.2f} / {h.us:.2f}" for x, h in zip(mine["redis"], mine["hydrion"])])
+        of = lambda field: [median([getattr(x, field) for x in mine[name]]) for name in start]
+        rows.append([case.name, spread(ratios(mine)), *(f"{us:.2f}" for us in of("us")), *map(rate_text, of("rate")),
+                     *(f"{ms:.2f}" for ms in of("p99"))])
     a_name, b_name = redis.label, hydrion.label
     if a_name == b_name:
         a_name, b_name = a_name + " (A)", b_name + " (B)"
-    head = ["case"] + [f"{n}: {h}" for n in (a_name, b_name) for h in ("op/s", "µs/op", "user", "p50 / p99 / p99.9 ms")]
-    data = "values of 64 bytes, random keys of 1,000,000 (5m: 5,000,000), all present"
+    head = ["case", "CPU ratio"] + [f"{n}: {h}" for h in ("µs/op", "op/s", "p99 ms") for n in (a_name, b_name)]
+    data = "Values have 64 bytes. Keys are drawn at random from 1,000,000 that all exist (5,000,000 in cases with `-5m`)."
     if a.suite == "sizes":
-        data = "100 MiB of values (evict: new keys in a full cache of 256 MiB), 1k in pipelines of 16"
+        data = ("A server holds 100 MiB of values of the size in the case's name; `evict` writes new keys to a full cache of 256 MiB."
+                " Only the `1k` cases use pipelines, of 16 commands.")
     elif a.suite == "everyday":
-        data = "20,000 keys of each type, collections of ten elements, pipelines of 16"
+        data = "There are 20,000 keys of each type, and collections have ten elements. All cases use pipelines of 16 commands."
     elif a.suite == "tls":
-        data += ", over TLS"
+        data += " Connections use TLS."
     body = "\n\n".join([
-        f"Servers on core {cores()[0]}, load on core {cores()[1]}; 50 connections, {data};"
-        f" persistence off unless a case turns it on; {rounds} interleaved rounds of {seconds:g} s, both servers running,"
-        f" over {launches} launches. Medians. µs/op is the server's CPU time per command, user is its part in user mode. The"
-        f" ratio is that of µs/op, {b_name} / {a_name}, paired by round: median (min–max).",
-        table(head + ["CPU ratio", "target", ""], rows),
-        f"µs/op of each round, {a_name} / {b_name}:\n\n" + table(["case"] + [f"round {r + 1}" for r in range(rounds)], detail),
+        f"The CPU ratio is the CPU time per command (µs/op) of {b_name} divided by that of {a_name} in the same round, so less"
+        " than 1 means less CPU. Figures are medians, with the lowest and highest ratio in brackets. `-p16` in the name of a case"
+        " means that clients send pipelines of 16 commands, and `-p1` that they send one command at a time.",
+        f"Both servers run on core {cores()[0]}, and redis-benchmark on core {cores()[1]} with 50 connections. {data}"
+        f" Persistence is off unless a case turns it on. The servers took turns for {rounds} rounds of {seconds:g} s, and each was"
+        f" started {'once' if launches == 1 else f'{launches} times'}.",
+        table(head, rows),
         f"It ran {(time.monotonic() - begun_s) / 60:.1f} minutes."])
     report("CPU per operation, throughput and latency", (redis, hydrion), body, a.out or not (a.pattern or a.quick),
            {"core": "run"}.get(a.suite, a.suite))
-    say(f"{len(cases) - misses} targets met, {misses} missed")
 
 
 main()

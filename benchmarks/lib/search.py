@@ -21,9 +21,9 @@ RECALL = 0.95
 WARM_ROUNDS = 4  # on one core, the JIT compiler needs about so many rounds of the text index
 WIDTHS = (10, 12, 14, 17, 20, 25, 30, 40, 60, 100, 200)
 REPORTS = ("FT.AGGREGATE i * GROUPBY 1 @brand REDUCE COUNT 0", "FT.AGGREGATE i * GROUPBY 1 @kind REDUCE AVG 1 @ts",
-           "FT.AGGREGATE i * LOAD 1 @title SORTBY 2 @ts DESC MAX 10", "FT.SEARCH i * SORTBY ts DESC")
-HARDER_REPORTS = ("FT.AGGREGATE i * GROUPBY 2 @kind @brand REDUCE COUNT 0 AS n SORTBY 2 @n DESC",
-                  "FT.AGGREGATE i * LOAD 1 @title FILTER @ts%2==0 SORTBY 2 @brand DESC")
+           "FT.AGGREGATE i * LOAD 1 @title SORTBY 2 @ts DESC MAX 10", "FT.SEARCH i * SORTBY ts DESC",
+           "FT.AGGREGATE i * GROUPBY 2 @kind @brand REDUCE COUNT 0 AS n SORTBY 2 @n DESC",
+           "FT.AGGREGATE i * LOAD 1 @title FILTER @ts%2==0 SORTBY 2 @brand DESC")
 
 
 def images(a, name, count):
@@ -51,7 +51,7 @@ def compared(case, rates, notes=("", "")):
     """A row for the rates of Redis and Hydrion in the same rounds."""
     ratios = [ours / theirs for theirs, ours in zip(rates["redis"], rates["hydrion"])]
     cells = [f"{median(rates[name]):,.0f}{note}" for name, note in zip(("redis", "hydrion"), notes)]
-    row = [case, *cells, spread(ratios), 2, "ok" if median(ratios) >= 2 else "MISS"]
+    row = [case, *cells, spread(ratios)]
     say(" | ".join(map(str, row)))
     return row
 
@@ -95,7 +95,7 @@ def vector_sets(a, servers):
             server.call("FLUSHALL")
     return (f"## Vector sets\n{len(vectors):,} images of {PIXELS} pixels, with the default M and EF; each round of VADD adds a part of them."
             f" VSIM looks for the {NEAREST} nearest to {len(queries)} other images, with the least EF that reaches a recall of {RECALL}"
-            " against an exact search without quantization.\n\n" + table(["commands a second", "Redis", "Hydrion", "ratio", "target", ""], rows))
+            " against an exact search without quantization.\n\n" + table(["commands a second", "Redis", "Hydrion", "ratio"], rows))
 
 
 def glosses(a):
@@ -117,10 +117,6 @@ def settle(server):
         time.sleep(0.02)
 
 
-def judged(case, value, target, form):
-    return [case, form % value, form % target, "ok" if value <= target else "MISS"]
-
-
 def text_index(a, servers):
     hydrion, texts, pick = servers[-1], glosses(a), random.Random(1)
     writes = [("HSET", f"g:{i}", "gloss", text) for i, text in enumerate(texts)]
@@ -137,10 +133,10 @@ def text_index(a, servers):
         query_us.append(1e6 / pipeline(hydrion, queries)[1])
     size = figure(hydrion, "total_index_memory_sz_mb")
     hydrion.call("FLUSHALL")
-    rows = [judged("an indexed HSET, with its share of the merges", median(write_us[WARM_ROUNDS:]), 20, "%.1f"),
-            judged("two words of a gloss: the ten best, with their contents", median(query_us[WARM_ROUNDS:]), 100, "%.1f")]
+    rows = [["an indexed HSET, with its share of the merges", f"{median(write_us[WARM_ROUNDS:]):.1f}"],
+            ["two words of a gloss: the ten best, with their contents", f"{median(query_us[WARM_ROUNDS:]):.1f}"]]
     return (f"## A text index\n{len(texts):,} glosses of WordNet, whose index takes {size:.1f} MiB.\n\n"
-            + table(["µs of CPU", "Hydrion", "target", ""], rows))
+            + table(["µs of CPU", "Hydrion"], rows))
 
 
 def reports(a, servers):
@@ -149,16 +145,15 @@ def reports(a, servers):
     pipeline(hydrion, [("HSET", f"p:{i}", "title", " ".join(f"w{pick.randrange(5000)}" for _ in range(4)), "brand", f"Brand{pick.randrange(1000)}",
                         "kind", f"Kind{pick.randrange(20)}", "ts", 1_700_000_000 + i) for i in range(a.hashes)])
     settle(hydrion)
-    cpu_ms = {query: [] for query in REPORTS + HARDER_REPORTS}
+    cpu_ms = {query: [] for query in REPORTS}
     for _ in range(WARM_ROUNDS + a.rounds):
         for query, times in cpu_ms.items():
             times.append(1e3 / pipeline(hydrion, [query.split()] * 5)[1])
-    rows = [judged(f"`{query}`", median(cpu_ms[query][WARM_ROUNDS:]), 60, "%.1f") for query in REPORTS]
-    rows += [[f"`{query}`", f"{median(cpu_ms[query][WARM_ROUNDS:]):.1f}", "", ""] for query in HARDER_REPORTS]
+    rows = [[f"`{query}`", f"{median(times[WARM_ROUNDS:]):.1f}"] for query, times in cpu_ms.items()]
     size = figure(hydrion, "total_index_memory_sz_mb")
     hydrion.call("FLUSHALL")
     return (f"## Reports\n{a.hashes:,} hashes, whose index takes {size:.1f} MiB. `brand` is a plain TAG with 1,000 values; `kind`, with 20,"
-            " and `ts` are SORTABLE.\n\n" + table(["ms of CPU", "Hydrion", "target", ""], rows))
+            " and `ts` are SORTABLE.\n\n" + table(["ms of CPU", "Hydrion"], rows))
 
 
 def unpinned(directory=None, *args):
@@ -183,7 +178,7 @@ def build(a, _):
     waits_ms.sort()
     return (f"## GET during a build\nThree builds over {len(texts):,} glosses, of {median(builds_s):.1f} s each, on all cores. The slowest of"
             f" {len(waits_ms):,} GETs took {waits_ms[-1]:.1f} ms.\n\n"
-            + table(["ms", "Hydrion", "target", ""], [judged("p99", waits_ms[len(waits_ms) * 99 // 100], 5, "%.2f")]))
+            + table(["ms", "Hydrion"], [["p99", f"{waits_ms[len(waits_ms) * 99 // 100]:.2f}"]]))
 
 
 def restart(a, _):
@@ -202,10 +197,10 @@ def restart(a, _):
             if figure(server, "num_docs") != len(vectors):
                 fail("the restart has lost documents")
             index_s = restart_s - server.first_pong_s
-    rows = [["FT.CREATE, until all vectors are linked", f"{build_s:.1f}", "", ""],
-            judged("from the start of the process until then", restart_s, build_s / 10, "%.1f"),
-            ["of that, after the keys were loaded", f"{index_s:.1f}", "", ""]]
-    return f"## A restart\nAn HNSW index of {len(vectors):,} images, on all cores.\n\n" + table(["seconds", "Hydrion", "target", ""], rows)
+    rows = [["FT.CREATE, until all vectors are linked", f"{build_s:.1f}"],
+            ["from the start of the process until then", f"{restart_s:.1f}"],
+            ["of that, after the keys were loaded", f"{index_s:.1f}"]]
+    return f"## A restart\nAn HNSW index of {len(vectors):,} images, on all cores.\n\n" + table(["seconds", "Hydrion"], rows)
 
 
 SCENARIOS = {"vector-sets": vector_sets, "text": text_index, "reports": reports, "build": build, "restart": restart}
@@ -230,7 +225,7 @@ def main():
         if "vector-sets" in (a.scenarios or SCENARIOS) and servers[0].call("COMMAND", "INFO", "VADD") == [None]:
             fail(f"{servers[0].label} has no vector sets: set REDIS_CMD to a Redis 8 (see src/test/compat/reference)")
         sections = [SCENARIOS[name](a, servers) for name in a.scenarios or SCENARIOS]
-        intro = ("Each server on one core, with its commands in a pipeline. Rates are for a second of the server's CPU time:"
+        intro = ("Each server runs on one core, and gets its commands in a pipeline. Rates are commands per second of the server's CPU time:"
                  f" the median of {a.rounds} interleaved rounds. The ratio is taken within a round: median (min–max).")
         report("Search", servers, "\n\n".join([intro, *sections]), a.out or not a.scenarios)
 

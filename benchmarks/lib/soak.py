@@ -256,7 +256,7 @@ def soak(primary, replica, a):
 
 
 def check_leaks(samples, maxmemory):
-    """Far looser than the aims: a busy machine must not fail this."""
+    """The limits are loose: a busy machine must not fail this."""
     early, late = samples[:len(samples) // 3], samples[-len(samples) // 3:]
     limits = {name: max(s[name] for s in early) + 16 for name in ("threads", "file descriptors")}
     limits |= dict.fromkeys(["RSS (MiB)", "replica's RSS (MiB)"], 1.25 * maxmemory + 400)

@@ -3,14 +3,9 @@ import argparse
 import os
 import time
 
-from common import Server, commands, median, need_tools, report, say, spread, table
+from common import Server, commands, need_tools, report, say, spread, table
 
-FIRST_PONG_S, IDLE_PERCENT, EMPTY_MIB, DEV_MIB = 1.0, 1.0, 150, 100
 REST_S = 6 # until the compilers have given their memory back
-
-
-def verdict(good):
-    return "ok" if good else "MISS"
 
 
 def main():
@@ -37,19 +32,14 @@ def main():
                 idle = (s.cpu_ns() - before) / a.idle / 1e7
                 resident = s.memory_mib()
                 servers.append(s)
-            limit = DEV_MIB if flags else EMPTY_MIB
-            judged = [verdict(median(times) <= FIRST_PONG_S), verdict(idle < IDLE_PERCENT), verdict(resident <= limit)]
-            if name == "redis":
-                judged = [""] * 3
-            rows.append([" ".join([s.label, *flags]), spread(times), judged[0], f"{idle:.2f} %", judged[1], f"{resident:.0f}",
-                         judged[2]])
+            rows.append([" ".join([s.label, *flags]), spread(times), f"{idle:.2f} %", f"{resident:.0f}"])
             say(" ".join(rows[-1]))
     body = "\n\n".join([
-        f"From the start of the process to its first PONG: median (min–max) of {a.starts} starts, the files in the page cache. Idle CPU"
-        f" over {a.idle:g} s without clients, {REST_S} s after the warm-up, in percent of one core; resident size (VmRSS) then."
-        f" Targets: {FIRST_PONG_S:g} s, {IDLE_PERCENT:g} %, {EMPTY_MIB} MiB, and {DEV_MIB} MiB with --dev. Load of the machine: {os.getloadavg()[0]:.1f}.",
-        table(["server", "first PONG, s", "", "idle CPU", "", "resident MiB", ""], rows)])
-    report("Start and rest", servers, body, a.out or True)
+        f"Start-up is the time until a new process first answers PING: median (min–max) of {a.starts} starts, with the files in the page cache. Idle CPU is measured"
+        f" over {a.idle:g} s without clients, {REST_S} s after the warm-up, in percent of one core. Resident memory (VmRSS) is read afterwards."
+        f" The machine's load average was {os.getloadavg()[0]:.1f}.",
+        table(["server", "first PONG, s", "idle CPU", "resident MiB"], rows)])
+    report("Start-up time and idle cost", servers, body, a.out or True)
 
 
 main()

@@ -88,7 +88,7 @@ def main():
         "The log is written every 256 commands and synced every second. A replica receives the stream over loopback, on the same"
         " cores, and discards it. A full cache has 16 MiB. `get-and-set` has nine reads for each write. `set-other-features` runs"
         " beside a WATCH, a time series and 200 indexes, all on other keys."])
-    report("What further threads add", [], body, a.out or not a.pattern)
+    report("How throughput scales with threads", [], body, a.out or not a.pattern)
     if misses:
         fail(f"efficiency below {a.min_efficiency:g}: {', '.join(misses)}")
 

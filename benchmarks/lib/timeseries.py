@@ -53,9 +53,8 @@ def main():
     server_core, load_core = cores()[:2]
     rows = []
 
-    def add(case, samples, redis="", target=None):
-        verdict = "" if target is None else "ok" if median(samples) <= target else "MISS"
-        rows.append([case, spread(samples) if len(samples) > 1 else f"{samples[0]:.2f}", redis, target or "", verdict])
+    def add(case, samples, redis=""):
+        rows.append([case, spread(samples) if len(samples) > 1 else f"{samples[0]:.2f}", redis])
         say(" ".join(map(str, rows[-1])))
 
     with Server("hydrion", commands()["hydrion"], core=server_core, args=("--bind", "127.0.0.1")) as server:
@@ -71,7 +70,7 @@ def main():
         plain = cpu_us("SET", "k__rand_int__", value)
         add("SET, before there is a series, µs", plain)
         server.call("CONFIG", "SET", "ts-duplicate-policy", "last")
-        add("TS.ADD / SET", [x / median(plain) for x in cpu_us("TS.ADD", "s__rand_int__", "*", value)], target=1.5)
+        add("TS.ADD / SET", [x / median(plain) for x in cpu_us("TS.ADD", "s__rand_int__", "*", value)])
         add("SET beside those series / SET", [x / median(plain) for x in cpu_us("SET", "k__rand_int__", value)])
         pipe(server, (encode("TS.CREATE", f"r{i:012d}") + encode("TS.CREATE", f"d{i}")
                       + encode("TS.CREATERULE", f"r{i:012d}", f"d{i}", "AGGREGATION", "avg", 60_000) for i in range(KEYS)))
@@ -79,17 +78,17 @@ def main():
         server.call("CONFIG", "SET", "ts-duplicate-policy", "block")
         server.call("FLUSHALL")
 
-        for case, labels, target in (("no labels", (), 500), ("two labels", ("metric", "cpu", "host"), 500)):
+        for case, labels in (("no labels", ()), ("two labels", ("metric", "cpu", "host"))):
             before = int(server.info("memory")["used_memory"])
             pipe(server, (encode("TS.CREATE", f"series:{i}", *(("LABELS", *labels, f"h{i}") if labels else ())) for i in range(100_000)))
-            add(f"bytes of a new series, {case}", [(int(server.info("memory")["used_memory"]) - before) / 100_000], "5,170", target)
+            add(f"bytes of a new series, {case}", [(int(server.info("memory")["used_memory"]) - before) / 100_000], "5,170")
             server.call("FLUSHALL")
 
         count = 200_000
-        for case, value, redis, target in (("constant", lambda i: 5, 0.25, None), ("a counter", lambda i: i, 1.5, None),
-                                           ("random, with two decimals", lambda i: f"{random.uniform(0, 100):.2f}", 6.2, 2.5)):
+        for case, value, redis in (("constant", lambda i: 5, 0.25), ("a counter", lambda i: i, 1.5),
+                                   ("random, with two decimals", lambda i: f"{random.uniform(0, 100):.2f}", 6.2)):
             size, _ = add_all(server, case, [(START_MS + 1000 * i, value(i)) for i in range(count)])
-            add(f"bytes a sample: {case}", [size / count], redis, target)
+            add(f"bytes a sample: {case}", [size / count], redis)
         for query in (("AGGREGATION", "avg", 3_600_000), ("AGGREGATION", "p99", 3_600_000)):
             times = []
             for _ in range(2 * a.rounds):
@@ -103,11 +102,11 @@ def main():
         files = sorted(path for folder in a.csv for path in pathlib.Path(folder).glob("*.csv"))
         if files:
             size, count = map(sum, zip(*(add_all(server, str(path), read_csv(path)) for path in files)))
-            add(f"bytes a sample: {len(files)} files, {count:,} samples", [size / count], 3.5, 3.0)
-        intro = (f"The server on one core; redis-benchmark, on another, writes to {KEYS:,} keys in pipelines of 16. CPU time of the server, user and system:"
+            add(f"bytes a sample: {len(files)} files, {count:,} samples", [size / count], 3.5)
+        intro = (f"The server runs on one core; redis-benchmark, on another, writes to {KEYS:,} keys in pipelines of 16. Times are the server's CPU time:"
                  f" median (min–max) of {a.rounds} rounds. A new series counts with its key and its part of the label index. Bytes a sample are"
                  " MEMORY USAGE over the number of samples. Redis's figures were measured once, on RedisTimeSeries 8.0.5; its files were the real metrics of numenta/NAB.")
-        report("Time series", [server], intro + "\n\n" + table(["case", "figure", "Redis", "target", ""], rows), a.out or True, "timeseries")
+        report("Time series", [server], intro + "\n\n" + table(["case", "figure", "Redis"], rows), a.out or True, "timeseries")
 
 
 main()
