@@ -1,4 +1,4 @@
-// Reads columns in the encodings that tables keep them in (io.hydrion.module.table.data.Layout).
+// Reads columns in the encodings that tables keep them in (io.hydrion.module.table.encoding.Layout).
 #pragma once
 
 #include "platform.h"
