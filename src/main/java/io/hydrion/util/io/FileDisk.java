@@ -17,9 +17,9 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Comparator;
-import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /** The real file system. */
@@ -28,10 +28,15 @@ public class FileDisk implements Disk {
   private static final int PIECE = 256 * 1024;
 
   /**
-   * The lock files that this process holds, by inode. Such a file must not be opened again: on
-   * POSIX, closing any descriptor of a file releases the process's lock on it.
+   * The prefix of the system properties that mark the lock files of this process, by inode. Such a
+   * file must not be opened again: on POSIX, closing any descriptor of a file releases the
+   * process's lock on it. Unlike static fields, system properties and string literals are shared
+   * with servers in other class loaders, so this string is also the monitor.
    */
-  private static final Map<Object, FileChannel> LOCKS = new HashMap<>();
+  private static final String LOCKED = "hydrion.locked.";
+
+  /** Keeps marked files open until they are unlocked, so that no other file gets their inode. */
+  private static final Set<FileChannel> LOCK_FILES = new HashSet<>();
 
   /** Deletes a directory with all that is in it, if it exists. */
   public static void deleteTree(Path root) throws IOException {
@@ -127,16 +132,20 @@ public class FileDisk implements Disk {
 
   @Override
   public Closeable lock(Path file) throws IOException {
-    synchronized (LOCKS) {
-      LOCKS.values().removeIf(channel -> !channel.isOpen());
-      if (Files.exists(file) && LOCKS.containsKey(identity(file))) {
+    synchronized (LOCKED) {
+      if (Files.exists(file) && Boolean.getBoolean(LOCKED + identity(file))) {
         throw inUse(file);
       }
       FileChannel channel = openLocked(file);
-      LOCKS.put(identity(file), channel);
+      String mark = LOCKED + identity(file);
+      System.setProperty(mark, "true");
+      LOCK_FILES.add(channel);
       return () -> {
-        synchronized (LOCKS) {
-          channel.close();
+        synchronized (LOCKED) {
+          if (LOCK_FILES.remove(channel)) {
+            System.clearProperty(mark);
+            channel.close();
+          }
         }
       };
     }
@@ -158,7 +167,7 @@ public class FileDisk implements Disk {
     try {
       lock = channel.tryLock();
     } catch (OverlappingFileLockException e) {
-      // A server that another class loader has loaded holds the lock.
+      // This process holds the lock, but the application has replaced the system properties.
     } finally {
       if (lock == null) {
         channel.close();

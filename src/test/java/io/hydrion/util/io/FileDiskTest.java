@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.hydrion.util.Bytes;
 import java.io.Closeable;
 import java.io.IOException;
+import java.net.URL;
+import java.net.URLClassLoader;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -22,6 +24,21 @@ class FileDiskTest {
       assertThat(lockInAnotherProcess(file)).contains("another server");
     }
     new FileDisk().lock(file).close();
+  }
+
+  @Test
+  void lock_afterARefusalInAnotherClassLoader_stillKeepsOtherProcessesOut() throws Exception {
+    Path file = directory.resolve("lock");
+    URL[] classes = {FileDisk.class.getProtectionDomain().getCodeSource().getLocation()};
+    try (Closeable held = new FileDisk().lock(file);
+        URLClassLoader loader = new URLClassLoader(classes, null)) {
+      Class<?> copy = loader.loadClass(FileDisk.class.getName());
+      Object disk = copy.getConstructor().newInstance();
+      assertThatThrownBy(() -> copy.getMethod("lock", Path.class).invoke(disk, file))
+          .cause()
+          .hasMessageContaining("another server");
+      assertThat(lockInAnotherProcess(file)).contains("another server");
+    }
   }
 
   private static String lockInAnotherProcess(Path file) throws IOException {
