@@ -449,6 +449,13 @@ class ClusterStoresTest extends TwoNodes {
   }
 
   @Test
+  void copy_checksTheStoreThatItNames_evenIfThatIsCalledDb() {
+    publish(authority.topology().stores().put(StoreDefinition.of("db number 16 policy own id 1")));
+    awaitReply(first, "CLUSTER PROBLEMS", first.port() + " cannot use the store 'db'");
+    assertThat(on(first, "SET b 1; COPY b b DB db REPLACE")).isEqualTo("OK; " + NOT_READY);
+  }
+
+  @Test
   void storesOfASingleServersDirectory_becomeThoseOfTheCluster() throws IOException {
     call(first, "STORE.CREATE same");
     Hydrion node =

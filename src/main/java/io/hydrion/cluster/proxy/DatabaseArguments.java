@@ -39,11 +39,13 @@ public final class DatabaseArguments {
     if (!command.namesKeys() && !command.has(CommandTrait.SELECTS_DATABASE)) {
       return 0;
     } else if (command.databases() instanceof DatabaseSpec.Keyword keyword) {
-      for (int i = request.argc() - 2; i >= keyword.from(); i--) {
+      int last = 0;
+      for (int i = keyword.from(); i < request.argc() - 1; i++) {
         if (request.is(i, keyword.word())) {
-          return i + 1;
+          last = ++i; // skips the name, which may equal the keyword
         }
       }
+      return last;
     }
     return command.databases() instanceof DatabaseSpec.Range range ? range.first() : 0;
   }
