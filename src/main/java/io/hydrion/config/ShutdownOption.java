@@ -14,7 +14,7 @@ public enum ShutdownOption {
   NOW,
   /** Shut down even if data cannot be saved. */
   FORCE,
-  /** Valkey's option to refuse shutting down a cluster primary. Accepted, but has no effect. */
+  /** Refuse to shut down a cluster primary that still has slots, as in Valkey. */
   SAFE;
 
   /** The option with this name in any case; null when there is none. */

@@ -31,8 +31,10 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Protocol;
+import redis.clients.jedis.exceptions.JedisConnectionException;
 
 /**
  * Tests ACL permissions, write acknowledgements and key safety in operations that involve several
@@ -427,7 +429,25 @@ class ClusterSafetyTest extends TwoNodes {
   }
 
   @Test
-  void shutdownCommand_handsTheRoleOverFirst() throws Exception {
+  void shutdownSafe_isRefusedWhileTheNodeHasSlots_unlessItIsForced() throws Exception {
+    for (String command : List.of("SHUTDOWN SAFE", "SHUTDOWN SAFE NOW")) {
+      assertThat(call(first, command)).isEqualTo("ERR Errors trying to SHUTDOWN. Check logs.");
+      assertThat(call(first, "SET b 1")).isEqualTo("OK");
+    }
+    shutDown(first, "SAFE", "FORCE");
+  }
+
+  private static void shutDown(Hydrion node, String... options) throws InterruptedException {
+    try (Jedis client = direct(node)) {
+      assertThatThrownBy(() -> client.sendCommand(Protocol.Command.SHUTDOWN, options))
+          .isInstanceOf(JedisConnectionException.class);
+    }
+    node.awaitStopRequest();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"NOSAVE", "SAFE"})
+  void shutdownCommand_handsTheRoleOverFirst(String option) throws Exception {
     Hydrion replica = join();
     String successor = id(replica);
     call(replica, "CLUSTER REPLICATE " + id(first));
@@ -435,9 +455,8 @@ class ClusterSafetyTest extends TwoNodes {
       client.set("b", "1");
       assertThat(client.waitReplicas(1, 0)).isOne();
       authority.propose(new TopologyChange.InSync(id(first), Set.of(successor), 0)).join();
-      client.shutdown();
     }
-    first.awaitStopRequest();
+    shutDown(first, option);
     assertThat(authority.topology().owner(slot("b")).id()).isEqualTo(successor);
     assertThat(call(second, "GET b")).isEqualTo("1");
   }

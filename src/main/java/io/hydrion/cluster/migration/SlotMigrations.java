@@ -473,6 +473,11 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     return Bytes.utf8(error != null ? error : Objects.requireNonNullElse(takeOver(), ""));
   }
 
+  /** Whether this node is the primary of any slot. */
+  public boolean hasSlots() {
+    return cluster.view().topology().hasSlots(cluster.id());
+  }
+
   /**
    * Prepares a shutdown: a primary hands its role and all writes over to an in-sync replica that is
    * not shutting down itself. Call {@link #cancelStop} if the server then keeps running.
@@ -486,7 +491,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
           && !replica.hasFailed()
           && !replica.info().refusesFailover()
           && cluster.hasMajority()
-          && cluster.view().topology().hasSlots(cluster.id())) {
+          && hasSlots()) {
         String error = askToTakeOver(replica, STOP_MILLIS);
         if (!error.isEmpty()) {
           LOG.warn("Node {} does not take over: {}", replica.id(), error);

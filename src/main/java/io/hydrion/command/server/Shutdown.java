@@ -94,6 +94,9 @@ public final class Shutdown {
    *     accepted
    */
   public boolean prepare(Set<ShutdownOption> options) {
+    if (options.contains(ShutdownOption.SAFE) && !isSafe(options.contains(ShutdownOption.FORCE))) {
+      return false;
+    }
     if (needsSnapshot(options)) {
       // Wait for running scripts before taking the shutdown lock. Otherwise the final snapshot
       // would wait for them while holding that lock, and block a SHUTDOWN NOSAVE.
@@ -146,6 +149,17 @@ public final class Shutdown {
   /** Whether a shutdown has been requested and prepared. */
   public synchronized boolean isPrepared() {
     return isPrepared;
+  }
+
+  private boolean isSafe(boolean isForced) {
+    SlotMigrations moves = cluster.get();
+    if (moves == null || !moves.hasSlots()) {
+      return true;
+    }
+    LOG.warn(
+        "No replica has taken over this primary's slots{}",
+        isForced ? ". Exit anyway." : ", can't exit.");
+    return isForced;
   }
 
   private boolean isLogWhole(boolean isForced) {
