@@ -261,8 +261,7 @@ public final class PrimaryLink implements Runnable {
       } catch (IOException e) {
         recordFailure(e);
         if (!isClosed) {
-          LOG.warn(
-              "The connection to the primary {}:{} has ended: {}", host, port, OsErrors.text(e));
+          LOG.warn("Cannot replicate from the primary {}:{}: {}", host, port, OsErrors.text(e));
         }
       } catch (RuntimeException | Error e) {
         LOG.error("Replication of {}:{} has failed", host, port, e);
