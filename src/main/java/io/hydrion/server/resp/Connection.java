@@ -373,6 +373,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
   @Override
   public void channelReadComplete(ChannelHandlerContext ctx) {
     loop.sendLater(output, channel.eventLoop());
+    loop.sendIfManyWait();
   }
 
   void resumeStalled() {

@@ -32,6 +32,12 @@ final class LoopContext {
    */
   private static final long CONTINUATION_NANOS_MAX = 4_000_000;
 
+  /**
+   * The most connections that the loop reads before it sends their replies. A smaller number would
+   * mean more writes to the append log, since each round of replies needs one.
+   */
+  private static final int UNSENT_MAX = 64;
+
   final EventLoop eventLoop;
   final Worker worker;
 
@@ -124,6 +130,17 @@ final class LoopContext {
       loop.execute(this::sendAll);
     }
     unsent.add(connection);
+  }
+
+  /**
+   * Sends the waiting replies at once if many connections have some. With hundreds of ready
+   * sockets, their buffers would leave the processor's cache before the cycle ends, and the clients
+   * would be idle until then. Must not be called during a command.
+   */
+  void sendIfManyWait() {
+    if (unsent.size() >= UNSENT_MAX) {
+      sendAll();
+    }
   }
 
   private void sendAll() {
