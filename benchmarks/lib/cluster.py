@@ -17,7 +17,7 @@ REQUESTS = 400_000
 CUT_S = 25 # Redis needs about 20 s to replace a primary
 GROUP_CUT_S = 10
 SETTLE_S, IDLE_S = 30, 10
-GROUP_KILLS = 3
+PRIMARY_KILLS = 3
 LEADER_KILLS = 5
 RETRY_S = 10 # as long as JedisCluster tries by default
 
@@ -63,10 +63,10 @@ def failover(c):
 def failovers(c):
     """Several in a row, since one takes longer when the primary also leads."""
     times = []
-    for _ in range(GROUP_KILLS):
+    for _ in range(PRIMARY_KILLS):
         c.await_ok()
         c.await_replicas()
-        leads = not c.is_redis and c.leader() is c.owner()
+        leads = not c.is_redis and c.leader() is c.owner("a")
         times.append(failover(c) + (" (the leader)" if leads else ""))
     return ", ".join(times)
 
@@ -128,10 +128,12 @@ def leader(c):
 def minority(c, acks=None):
     """Cuts a primary off together with a client; returns how many acknowledged writes are lost."""
     is_group = isinstance(c, Group)
-    if acks:
-        c.nodes[0].call("CONFIG", "SET", "cluster-acks", acks)
     tag = f"{{a}}{acks}:"
     primary = c.owner(tag)
+    if acks and c.is_redis: # the nearest that Redis has to a lease of one second
+        primary.call("CONFIG", "SET", "min-replicas-to-write", 1, "min-replicas-max-lag", 1)
+    elif acks:
+        c.nodes[0].call("CONFIG", "SET", "cluster-acks", acks)
     acknowledged, stop = [], threading.Event()
 
     def write():
@@ -170,7 +172,9 @@ def minority(c, acks=None):
     client = c.client()
     lost = len(acknowledged) - client.call(tag, "EXISTS", *[f"{tag}{i}" for _, i in acknowledged])
     during = [i for at, i in acknowledged if at > cut_s]
-    if acks:
+    if acks and c.is_redis:
+        primary.call("CONFIG", "SET", "min-replicas-to-write", 0)
+    elif acks:
         c.nodes[0].call("CONFIG", "SET", "cluster-acks", "in-sync" if is_group else "async")
     window = max((at for at, _ in acknowledged), default=cut_s) - cut_s
     return f"{lost} ({len(during)} acknowledged in the {max(0, window):.1f} s after the cut)"
@@ -352,7 +356,8 @@ CASES = {
     "proxy": ("CPU of a command that another node passes on, -P 16", proxy),
     "move": ("move of a slot with 1 M keys under load", move),
     "rolling": ("restart of all nodes in turn, with new addresses, under load", rolling),
-    "failover-3000": ("primary killed, cluster-node-timeout 3000 in both", failover),
+    "failover-3000": ("primary killed, cluster-node-timeout 3000 in both", failovers),
+    "minority-3000": ("primary cut off, cluster-node-timeout 3000 in both: acknowledged writes lost", minority),
     "failover-1000": ("primary killed, cluster-node-timeout 1000 in both", failover),
     "in-sync": ("in-sync SET on three nodes, relative to async, -P 16", in_sync),
 }
@@ -362,22 +367,22 @@ GROUP_CASES = {
     "connect": ("new connection until its first reply, relayed against direct", connect),
     "planned": ("SENTINEL FAILOVER: longest pause of a writer; acknowledged writes lost", planned),
     "minority": (f"primary cut off with its client for {GROUP_CUT_S} s: acknowledged writes lost", minority),
-    "minority-async": ("the same, cluster-acks async", lambda c: minority(c, "async")),
+    "minority-async": ("the same, with cluster-acks async; Redis with min-replicas-to-write 1 and min-replicas-max-lag 1", lambda c: minority(c, "async")),
     "failover": ("primary killed until a client writes again", failovers),
 }
-NOT_IN_REDIS = {"leader", "minority-in-sync", "minority-async", "proxy", "in-sync", "relay", "relay-pipelined", "connect"}
+NOT_IN_REDIS = {"leader", "minority-in-sync", "proxy", "in-sync", "relay", "relay-pipelined", "connect"}
 
 SETUP = ("Writes are acknowledged before replicas have them, unless a case says in-sync. Redis's clusters are made by"
-         " `redis-cli --cluster create`.")
+         " `redis-cli --cluster create`. By default, `cluster-node-timeout` is 3 s in Hydrion and 15 s in Redis.")
 GROUP_SETUP = ("A group has three data nodes, and each Redis has a Sentinel beside it. Both consider a node failed after 3 s."
                " Both replicate as they do by default: Hydrion in sync, and Redis asynchronously, without `min-replicas-to-write`."
                " A client asks a Sentinel whenever its connection fails. One that follows `+switch-master` would lose less in"
-               " Redis's planned failover.")
+               " Redis's planned failover. The client does not call WAIT.")
 
 
 def measure_all(name, command, cases, is_group):
     """Runs cases on one cluster, as long as they need the same options and none fails. Returns the results and the Versions."""
-    options = {"failover-3000": {"timeout_ms": 3000}, "failover-1000": {"timeout_ms": 1000},
+    options = {"failover-3000": {"timeout_ms": 3000}, "minority-3000": {"timeout_ms": 3000}, "failover-1000": {"timeout_ms": 1000},
                "in-sync": {"size": 3, "args": ["--cluster-replicas", "2"]}}
     kind = (RedisGroup if name == "redis" else Group) if is_group else Cluster
     results, running, info = {}, None, ""
@@ -437,8 +442,8 @@ def main():
     if unknown := set(a.cases) - set(known):
         fail(f"no case {', '.join(unknown)}")
     if a.quick:
-        global KEYS_OF_SLOT, REQUESTS, CUT_S, SETTLE_S, IDLE_S, GROUP_KILLS
-        KEYS_OF_SLOT, REQUESTS, CUT_S, SETTLE_S, IDLE_S, GROUP_KILLS = 10_000, 8000, 4, 0, 1, 2
+        global KEYS_OF_SLOT, REQUESTS, CUT_S, SETTLE_S, IDLE_S, PRIMARY_KILLS
+        KEYS_OF_SLOT, REQUESTS, CUT_S, SETTLE_S, IDLE_S, PRIMARY_KILLS = 10_000, 8000, 4, 0, 1, 2
     cases = {case: known[case] for case in a.cases or known}
     results, servers = zip(*(measure_all(name, command, cases, a.group) for name, command in both.items()))
     rows = [[known[case][0], *(of[case] for of in reversed(results))] for case in cases]

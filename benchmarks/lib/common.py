@@ -48,15 +48,24 @@ def busy_s():
     return (user + nice + system + irq + soft) / os.sysconf("SC_CLK_TCK")
 
 
-BEGUN = busy_s(), time.monotonic()
+def stolen_s():
+    """Seconds that the host of a virtual machine has kept its cores waiting."""
+    return int(pathlib.Path("/proc/stat").read_text().split()[8]) / os.sysconf("SC_CLK_TCK")
+
+
+BEGUN = busy_s(), time.monotonic(), stolen_s()
+
+
+def percent_of_machine(cpu_s):
+    """CPU time as a share of what all cores have had since this script began."""
+    return max(0.0, cpu_s / (time.monotonic() - BEGUN[1]) / os.cpu_count() * 100)
 
 
 def others_percent(servers):
     """What was used of all cores, since this script began, by processes that it did not start."""
     ours = sum(u.ru_utime + u.ru_stime for u in map(resource.getrusage, (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)))
     ours += sum(s.cpu_ns() for s in servers if s.process.returncode is None) / 1e9
-    wall_s = (time.monotonic() - BEGUN[1]) * os.cpu_count()
-    return max(0.0, (busy_s() - BEGUN[0] - ours) / wall_s * 100)
+    return percent_of_machine(busy_s() - BEGUN[0] - ours)
 
 
 def free_port():
@@ -335,7 +344,8 @@ def machine(servers):
         f"- machine: {os.cpu_count()} cores, {cpu[1] if cpu else os.uname().machine}, {memory:.0f} GiB of memory",
         f"- system: Linux {os.uname().release}, {os_name[1] if os_name else '?'}",
         f"- versions: {', '.join(versions) or 'this checkout'}" + "".join(f", {j}" for j in dict.fromkeys(jvm)),
-        f"- command: `{shown_command()}`; other processes used {others_percent(servers):.0f} % of the machine meanwhile",
+        f"- command: `{shown_command()}`; other processes used {others_percent(servers):.0f} % of the machine meanwhile,"
+        f" and its host took {percent_of_machine(stolen_s() - BEGUN[2]):.0f} % (steal time)",
     ])
 
 

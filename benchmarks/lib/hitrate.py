@@ -29,7 +29,9 @@ trace. All caches start empty, and all misses count. The tables show misses in %
   *Exact LRU*, with as many keys as Valkey held, stands for what it would reach at a real pace. Its LFU counters decay by the minute,
   so here they hardly do. That helps where popularity lasts, and harms where it moves; nothing here corrects it.
 - *Against the best* compares the store's misses with the fewest of these three. Above zero, Hydrion loses.
-- `zipf` has the exponent 0.9 and 50,000 keys. In `zipf-moving`, other keys become the popular ones after each fifth. Seed {seed}."""
+- `zipf` has the exponent 0.9 and 50,000 keys. In `zipf-moving`, other keys become the popular ones after each fifth. Seed {seed}.
+- The policy was tuned on these two, and on `web07`, `web12` and `orm-busy`. It was not tuned on any other trace.
+  [The list of benchmarks](../README.md#traces) says where the traces come from."""
 
 
 def read_trace(path):

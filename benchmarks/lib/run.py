@@ -59,6 +59,11 @@ def main():
                 " Only the `1k` cases use pipelines, of 16 commands.")
     elif a.suite == "everyday":
         data = "There are 20,000 keys of each type, and collections have ten elements. All cases use pipelines of 16 commands."
+    elif a.suite == "production":
+        data = ("Values have 64 bytes. `log` turns on the append log (`everysec`, without rewrites), `full` uses a cache at its memory limit, `events` turns on notifications"
+                " of expired keys, and `acl` logs in as a user with a key pattern.")
+    elif a.suite in ("types", "scripts"):
+        data = f"`benchmarks/run --list --suite {a.suite}` prints the command of each case."
     elif a.suite == "tls":
         data += " Connections use TLS."
     body = "\n\n".join([

@@ -8,6 +8,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import shlex
 import shutil
 import subprocess
@@ -19,7 +20,7 @@ MIB = 1 << 20
 VALUE_BYTES = 1000
 TIER_MIB = 48
 HOT_KEYS = 1000
-WORKLOADS = {"Zipf 0.99, 90 % reads": (90, 0.99, 2), "uniform reads": (100, 0, 1)}  # percent of reads, skew, aim
+WORKLOADS = {"Zipf 0.99, 90 % reads": (90, 0.99), "uniform reads": (100, 0)}  # percent of reads, skew
 
 
 class Traffic:
@@ -42,23 +43,41 @@ class Traffic:
         return gets[0] + sets[0], gets[2] / 1000
 
 
-def hydrion(engine, limit):
+def hydrion(engine, limit, group=None):
     store = ["default", "maxmemory", f"{limit}mb", "engine", engine]
-    server = Server(engine, commands()["hydrion"], cores()[0], ["--http-port", "0", "--store", *store])
+    server = Server(engine, in_cgroup(group, commands()["hydrion"]), cores()[0], ["--http-port", "0", "--store", *store])
     server.label += f" {engine}"
     return server
 
 
-def kvrocks(limit):
+def kvrocks(limit, group):
     command = shlex.split(os.environ.get("KVROCKS_CMD", "kvrocks"))
     if not shutil.which(command[0]):
         fail(f"cannot run {command[0]}; conda-forge has Kvrocks")
     memtable = TIER_MIB // 3
     settings = {"workers": 1, "rocksdb.block_cache_size": limit + memtable, "rocksdb.write_buffer_size": memtable,
                 "rocksdb.max_write_buffer_number": 2, "rocksdb.compression": "no", "rocksdb.write_options.disable_wal": "yes"}
-    server = Server("kvrocks", command, cores()[0], [x for k, v in settings.items() for x in (f"--{k}", str(v))], is_redis=False)
+    server = Server("kvrocks", in_cgroup(group, command), cores()[0], [x for k, v in settings.items() for x in (f"--{k}", str(v))], is_redis=False)
     server.label = f"Kvrocks {server.server_info['kvrocks_version']}"
     return server
+
+
+@contextlib.contextmanager
+def memory_cgroup(name):
+    """Yields the folder of a new cgroup below this process's own."""
+    own = re.search(r":memory:(.*)", pathlib.Path("/proc/self/cgroup").read_text())
+    if not own or os.getuid() != 0:
+        fail("--total needs root, and the memory controller of cgroup v1")
+    group = pathlib.Path(f"/sys/fs/cgroup/memory{own[1]}/bench-{os.getpid()}-{name}")
+    group.mkdir()
+    try:
+        yield group
+    finally:
+        group.rmdir()
+
+
+def in_cgroup(group, command):
+    return ["sh", "-c", 'echo $$ >"$0" && exec "$@"', str(group / "cgroup.procs"), *command] if group else command
 
 
 def store_info(server, name="default"):
@@ -68,16 +87,16 @@ def store_info(server, name="default"):
 
 def throughput(servers, keys, a):
     rows = []
-    for name, (reads, skew, aim) in WORKLOADS.items():
+    for name, (reads, skew) in WORKLOADS.items():
         rates = {server: [] for server in servers}
         for number in range(-1, a.rounds):  # the first warms up
             for server in alternate(servers, number):
                 rate, _ = Traffic(server, keys, reads, skew, a.seconds).finish()
                 rates[server] += [rate] if number >= 0 else []
         ratios = [[x / y for x, y in zip(rates[server], rates[servers[0]])] for server in servers[1:]]
-        rows.append([name, *(rate_text(median(rates[server])) for server in servers), *map(spread, ratios), f"≥ {aim}"])
+        rows.append([name, *(rate_text(median(rates[server])) for server in servers), *map(spread, ratios)])
         say(" ".join(rows[-1]))
-    return table(["throughput", *(s.name for s in servers), *(f"{s.name} / kvrocks" for s in servers[1:]), "aim"], rows)
+    return table(["throughput", *(s.name for s in servers), *(f"{s.name} / kvrocks" for s in servers[1:])], rows)
 
 
 def hot_keys(servers, keys, a):
@@ -95,18 +114,18 @@ def hot_keys(servers, keys, a):
         _, p99 = Traffic(server, HOT_KEYS, 100, 0, a.seconds, connections=4).finish()
         rows.append([server.name, spread([x / y for x, y in zip(costs[server], costs[servers[0]])]), f"{p99:.2f}",
                      rate_text(cold.finish()[0])])
-    return table(["hot keys", "CPU of a GET / the memory engine's (aim ≤ 1.1)", "p99 beside cold reads, ms (aim ≤ 2)",
+    return table(["hot keys", "CPU of a GET / the memory engine's", "p99 beside cold reads, ms",
                   "those cold reads"], rows)
 
 
-def footprint(servers, limit):
+def footprint(servers):
     rows = []
     for server in servers:
         info = {} if server.name == "kvrocks" else store_info(server)
         files = sum(file.stat().st_size for file in pathlib.Path(server.dir).rglob("*") if file.is_file())
         per_key = f"{info['filter_bytes'] / info['filter_keys']:.1f}" if info.get("filter_keys") else ""
         rows.append([server.name, f"{server.memory_mib():.0f}", f"{files / MIB:.0f}", per_key])
-    return table(["", f"RSS, MiB (aim ≤ {1.1 * limit + 250:.0f})", "files, MiB", "bytes for a cold key (aim ≤ 4)"], rows)
+    return table(["", "resident, MiB", "files, MiB", "bytes for a cold key"], rows)
 
 
 def compression():
@@ -166,6 +185,8 @@ def disk_space(limit, out):
 def main():
     p = argparse.ArgumentParser(prog="benchmarks/tiering", description=__doc__)
     p.add_argument("--limit", type=int, default=100, help="the store's MAXMEMORY in MiB (100)")
+    p.add_argument("--total", type=int, metavar="MIB",
+                   help="also measure with this limit on each process and its page cache together; needs root and cgroup v1")
     p.add_argument("--rounds", type=int, default=3)
     p.add_argument("--seconds", type=float, default=3, help="of each round (3)")
     p.add_argument("--out", default=True, help="write the report there (default: results/tiering.md)")
@@ -174,22 +195,32 @@ def main():
     if a.space:
         return disk_space(a.limit, a.out is not True and a.out)
     keys = 10 * a.limit * MIB // VALUE_BYTES
-    with kvrocks(a.limit) as peer, hydrion("hybrid", a.limit) as hybrid, hydrion("disk", a.limit) as disk:
+    with contextlib.ExitStack() as stack:
+        groups = {name: stack.enter_context(memory_cgroup(name)) for name in ("kvrocks", "hybrid", "disk") if a.total}
+        peer = stack.enter_context(kvrocks(a.limit, groups.get("kvrocks")))
+        hybrid, disk = (stack.enter_context(hydrion(engine, a.limit, groups.get(engine))) for engine in ("hybrid", "disk"))
         servers, loads = [peer, hybrid, disk], []
         for server in servers:
             began = time.monotonic()
             load(server, 0, keys, value=b"x" * VALUE_BYTES)
             loads.append(f"{server.name} {time.monotonic() - began:.0f} s")
             say(f"loaded: {loads[-1]}")
-        parts = [throughput(servers, keys, a), footprint(servers, a.limit)]
+        parts = ["## With all files in the page cache\nThe page cache is not limited, so this measures CPU, not a disk.",
+                 throughput(servers, keys, a), footprint(servers)]
         with hydrion("memory", a.limit) as memory:
             load(memory, 0, HOT_KEYS, value=b"x" * VALUE_BYTES)
             parts.append(hot_keys([memory, hybrid, disk], keys, a))
+        if a.total:
+            os.sync() # the kernel can drop only clean pages at once
+            for group in groups.values():
+                (group / "memory.limit_in_bytes").write_text(str(a.total * MIB))
+            parts += [f"## With {a.total} MiB for each server\nA cgroup limits the process and its page cache together, so the smaller"
+                      " process has the larger page cache. The host of a virtual machine may still cache its disk.",
+                      throughput(servers, keys, a), footprint(servers)]
     intro = (f"{keys:,} values of {VALUE_BYTES} bytes, {a.limit} MiB of memory and {TIER_MIB} MiB for the engine; 50 connections"
              f" without pipelines. Each server has one core, also for its compactions, and the load another. Loading took:"
-             f" {', '.join(loads)}. **The page cache is not limited**: with less data than the machine has memory, it holds"
-             " all files, and this measures CPU, not a disk.")
-    report("Data beyond memory", servers, "\n\n".join([intro, *parts, compression.__doc__, compression()]), a.out)
+             f" {', '.join(loads)}. Neither server keeps a log or compresses its files. `hybrid` and `disk` are Hydrion's engines.")
+    report("Data beyond memory", servers, "\n\n".join([intro, *parts, f"## Compression\n{compression.__doc__}", compression()]), a.out)
 
 
 main()
