@@ -23,7 +23,7 @@ jobs:
         command: >-
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '["run"]' ||
           '["nightly load lincheck speed", "nightly random", "nightly fuzz", "nightly soak kills histories",
-          "nightly container hosts compose", "nightly tcl tcl-long tcl-engines tcl-tls tcl-group"]') }}
+          "nightly container hosts compose old-cpu", "nightly tcl tcl-long tcl-engines tcl-tls tcl-group"]') }}
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ matrix.command == 'run' && 60 || 360 }}
     container: # the scripts take their programs from Debian
