@@ -3,65 +3,63 @@ import pathlib
 import re
 
 RESULTS = pathlib.Path(__file__).resolve().parent.parent / "results"
-PIPELINES = [("get-p1", "GET"), ("set-p1", "SET"),
-             ("get-p16", "GET, pipelines of 16"), ("set-p16", "SET, pipelines of 16"),
-             ("get-p64", "GET, pipelines of 64"), ("set-p64", "SET, pipelines of 64")]
-SIZES = [(f"{case}-{size}", f"{label}, {text}")
-         for size, text in (("1k", "1 KB, pipelines of 16"), ("100k", "100 KB"), ("1m", "1 MB"))
-         for case, label in (("get", "GET"), ("set", "SET"), ("evict", "full cache"))]
-GROUPS = [("get-set-valkey", "Once warm, values of 64 bytes", PIPELINES), ("sizes", "Larger values", SIZES)]
-WIDTH, LEFT, RIGHT, ROW = 720, 220, 60, 18
+# The title of each group of bars, and for each bar its label, report and row.
+GROUPS = {
+    "In pipelines": [
+        ("GET, 64 at a time", "get-set-valkey", "get-p64"),
+        ("SET, 64 at a time", "get-set-valkey", "set-p64"),
+        ("GET, 16 at a time", "get-set-valkey", "get-p16"),
+        ("SET, 16 at a time", "get-set-valkey", "set-p16"),
+        ("SET with the append log, 16 at a time", "production", "set-log-p16"),
+        ("SET in a full cache, 16 at a time", "production", "set-full-p16"),
+        ("GET of 1 KB, 16 at a time", "sizes", "get-1k"),
+        ("SET of 1 KB, 16 at a time", "sizes", "set-1k")],
+    "One command at a time": [
+        ("GET", "get-set-valkey", "get-p1"),
+        ("SET", "get-set-valkey", "set-p1"),
+        ("GET of 100 KB", "sizes", "get-100k"),
+        ("SET of 100 KB", "sizes", "set-100k"),
+        ("mixed sizes and TTLs, 500 clients", "latency-curve", "µs of CPU per request"),
+        ("a new connection", "sizes", "connect")],
+}
+WIDTH, LEFT, RIGHT, ROW = 720, 270, 60, 18
 BETTER, LEVEL, WORSE = "#0072b2", "#999999", "#d55e00"
 
 
-def read(name):
-    """The other server and the date of a report, and the rows of its first table by their first cell."""
-    text = (RESULTS / f"{name}.md").read_text()
+def read(report, case):
+    """The other server of a report, and the median, lowest and highest ratio in a row of its first table."""
+    text = (RESULTS / f"{report}.md").read_text()
     lines = re.search(r"(^\|.*\n)+", text, re.M).group().splitlines()
     head, _, *rows = ([cell.strip() for cell in line.split("|")[1:-1]] for line in lines)
-    source = f"{re.search(r'versions: ([^,]+)', text)[1]} ({re.search(r'date: ([0-9-]+)', text)[1]})"
-    return source, {row[0]: dict(zip(head, row)) for row in rows}
-
-
-def figures(name, *columns):
-    """A sentence with some columns of a report that has a row for each server."""
-    source, rows = read(name)
-    theirs, ours = list(rows.values())[:2]
-    parts = [f"{label} {ours[column].split()[0]} against {theirs[column].split()[0]}" for column, label in columns]
-    return f"{'; '.join(parts)} of {source}"
+    cell = next(cell for row in rows if row[0] == case for name, cell in zip(head, row) if name.endswith("ratio"))
+    return re.search(r"versions: ([^,]+)", text)[1], [float(x) for x in re.findall(r"[0-9.]+", cell)]
 
 
 def main():
-    source, rows = read("first-run")
-    groups = [(f"The first run of plain redis-benchmark, against {source}",
-               [(f"{wait} after the start", float(rows["server CPU"][f"after {wait}"].split()[0])) for wait in ("0 s", "10 s")])]
-    for name, title, cases in GROUPS:
-        source, rows = read(name)
-        groups.append((f"{title}, against {source}",
-                       [(label, float(rows[case]["CPU ratio"].split()[0])) for case, label in cases]))
-    scale = (WIDTH - LEFT - RIGHT) / max(1, *(ratio for _, bars in groups for _, ratio in bars))
+    figures = {label: read(report, case) for bars in GROUPS.values() for label, report, case in bars}
+    others = " and ".join(sorted({other for other, _ in figures.values()}))
+    scale = (WIDTH - LEFT - RIGHT) / max(1, *(max(ratios) for _, ratios in figures.values()))
     shapes = []
 
     def text(x, y, words, style=""):
         shapes.append(f'<text x="{x:.0f}" y="{y}"{style}>{words}</text>')
 
     y = 24
-    text(12, y, "Hydrion's CPU time for a command, relative to the other server. Shorter is better; the line is a tie.")
-    for title, bars in groups:
+    text(12, y, f"CPU time per command, relative to {others}. Shorter is better; the vertical line is a tie.")
+    for title, bars in GROUPS.items():
         y += ROW + 10
         text(12, y, title, ' font-weight="bold"')
-        shapes.append(f'<path d="M{LEFT + scale:.0f} {y + 3}v{len(bars) * ROW + 3}" stroke="#222"/>')
-        for label, ratio in bars:
+        for label, _, _ in bars:
+            ratio, lowest, highest = figures[label][1]
             y += ROW
             colour = BETTER if ratio < 0.95 else WORSE if ratio > 1.05 else LEVEL
             text(LEFT - 8, y, label, ' text-anchor="end"')
             shapes.append(f'<rect x="{LEFT}" y="{y - 11}" width="{ratio * scale:.0f}" height="13" fill="{colour}"/>')
+            shapes.append(f'<path d="M{LEFT + lowest * scale:.0f} {y - 4.5}H{LEFT + highest * scale:.0f}" stroke="#222"/>')
             text(WIDTH - 12, y, f"{ratio:.2f}", ' text-anchor="end"')
-    y += 10
-    for line in (figures("memory", ("bytes a key over payload", "Bytes for each key beyond its payload:")),
-                 figures("startup", ("resident MiB", "An empty server: MiB"), ("first PONG, s", "seconds to start"))):
-        y += ROW
-        text(12, y, line)
+        shapes.append(f'<path d="M{LEFT + scale:.0f} {y + 6}v{-len(bars) * ROW - 3}" stroke="#222"/>')
+    y += ROW + 10
+    text(12, y, "Warm servers on one core; values of 64 bytes unless stated. Bars are medians; thin lines span all rounds.")
     (RESULTS / "chart.svg").write_text("\n".join([
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{y + 14}" '
         'font-family="sans-serif" font-size="13" fill="#222">',
