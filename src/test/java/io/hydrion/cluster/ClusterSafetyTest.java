@@ -446,7 +446,7 @@ class ClusterSafetyTest extends TwoNodes {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"NOSAVE", "SAFE"})
+  @ValueSource(strings = {"", "NOSAVE", "SAFE"})
   void shutdownCommand_handsTheRoleOverFirst(String option) throws Exception {
     Hydrion replica = join();
     String successor = id(replica);
@@ -456,7 +456,7 @@ class ClusterSafetyTest extends TwoNodes {
       assertThat(client.waitReplicas(1, 0)).isOne();
       authority.propose(new TopologyChange.InSync(id(first), Set.of(successor), 0)).join();
     }
-    shutDown(first, option);
+    shutDown(first, option.isEmpty() ? new String[0] : new String[] {option});
     assertThat(authority.topology().owner(slot("b")).id()).isEqualTo(successor);
     assertThat(call(second, "GET b")).isEqualTo("1");
   }
