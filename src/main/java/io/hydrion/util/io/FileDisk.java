@@ -17,9 +17,9 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Comparator;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.List;
-import java.util.Set;
+import java.util.Map;
 import java.util.stream.Stream;
 
 /** The real file system. */
@@ -35,8 +35,8 @@ public class FileDisk implements Disk {
    */
   private static final String LOCKED = "hydrion.locked.";
 
-  /** Keeps marked files open until they are unlocked, so that no other file gets their inode. */
-  private static final Set<FileChannel> LOCK_FILES = new HashSet<>();
+  /** The locks of this class loader by their marks, in case the system properties are replaced. */
+  private static final Map<String, FileChannel> LOCKS = new HashMap<>();
 
   /** Deletes a directory with all that is in it, if it exists. */
   public static void deleteTree(Path root) throws IOException {
@@ -133,22 +133,26 @@ public class FileDisk implements Disk {
   @Override
   public Closeable lock(Path file) throws IOException {
     synchronized (LOCKED) {
-      if (Files.exists(file) && Boolean.getBoolean(LOCKED + identity(file))) {
+      if (Files.exists(file) && isHeld(LOCKED + identity(file))) {
         throw inUse(file);
       }
       FileChannel channel = openLocked(file);
       String mark = LOCKED + identity(file);
       System.setProperty(mark, "true");
-      LOCK_FILES.add(channel);
+      LOCKS.put(mark, channel);
       return () -> {
         synchronized (LOCKED) {
-          if (LOCK_FILES.remove(channel)) {
+          if (LOCKS.remove(mark, channel)) {
             System.clearProperty(mark);
             channel.close();
           }
         }
       };
     }
+  }
+
+  private static boolean isHeld(String mark) {
+    return LOCKS.containsKey(mark) || Boolean.getBoolean(mark);
   }
 
   private static Object identity(Path file) throws IOException {
@@ -167,7 +171,7 @@ public class FileDisk implements Disk {
     try {
       lock = channel.tryLock();
     } catch (OverlappingFileLockException e) {
-      // This process holds the lock, but the application has replaced the system properties.
+      // Another class loader holds the lock, and the system properties have been replaced.
     } finally {
       if (lock == null) {
         channel.close();

@@ -8,6 +8,7 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.net.URL;
 import java.net.URLClassLoader;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -37,6 +38,17 @@ class FileDiskTest {
       assertThatThrownBy(() -> copy.getMethod("lock", Path.class).invoke(disk, file))
           .cause()
           .hasMessageContaining("another server");
+      assertThat(lockInAnotherProcess(file)).contains("another server");
+    }
+  }
+
+  @Test
+  void lock_afterItsSystemPropertyIsRemoved_stillKeepsOtherProcessesOut() throws Exception {
+    Path file = directory.resolve("lock");
+    try (Closeable held = new FileDisk().lock(file)) {
+      assertThat(System.clearProperty("hydrion.locked." + Files.getAttribute(file, "fileKey")))
+          .isNotNull();
+      assertThatThrownBy(() -> new FileDisk().lock(file)).hasMessageContaining("another server");
       assertThat(lockInAnotherProcess(file)).contains("another server");
     }
   }
