@@ -267,6 +267,8 @@ class SurvivalTest extends HostilePeersFixture {
   }
 
   private void survive(Case attack) throws IOException {
+    // A rewrite of the log keeps the flushed keys of the previous case in memory until it ends.
+    await().until(() -> info("aof_rewrite_in_progress") == 0);
     fillMost();
     long collectionsBefore = requestedCollections();
     long evictedBefore = info("evicted_clients");
