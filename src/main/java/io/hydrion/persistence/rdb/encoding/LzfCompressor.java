@@ -124,17 +124,20 @@ final class LzfCompressor {
   }
 
   private static int hash(ByteBuffer in, int at) {
-    int three =
-        (Buffers.get(in, at) & 0xff) << 16
-            | (Buffers.get(in, at + 1) & 0xff) << 8
-            | Buffers.get(in, at + 2) & 0xff;
+    int firstTwo = Integer.reverseBytes(Buffers.getShort(in, at)) >>> 16;
+    int three = firstTwo << 8 | Buffers.get(in, at + 2) & 0xff;
     return three * 0x9e3779b1 >>> 32 - HASH_BITS;
   }
 
+  /** Returns how many bytes are equal from two positions on, up to {@code most}. */
   private static int matching(ByteBuffer in, int from, int at, int most) {
     int n = 0;
     while (n < most && Buffers.get(in, from + n) == Buffers.get(in, at + n)) {
       n++;
+      // Skip through a long match eight bytes at a time.
+      while (n <= most - 8 && Buffers.getLong(in, from + n) == Buffers.getLong(in, at + n)) {
+        n += 8;
+      }
     }
     return n;
   }
