@@ -174,15 +174,17 @@ public final class Placement {
   private static String[] ring(Collection<Node> primaries) {
     double average = primaries.stream().mapToInt(node -> node.info().weight()).average().orElse(1);
     @Nullable String[] points = new String[Slots.COUNT];
-    for (Node node : primaries) {
+    for (Node node : primaries.stream().sorted(Comparator.comparing(Node::id)).toList()) {
       long count = Math.max(1, Math.round(VIRTUAL_NODES * node.info().weight() / average));
-      for (int i = 0; i < Math.min(count, Slots.COUNT / 4); i++) {
+      for (int i = 0; i < Math.min(count, Slots.COUNT / primaries.size()); i++) {
         byte[] name = (node.id() + '/' + i).getBytes(UTF_8);
         int at = Slots.of(name, 0, name.length);
-        String there = points[at];
-        if (there == null || there.compareTo(node.id()) > 0) {
-          points[at] = node.id();
+        // A CRC is linear, so two nodes can collide at all of their points. Each must be on the
+        // ring, or the search for its slots would never end.
+        while (points[at] != null) {
+          at = (at + 1) % Slots.COUNT;
         }
+        points[at] = node.id();
       }
     }
     String[] ring = new String[Slots.COUNT];

@@ -58,6 +58,15 @@ class PlacementTest {
     assertThat(placed.get("c").cardinality()).isEqualTo(8192);
   }
 
+  /** Regression test: one of these nodes had no place on the ring, and the leader stalled. */
+  @Test
+  void nodesWhoseVirtualNodesAllCollide_getTheirShares() throws Exception {
+    join("a8d31e0a226b3e8c2992f88077e4ba5d3ed0977c", "", 1);
+    join("a06ed16c70173cdfeb7a422984886f46ad3e01e6", "", 1);
+
+    assertThat(placed().values()).extracting(BitSet::cardinality).containsExactly(8192, 8192);
+  }
+
   @Test
   void ranges_areFew() throws Exception {
     for (int i = 0; i < 10; i++) {
