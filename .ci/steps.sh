@@ -84,10 +84,7 @@ counting_summary() {
 }
 
 # Runs Redis's own suite with the options of redis-tcl.
-redis_tcl() {
-  ./hydrion build
-  counting_summary src/test/compat/redis-tcl "$@"
-}
+redis_tcl() { counting_summary src/test/compat/redis-tcl "$@"; }
 
 # Runs a cluster under faults, with the options of benchmarks/cluster.
 cluster_history() {
