@@ -1,5 +1,6 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.cluster.LocalQuorums.deliveredTopology;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -91,7 +92,9 @@ class ClusterConfigurationTest {
       b.client().set("key", "value");
       // Sent to the node being removed.
       assertThat(post(b, json("a", "c")).statusCode()).isEqualTo(200);
-      await().atMost(Duration.ofSeconds(60)).until(() -> authority.topology().nodes().size() == 1);
+      await()
+          .atMost(Duration.ofSeconds(60))
+          .until(() -> deliveredTopology(authority).nodes().size() == 1);
       assertThat(a.client().get("key")).isEqualTo("value");
     }
   }

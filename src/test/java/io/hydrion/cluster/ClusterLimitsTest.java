@@ -1,5 +1,6 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.cluster.LocalQuorums.deliveredTopology;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -58,7 +59,7 @@ class ClusterLimitsTest extends TwoNodes {
     first.client().call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", target);
     await()
         .atMost(Duration.ofSeconds(20))
-        .until(() -> authority.topology().owner(slot("b")).id().equals(target));
+        .until(() -> deliveredTopology(authority).owner(slot("b")).id().equals(target));
     assertThat(second.store().size()).isEqualTo(100);
     assertThat(audit(second).lines().count()).isLessThan(50);
   }

@@ -1,5 +1,6 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.cluster.LocalQuorums.deliveredTopology;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -85,7 +86,7 @@ class ClusterMovesTest {
   }
 
   private int slots(Hydrion server) {
-    return authority.topology().slots(id(server)).cardinality();
+    return deliveredTopology(authority).slots(id(server)).cardinality();
   }
 
   private UnifiedJedis clusterClient() {

@@ -1,5 +1,6 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.cluster.LocalQuorums.deliveredTopology;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -161,7 +162,7 @@ class ClusterNotificationsTest extends TwoNodes {
           .until(
               () -> {
                 write.run();
-                return authority.topology().hasSlots(id(third));
+                return deliveredTopology(authority).hasSlots(id(third));
               });
       write.run();
       assertThat(drain(subscriber, List.of(first, second, third)))

@@ -1,5 +1,6 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.cluster.LocalQuorums.deliveredTopology;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
@@ -47,7 +48,7 @@ class ClusterProxyTest extends TwoNodes {
         .until(
             () -> {
               task.run();
-              return authority.topology().slots(id(to)).get(slot("a"));
+              return deliveredTopology(authority).slots(id(to)).get(slot("a"));
             });
   }
 

@@ -1,5 +1,6 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.cluster.LocalQuorums.deliveredTopology;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -102,7 +103,8 @@ class ClusterReshardingTest {
       updateAll(first);
       try (Hydrion second = join()) {
         updateUntil(
-            first, () -> authority.topology().slots(id(second)).cardinality() >= Slots.COUNT / 2);
+            first,
+            () -> deliveredTopology(authority).slots(id(second)).cardinality() >= Slots.COUNT / 2);
         updateAll(second);
         BitSet share = authority.topology().slots(id(second));
         assertThat(share.cardinality()).isEqualTo(Slots.COUNT / 2);

@@ -1,5 +1,6 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.cluster.LocalQuorums.deliveredTopology;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -109,7 +110,7 @@ class ClusterSearchTest extends TwoNodes {
               () -> {
                 model.write(3);
                 model.check(3);
-                return authority.topology().slots(id(first)).get(slot(key));
+                return deliveredTopology(authority).slots(id(first)).get(slot(key));
               });
     }
     model.check(5);

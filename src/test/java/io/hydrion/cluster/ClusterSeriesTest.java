@@ -1,5 +1,6 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.cluster.LocalQuorums.deliveredTopology;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -63,7 +64,7 @@ class ClusterSeriesTest extends TwoNodes {
         .until(
             () -> {
               assertThat(call(first, "TS.MRANGE - + LATEST FILTER l=v")).isEqualTo(ALL);
-              return authority.topology().slots(id(first)).get(slot("a"));
+              return deliveredTopology(authority).slots(id(first)).get(slot("a"));
             });
     assertThat(call(first, "TS.ADD {a}s 10 1")).isEqualTo("10");
     assertThat(call(second, "TS.MRANGE - + FILTER l=v")).isEqualTo(ALL);

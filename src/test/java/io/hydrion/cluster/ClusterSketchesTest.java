@@ -1,5 +1,6 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.cluster.LocalQuorums.deliveredTopology;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -23,7 +24,7 @@ class ClusterSketchesTest extends TwoNodes {
         .until(
             () -> {
               replies.addAll(moved.run(first.client(), 5));
-              return authority.topology().slots(id(first)).get(slot("a"));
+              return deliveredTopology(authority).slots(id(first)).get(slot("a"));
             });
     replies.addAll(moved.run(first.client(), 200));
     try (Hydrion single = Hydrion.start(Config.builder().port(0).build())) {

@@ -1,5 +1,6 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.cluster.LocalQuorums.deliveredTopology;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -92,7 +93,9 @@ class ClusterStoresTest extends TwoNodes {
 
   private void awaitOwner(String key, Hydrion node) {
     String id = id(node);
-    await().atMost(AWAIT_TIMEOUT).until(() -> authority.topology().slots(id).get(slot(key)));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> deliveredTopology(authority).slots(id).get(slot(key)));
   }
 
   /**

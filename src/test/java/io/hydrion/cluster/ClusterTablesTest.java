@@ -1,5 +1,6 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.cluster.LocalQuorums.deliveredTopology;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -108,7 +109,7 @@ class ClusterTablesTest extends TwoNodes {
               () -> {
                 String reply = call(first, "TABLE.LOAD b FROM KEYS h:* REPLACE");
                 assertThat(reply).matches(HASHES + "|TRYAGAIN.*");
-                return authority.topology().slots(id(to)).get(slot("a"));
+                return deliveredTopology(authority).slots(id(to)).get(slot("a"));
               });
     }
     awaitReply(first, "TABLE.LOAD b FROM KEYS h:* REPLACE", "" + HASHES);

@@ -1,6 +1,7 @@
 package io.hydrion.cluster;
 
 import static io.hydrion.TestServers.proxyPort;
+import static io.hydrion.cluster.LocalQuorums.deliveredTopology;
 import static io.hydrion.testing.CachingClient.ALL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -47,7 +48,7 @@ class ClusterTrackingTest extends TwoNodes {
     awaitReply(isFirsts ? first : second, command, "OK");
     await()
         .atMost(AWAIT_TIMEOUT)
-        .until(() -> authority.topology().owner(slot(key)).id().equals(id(to)));
+        .until(() -> deliveredTopology(authority).owner(slot(key)).id().equals(id(to)));
   }
 
   @ParameterizedTest

@@ -1,5 +1,6 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.cluster.LocalQuorums.deliveredTopology;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -26,7 +27,7 @@ class ClusterVectorSetsTest extends TwoNodes {
               () -> {
                 moved.run(first.client(), 5);
                 unmoved.run(single.client(), 5);
-                return authority.topology().slots(id(first)).get(slot("a"));
+                return deliveredTopology(authority).slots(id(first)).get(slot("a"));
               });
       for (String key : RandomVectorSets.KEYS) {
         String[] search =
