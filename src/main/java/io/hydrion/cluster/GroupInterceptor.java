@@ -28,6 +28,12 @@ final class GroupInterceptor extends ClusterInterceptor {
       "ERR This node is a witness, and has no data. Connect to its proxy port, or to another node";
 
   /**
+   * The refusal that closes the connection without a reply. Client libraries then look for the
+   * primary or another Sentinel, whereas they would pass an error to the application.
+   */
+  private static final String RECONNECT = Errors.CLUSTER_DOWN + " for this connection";
+
+  /**
    * Marks a script that has begun on the primary, but holds no lock that keeps the node in that
    * role.
    */
@@ -60,7 +66,7 @@ final class GroupInterceptor extends ClusterInterceptor {
               || request.suspension().isRetry()
               || !request.command().has(CommandTrait.SENTINEL_DISCOVERY)
           ? null
-          : Errors.CLUSTER_DOWN;
+          : RECONNECT;
     }
     boolean serves = group.serves(view);
     request.worker().admission = serves && request.worker().locks().held() == 0 ? UNLOCKED : null;
@@ -106,7 +112,7 @@ final class GroupInterceptor extends ClusterInterceptor {
     } else if (group.isDemoting() || (flags.restrictions() & ServerFlags.READ_ONLY) == 0) {
       return NO_LEASE; // Postpone the command until this node has finished becoming a replica.
     } else if (group.expectsPrimary(request.session())) {
-      return Errors.CLUSTER_DOWN;
+      return RECONNECT;
     } else if (request.isWrite()) {
       return Errors.READ_ONLY;
     }
@@ -167,13 +173,11 @@ final class GroupInterceptor extends ClusterInterceptor {
    */
   @Override
   public boolean forward(Request request, String refusal) {
-    if (request.session().isRespClient() && refusal.equals(Errors.CLUSTER_DOWN)) {
+    if (refusal.equals(RECONNECT)) {
       request.session().closeAfterReply();
-      if (request.session().isSentinel()) {
-        // Close the connection without a reply, because some client libraries do not try the other
-        // Sentinels after an error reply.
-        return true;
-      }
+      return true;
+    } else if (request.session().isRespClient() && refusal.equals(Errors.CLUSTER_DOWN)) {
+      request.session().closeAfterReply();
     }
     return super.forward(request, refusal);
   }

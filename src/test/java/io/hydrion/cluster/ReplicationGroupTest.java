@@ -39,6 +39,8 @@ import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -431,6 +433,39 @@ class ReplicationGroupTest {
       }
     }
     assertThat(Long.parseLong(primary.run("GET n"))).isGreaterThanOrEqualTo(acknowledged.get());
+  }
+
+  /** A demotion spares a client that runs SAVE. By a race, it can also miss any other command. */
+  @Test
+  void commandThatOutlivesADemotion_closesItsConnection_withoutAnError() throws IOException {
+    form();
+    primary.run(
+        "MSET"
+            + IntStream.range(0, 1000)
+                .mapToObj(i -> " key" + i + " v")
+                .collect(Collectors.joining()));
+    primary.run("CONFIG SET rdb-key-save-delay 100000");
+    WireClient client = wire(primary.proxyPort).send("SAVE\r\nINCR n\r\n");
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(
+            () ->
+                TestServers.backend(primary.server).context().sessions().all().stream()
+                    .anyMatch(
+                        session ->
+                            session.isRespClient() && session.waiting().isServedInBackground()));
+    WireClient idle = wire(primary.proxyPort);
+    assertThat(idle.ask("PING")).isEqualTo("+PONG");
+
+    assertThat(call(jedis(primary.sentinelPort), "SENTINEL failover mymaster")).isEqualTo("OK");
+    assertThat(idle.isClosed()).isTrue();
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> !TestServers.backend(primary.server).group().get().isDemoting());
+    primary.run("CONFIG SET rdb-key-save-delay 0");
+
+    assertThat(client.ending(20_000)).isEqualTo(new WireClient.Ending("+OK\r\n", true));
+    assertThat(replica.run("EXISTS n")).isEqualTo("0");
   }
 
   @Test
