@@ -28,6 +28,7 @@ class LinearWorkTest extends CommandTest {
     assertThat(play("FT.CREATE more PREFIX 1 b SCHEMA t TAG")).isEqualTo("OK");
   }
 
+  @Integration
   @Test
   void indexesOfAKey_shareTheLimitOfTerms() {
     for (int i = 0; i < 32; i++) {

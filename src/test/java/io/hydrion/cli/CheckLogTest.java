@@ -12,6 +12,7 @@ import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.rdb.RdbWriter;
 import io.hydrion.persistence.wal.WalDirectory;
 import io.hydrion.server.http.HttpServerFixture;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
@@ -179,6 +180,7 @@ class CheckLogTest {
     assertThat(printed).contains("has no timestamps");
   }
 
+  @Integration
   @Test
   void damagedEvents_showInTheHealthOfAServer_untilTheyAreRepaired() throws IOException {
     String events = dir.resolve("events").toString();

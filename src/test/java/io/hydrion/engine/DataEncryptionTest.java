@@ -341,6 +341,7 @@ class DataEncryptionTest {
     assertThat(tool(CheckRdb::new, 0, other.resolve("plain"))).contains("2 keys read");
   }
 
+  @Integration
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void replica_needsNotThePrimarysKey(boolean hasKey) throws IOException {

@@ -4,6 +4,7 @@ import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.toSet;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.Integration;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -93,6 +94,7 @@ class ErrorsPageTest {
         .flatMap(cell -> matches(Pattern.compile("`(.*?)`"), cell));
   }
 
+  @Integration
   @Test
   void everyCode_isListed() {
     Map<String, String> found = new TreeMap<>();

@@ -3,6 +3,7 @@ package io.hydrion.store;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.store.type.ValueTypes;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Buffers;
@@ -139,6 +140,7 @@ class PartitionTest {
     CountedSizes.check(keyspace);
   }
 
+  @Integration
   @Test
   void randomChanges_agreeWithModel_andMemoryReturnsToTheStart() {
     long empty = partition().memory();

@@ -399,6 +399,7 @@ class BackupTest extends Deployments {
 
   // ---- cases in which a restore is refused
 
+  @Integration
   @Test
   void damagedOrPartialBackup_changesNothing() throws Exception {
     Hydrion source = server();
@@ -471,6 +472,7 @@ class BackupTest extends Deployments {
         .hasMessageContaining("the target has 0 keys");
   }
 
+  @Integration
   @ParameterizedTest
   @ValueSource(strings = {"\nRESTORE", "EVENT.RESTORE"})
   void slotThatMovesInTheTarget_getsItsData(String command) throws Exception {

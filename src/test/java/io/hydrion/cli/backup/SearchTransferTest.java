@@ -3,6 +3,7 @@ package io.hydrion.cli.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
+import io.hydrion.testing.Integration;
 import java.nio.file.Files;
 import java.util.List;
 import java.util.concurrent.FutureTask;
@@ -20,6 +21,7 @@ class SearchTransferTest extends Deployments {
     return direct(server.port(), "FT.SEARCH " + arguments + " NOCONTENT SORTBY t");
   }
 
+  @Integration
   @Test
   void backupOfAServer_isRestoredIntoACluster_andBack() throws Exception {
     Hydrion source = server();

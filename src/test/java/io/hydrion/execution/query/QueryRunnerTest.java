@@ -115,6 +115,7 @@ class QueryRunnerTest extends CommandTest {
    * The server has a single event loop, which must keep serving other clients while the queries
    * run.
    */
+  @Integration
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void queriesOfATransactionOrScript_shareAHardLimit(boolean isScript) throws IOException {

@@ -459,6 +459,7 @@ class TieringTest extends StoreServers {
     checkAll(in(startWith("", "save 3600 1"), "s"), 0);
   }
 
+  @Integration
   @ParameterizedTest
   @ValueSource(strings = {"RPUSH list %s", "SET %s v"})
   void whatCannotLeaveMemory_isBounded(String command) {

@@ -16,6 +16,7 @@ import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Filter;
 import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.plan.PlanTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
@@ -55,6 +56,7 @@ public class TableTest {
     return Expressions.equal(new Scan("t", table).column(column), Expressions.literal(value));
   }
 
+  @Integration
   @Test
   void randomChanges_matchAListModel() {
     long seed = TestSeed.get();

@@ -2,6 +2,7 @@ package io.hydrion.module.timeseries;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
@@ -77,6 +78,7 @@ class CompactionRuleTest {
         .isLessThan(5 * 1000 * SampleChunk.COUNT_MAX);
   }
 
+  @Integration
   @ParameterizedTest
   @CsvSource({"sum, 0", "twa, 0", "twa, 12000", "first, 7000"})
   void checkpoints_changeNoBit(String aggregator, long retention) {

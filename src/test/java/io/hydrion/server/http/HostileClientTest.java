@@ -323,6 +323,7 @@ class HostileClientTest {
     }
   }
 
+  @Integration
   @Test
   void bodiesOfManySmallValues_areRefused() {
     try (HttpServerFixture http = new HttpServerFixture()) {

@@ -158,6 +158,7 @@ class EncryptedDiskTest {
     }
   }
 
+  @Integration
   @Test
   void anyChangedByte_isAnError_neverATornTail() throws IOException {
     byte[] model = write(30, 600, 15, 16);
@@ -261,6 +262,7 @@ class EncryptedDiskTest {
     }
   }
 
+  @Integration
   @Test
   void migration_thatIsInterrupted_losesNothing() throws IOException {
     for (int run = 0; run < runCount; run++) {

@@ -2,6 +2,7 @@ package io.hydrion.util.text;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
@@ -51,6 +52,7 @@ class DoubleTextTest {
     return Bytes.string(a, 0, DoubleText.put(a, 0, value));
   }
 
+  @Integration
   @Test
   void put_hasTheFewestDigitsThatReadBack() {
     long seed = TestSeed.get();

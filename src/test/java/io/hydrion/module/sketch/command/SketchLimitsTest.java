@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RandomSketches;
 import io.hydrion.testing.StoreServers;
 import io.hydrion.testing.TestEffort;
@@ -113,6 +114,7 @@ class SketchLimitsTest extends StoreServers {
     check(client, "DEBUG RELOAD", "OK");
   }
 
+  @Integration
   @Test
   void damagedPayloadsAndHeaders_areRefused_orGiveValuesThatWorkAndLoad() {
     HydrionClient client = start("a", "maxmemory 8mb").client();

@@ -15,6 +15,7 @@ import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.format.TableLog.Definition;
+import io.hydrion.testing.Integration;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -71,6 +72,7 @@ class TableLogTest {
     return TableLog.read(log, () -> {});
   }
 
+  @Integration
   @Test
   void insertionsOfAllSizes_areReadBack() {
     int full = RowGroup.ROWS;

@@ -71,6 +71,7 @@ class RandomSqlTest {
   }
 
   /** Query plans cannot be compared with DuckDB's, but their output columns can. */
+  @Integration
   @Test
   void describeAndExplain_takeAnyQuery() throws IOException, SQLException {
     Random random = new Random(TestSeed.get());

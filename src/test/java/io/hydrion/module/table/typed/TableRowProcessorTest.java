@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.lang.reflect.Method;
@@ -40,6 +41,7 @@ class TableRowProcessorTest {
     return messages.toString(StandardCharsets.UTF_8);
   }
 
+  @Integration
   @Test
   void generatedCode_worksWithAServer() throws Exception {
     assertThat(compile(Files.readString(Path.of("src/test/resources/table/Shop.java.txt"))))

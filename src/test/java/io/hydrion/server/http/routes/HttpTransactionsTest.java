@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
 import io.hydrion.server.http.HttpServerFixture;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestSeed;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -110,6 +111,7 @@ class HttpTransactionsTest {
    * Each transaction sets keys in several shards to the same value, so no reader may ever see two
    * different values.
    */
+  @Integration
   @Test
   void transactions_areAtomicAndSerializable_acrossShards() throws Exception {
     List<String> keys = List.of("a", "b", "c", "d", "e");

@@ -9,6 +9,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.server.http.OutputBuffer;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -34,6 +35,7 @@ class JsonCodecTest {
     return text.toString();
   }
 
+  @Integration
   @Test
   void commands_areReadAsJacksonWritesThem() throws JsonProcessingException {
     for (int round = 0; round < 5000; round++) {
