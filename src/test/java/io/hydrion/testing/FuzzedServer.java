@@ -7,14 +7,11 @@ import com.sun.management.ThreadMXBean;
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
 import io.hydrion.util.time.Clock;
-import java.io.FilterInputStream;
 import java.io.IOException;
-import java.io.InputStream;
 import java.lang.management.ClassLoadingMXBean;
 import java.lang.management.ManagementFactory;
 import java.net.InetAddress;
 import java.net.Socket;
-import java.net.SocketTimeoutException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Random;
@@ -33,10 +30,6 @@ public final class FuzzedServer implements AutoCloseable {
   private static final int INPUTS_MAX = 5000;
   private static final long ALLOCATED_MAX = 128 << 20;
   private static final int SILENCE_MILLIS_MAX = 10_000;
-
-  /** A timer or the timeout itself may load a few classes while the server hangs. */
-  private static final int CLASSES_WHILE_STARTING_MIN = 20;
-
   private static final ClassLoadingMXBean CLASSES = ManagementFactory.getClassLoadingMXBean();
   private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
 
@@ -87,47 +80,11 @@ public final class FuzzedServer implements AutoCloseable {
 
   /** Opens a connection that does not leave its port in TIME_WAIT when it is closed. */
   public static Socket connect(int port) throws IOException {
-    Socket socket =
-        new Socket(InetAddress.getLoopbackAddress(), port) {
-          @Override
-          public InputStream getInputStream() throws IOException {
-            return new Responses(super.getInputStream());
-          }
-        };
+    Socket socket = new Socket(InetAddress.getLoopbackAddress(), port);
     socket.setTcpNoDelay(true);
     socket.setSoLinger(true, 0);
     socket.setSoTimeout(SILENCE_MILLIS_MAX);
     return socket;
-  }
-
-  /**
-   * A socket's input whose timeout does not apply while classes are being loaded. Jazzer
-   * instruments each of them, which for the first request can take longer than the timeout.
-   */
-  private static final class Responses extends FilterInputStream {
-    Responses(InputStream socket) {
-      super(socket);
-    }
-
-    @Override
-    public int read() throws IOException {
-      byte[] one = new byte[1];
-      return read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
-    }
-
-    @Override
-    public int read(byte[] into, int offset, int length) throws IOException {
-      while (true) {
-        long classes = CLASSES.getTotalLoadedClassCount();
-        try {
-          return in.read(into, offset, length);
-        } catch (SocketTimeoutException e) {
-          if (CLASSES.getTotalLoadedClassCount() - classes < CLASSES_WHILE_STARTING_MIN) {
-            throw e;
-          }
-        }
-      }
-    }
   }
 
   private void stop() {
