@@ -568,8 +568,7 @@
       </plugin>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
-        <!-- 3.16.0 takes the output of compile-java25 for a changed dependency, and so recompiles all tests in every run. -->
-        <version>3.15.0</version>
+        <version>3.16.0</version>
         <configuration>
           <fork>true</fork>
           <parameters>true</parameters>
