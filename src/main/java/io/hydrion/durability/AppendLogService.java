@@ -94,6 +94,11 @@ public final class AppendLogService implements AutoCloseable {
   /** Set at shutdown, after which no append log may be started. */
   private volatile boolean closed;
 
+  /** The replication offset of the snapshot that the latest rewrite began with. */
+  private Replication rewriteOffset = Replication.NONE;
+
+  private volatile Replication baseOffset = Replication.NONE;
+
   private final List<Runnable> onEnd = new CopyOnWriteArrayList<>();
   private volatile long endPosition;
   private volatile long writeDelayMicros;
@@ -155,6 +160,14 @@ public final class AppendLogService implements AutoCloseable {
   public @Nullable LogFailure failure() {
     AppendLog current = log();
     return current == null || !acknowledges ? null : current.failure();
+  }
+
+  /**
+   * Returns the replication offset of the snapshot that the last rewrite has installed in the
+   * active log, or {@link Replication#NONE}. That snapshot is durable under every fsync policy.
+   */
+  public Replication baseOffset() {
+    return baseOffset;
   }
 
   // ---- acknowledging
@@ -376,6 +389,7 @@ public final class AppendLogService implements AutoCloseable {
   private void closeLog(Supplier<byte[]> last) {
     assert lock.isHeldByCurrentThread();
     pending = null;
+    baseOffset = Replication.NONE;
     AppendLog current = log();
     if (current == null) {
       return;
@@ -683,6 +697,7 @@ public final class AppendLogService implements AutoCloseable {
     if (at.directory() instanceof AofDirectory aof) {
       aof.setOffset(journal.offset());
     }
+    rewriteOffset = snapshots.replicationOffset();
     return at.cut();
   }
 
@@ -697,7 +712,10 @@ public final class AppendLogService implements AutoCloseable {
       if (log() != rewritten) {
         return; // the append log was turned off during the rewrite
       }
-      acknowledges |= worked;
+      if (worked) {
+        acknowledges = true;
+        baseOffset = rewriteOffset;
+      }
       restrict(rewritten.failure());
       // With appendonly off, the append log was opened only for BGREWRITEAOF, so close it again.
       if (!wanted) {

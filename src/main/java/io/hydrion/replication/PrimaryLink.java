@@ -571,12 +571,12 @@ public final class PrimaryLink implements Runnable {
   }
 
   /**
-   * Returns the replication offset up to which the append log is fsynced, or -1 if there is no
-   * append log.
+   * Returns the replication offset up to which the append log is fsynced, or -1 if appendonly is
+   * off.
    */
   private long synced(long offset) {
     AppendLog log = replication.context().journal().log();
-    if (log == null) {
+    if (log == null || !replication.durability().isWanted()) {
       return -1;
     }
     if (replication.durability().isIncomplete()) {
@@ -590,6 +590,8 @@ public final class PrimaryLink implements Runnable {
         syncedOffset = offset;
       }
     }
-    return syncedOffset;
+    var base = replication.durability().baseOffset();
+    boolean isOfThisStream = replication.history().includes(base.id(), base.offset());
+    return isOfThisStream ? Math.max(syncedOffset, base.offset()) : syncedOffset;
   }
 }

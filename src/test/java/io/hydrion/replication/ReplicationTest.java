@@ -618,6 +618,74 @@ public class ReplicationTest {
     }
   }
 
+  /**
+   * With {@code appendfsync no}, only a rewrite makes a replica's log durable. Writes that follow
+   * the rewrite's snapshot must neither hide it from WAITAOF, nor count as durable themselves.
+   */
+  @ParameterizedTest
+  @CsvSource({
+    "yes, 'REPLICAOF NO ONE; SET b 1; REPLICAOF 127.0.0.1 %d'",
+    "no, CONFIG SET appendonly yes",
+    "yes, BGREWRITEAOF"
+  })
+  @Integration
+  void waitAof_countsTheRewriteOfAReplicaThatNeverFsyncs(String appendOnly, String rewrite)
+      throws Exception {
+    int primaryPort = start(OWN);
+    int replicaPort = start(OWN, "appendonly", appendOnly, "appendfsync", "no");
+    try (RawSocket primary = new RawSocket(primaryPort);
+        RawSocket waiting = new RawSocket(primaryPort);
+        RawSocket replica = new RawSocket(replicaPort)) {
+      replica.call("REPLICAOF", "127.0.0.1", "" + primaryPort);
+      awaitLink(replica);
+      soon().until(() -> info(replica, "persistence", "aof_rewrite_in_progress").equals("0"));
+      primary.call("INCR", "a");
+      assertThat(primary.call("WAIT", "1", "20000")).isEqualTo(":1\r\n");
+      waiting.call("INCR", "a");
+      waiting.send("WAITAOF", "0", "1", "0");
+      soon().until(() -> info(primary, "clients", "blocked_clients").equals("1"));
+      assertThat(primary.call("WAIT", "1", "20000")).isEqualTo(":1\r\n");
+
+      for (String command : rewrite.formatted(primaryPort).split("; ")) {
+        assertThat(replica.call(command.split(" "))).startsWith("+");
+      }
+      soon()
+          .until(
+              () -> {
+                primary.call("INCR", "a");
+                return info(primary, "clients", "blocked_clients").equals("0");
+              });
+      assertThat(waiting.reply(20_000)).endsWith(":1\r\n");
+
+      primary.call("INCR", "a");
+      assertThat(primary.call("WAIT", "1", "20000")).isEqualTo(":1\r\n");
+      assertThat(primary.call("WAITAOF", "0", "1", "1")).endsWith(":0\r\n");
+    }
+  }
+
+  /** BGREWRITEAOF opens a log even with {@code appendonly no}, but a restart would not load it. */
+  @Test
+  @Integration
+  void waitAof_doesNotCountAReplicaThatOnlyRewrites() throws Exception {
+    int primaryPort = start(OWN);
+    int replicaPort = start(OWN, "replicaof", "127.0.0.1 " + primaryPort);
+    try (RawSocket primary = new RawSocket(primaryPort);
+        RawSocket replica = new RawSocket(replicaPort)) {
+      awaitLink(replica);
+      for (int i = 0; i < 200; i++) {
+        primary.call("INCR", "key" + i);
+      }
+      assertThat(primary.call("WAIT", "1", "20000")).isEqualTo(":1\r\n");
+      replica.call("CONFIG", "SET", "rdb-key-save-delay", "100000");
+      replica.call("BGREWRITEAOF");
+
+      // The timeout covers an fsync and the acknowledgements before and after it.
+      assertThat(primary.call("WAITAOF", "0", "1", "3000")).endsWith(":0\r\n");
+      assertThat(info(replica, "persistence", "aof_rewrite_in_progress")).isEqualTo("1");
+      replica.call("CONFIG", "SET", "rdb-key-save-delay", "0");
+    }
+  }
+
   @Test
   void failover_swapsTheRoles() throws Exception {
     failover_swapsTheRoles(OWN);
