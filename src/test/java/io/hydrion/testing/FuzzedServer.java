@@ -30,6 +30,7 @@ public final class FuzzedServer implements AutoCloseable {
   private static final int INPUTS_MAX = 5000;
   private static final long ALLOCATED_MAX = 128 << 20;
   private static final int SILENCE_MILLIS_MAX = 10_000;
+  private static final int WARM_UP_MILLIS_MAX = 120_000;
   private static final ClassLoadingMXBean CLASSES = ManagementFactory.getClassLoadingMXBean();
   private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
 
@@ -38,6 +39,7 @@ public final class FuzzedServer implements AutoCloseable {
   private final LoggedFaults faults = new LoggedFaults();
   private Hydrion server;
   private int inputs;
+  private boolean isWarm;
 
   public FuzzedServer(Path directory, Config.Builder config) {
     this.directory = directory;
@@ -61,6 +63,7 @@ public final class FuzzedServer implements AutoCloseable {
     boolean isKept = false;
     try {
       Hydrion current = server();
+      warmUp(peer);
       long classes = CLASSES.getTotalLoadedClassCount();
       long before = THREADS.getTotalThreadAllocatedBytes();
       peer.send(current);
@@ -78,12 +81,26 @@ public final class FuzzedServer implements AutoCloseable {
     }
   }
 
+  /**
+   * Sends the first input once before it is checked. It makes the server load a protocol's classes,
+   * and Jazzer may take longer to instrument them than an input is given.
+   */
+  private void warmUp(Peer peer) throws IOException {
+    if (!isWarm) {
+      try {
+        peer.send(server);
+      } finally {
+        isWarm = true;
+      }
+    }
+  }
+
   /** Opens a connection that does not leave its port in TIME_WAIT when it is closed. */
-  public static Socket connect(int port) throws IOException {
+  public Socket connect(int port) throws IOException {
     Socket socket = new Socket(InetAddress.getLoopbackAddress(), port);
     socket.setTcpNoDelay(true);
     socket.setSoLinger(true, 0);
-    socket.setSoTimeout(SILENCE_MILLIS_MAX);
+    socket.setSoTimeout(isWarm ? SILENCE_MILLIS_MAX : WARM_UP_MILLIS_MAX);
     return socket;
   }
 

@@ -175,7 +175,7 @@ class BusFuzzTest {
   }
 
   private static byte[] ask(Hydrion node, byte[] message) throws IOException {
-    try (Socket socket = FuzzedServer.connect(node.clusterPort())) {
+    try (Socket socket = server.connect(node.clusterPort())) {
       byte[] question = new RawBusLink(socket, SECRET).tagged(frame(message));
       socket.getOutputStream().write(question);
       DataInputStream in = new DataInputStream(socket.getInputStream());
@@ -189,7 +189,7 @@ class BusFuzzTest {
   }
 
   private static void send(Hydrion node, byte[] input) throws IOException {
-    try (Socket socket = FuzzedServer.connect(node.clusterPort())) {
+    try (Socket socket = server.connect(node.clusterPort())) {
       if (input[0] == FRAMES) {
         new RawBusLink(socket, SECRET);
       }

@@ -128,7 +128,7 @@ class HttpFuzzTest {
     byte[] requests = Bytes.of(text.replace(LENGTH, LENGTH.replace("?", "" + body)) + LAST);
     server.check(
         hydrion -> {
-          try (Socket socket = FuzzedServer.connect(hydrion.httpPort())) {
+          try (Socket socket = server.connect(hydrion.httpPort())) {
             socket.getOutputStream().write(requests);
             socket.shutdownOutput();
             String responses = Bytes.string(socket.getInputStream().readAllBytes());

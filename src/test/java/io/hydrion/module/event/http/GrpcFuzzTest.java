@@ -151,7 +151,7 @@ class GrpcFuzzTest {
         (options & (FRAME | COMPRESS)) == 0 ? rest : frame(rest, (options & COMPRESS) != 0);
     server.check(
         hydrion -> {
-          try (Socket socket = FuzzedServer.connect(hydrion.httpPort())) {
+          try (Socket socket = server.connect(hydrion.httpPort())) {
             RawHttp2 client = new RawHttp2(socket, Integer.MAX_VALUE);
             int stream = client.request("POST", path, true, headers);
             client.data(stream, body, (options & SMALL_PIECES) == 0 ? body.length + 1 : 7);
