@@ -25,7 +25,7 @@ jobs:
           '["nightly load lincheck speed", "nightly random", "nightly fuzz", "nightly soak kills histories",
           "nightly container hosts compose old-cpu", "nightly tcl tcl-long tcl-engines tcl-tls tcl-group"]') }}
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ matrix.command == 'run' && 60 || 360 }}
+    timeout-minutes: ${{ matrix.command == 'run' && 90 || 360 }}
     container: # the scripts take their programs from Debian
       image: debian:bookworm
       options: --init --privileged
