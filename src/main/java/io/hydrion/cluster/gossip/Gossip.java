@@ -86,6 +86,7 @@ public final class Gossip implements AutoCloseable {
   private final Map<String, KnownMember> others = new ConcurrentHashMap<>();
   private final ClusterImpl members;
   private volatile MemberMetadata own;
+  private volatile boolean isStarted;
   private volatile boolean hasJoined;
   private volatile byte @Nullable [] greeting;
 
@@ -134,6 +135,7 @@ public final class Gossip implements AutoCloseable {
     Mono<Cluster> started = members.start();
     started.subscribe(
         done -> hasJoined = true, failure -> LOG.error("Gossip has not started", failure));
+    isStarted = true;
   }
 
   /**
@@ -160,9 +162,9 @@ public final class Gossip implements AutoCloseable {
     return known == null ? null : known.card;
   }
 
-  /** Publishes this node's metadata through gossip if it has changed. */
+  /** Publishes this node's metadata if it has changed, unless gossip has not started. */
   public void update(MemberMetadata metadata) {
-    if (!metadata.equals(own)) {
+    if (isStarted && !metadata.equals(own)) {
       own = metadata;
       members
           .updateMetadata(ClusterJson.write(metadata))

@@ -2,6 +2,10 @@ package io.hydrion.cluster.gossip;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
+import io.hydrion.cluster.topology.NodeInfo;
+import java.util.ArrayList;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class GossipTest {
@@ -12,5 +16,20 @@ class GossipTest {
 
     assertThat(cluster.join().bytesPerSecond()).isLessThan(30_000);
     assertThat(cluster.crash().millis()).isLessThan(60_000);
+  }
+
+  /** Gossip does not start on a machine whose name has no address. */
+  @Test
+  void update_withoutAStart_sendsNothing() {
+    NodeInfo info = new NodeInfo("127.0.0.1", 6379, 16379, "", "", 1);
+    List<String> receivers = new ArrayList<>();
+    Gossip gossip =
+        new Gossip(
+            (to, message) -> receivers.add(to),
+            new MemberMetadata("a", info, null, true, false, false));
+
+    gossip.update(new MemberMetadata("a", info, "cluster", true, false, false));
+
+    assertThat(receivers).isEmpty();
   }
 }
