@@ -13,6 +13,7 @@ import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
@@ -138,6 +139,30 @@ class ReplicationGroupFormationTest extends RealNodes {
 
     await().atMost(AWAIT_TIMEOUT).until(() -> Files.exists(log));
     awaitReply(returned, "CLUSTER INFO", "cluster_quorum_tolerance:1");
+  }
+
+  /** An operator who reads a stale tolerance may stop a primary that has no successor yet. */
+  @Test
+  void shardTolerance_afterAFailover_countsOnlyReplicasInSync() throws IOException {
+    List<Hydrion> nodes = List.of(node("a"), node("b"), node("c"));
+    nodes.forEach(node -> awaitReply(node, "CLUSTER INFO", "cluster_shard_tolerance:2"));
+    Hydrion next =
+        nodes.stream().filter(node -> run(node, "ROLE").contains("slave")).findAny().orElseThrow();
+
+    run(next, "CLUSTER FAILOVER");
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .pollInterval(Duration.ofMillis(1))
+        .until(() -> run(next, "ROLE").contains("master"));
+
+    assertThat(clusterInfo(next, "cluster_shard_tolerance"))
+        .isLessThanOrEqualTo(clusterInfo(next, "cluster_replicas_in_sync"));
+    awaitReply(next, "CLUSTER INFO", "cluster_shard_tolerance:2");
+  }
+
+  private static int clusterInfo(Hydrion node, String field) {
+    return Integer.parseInt(
+        run(node, "CLUSTER INFO").replaceFirst("(?s).*" + field + ":(\\S+).*", "$1"));
   }
 
   @Test

@@ -454,7 +454,8 @@ public final class ClusterAgent implements AutoCloseable {
   ClusterHealth health() {
     boolean isFresh = contact.silentMillis() < state.leaseMillis();
     String refusal = versions.refusal() == null ? bus.refusal() : versions.refusal();
-    ClusterHealth known = isFresh ? contact.health() : ClusterHealth.NO_LEADER;
+    ClusterHealth known =
+        isFresh ? contact.health().limitedBy(state.topology()) : ClusterHealth.NO_LEADER;
     String problem = seeds.problem();
     if (problem != null && recovery.lastKnown().slots().isEmpty()) {
       known = isFresh ? known.with(problem) : ClusterHealth.withoutLeader(problem);

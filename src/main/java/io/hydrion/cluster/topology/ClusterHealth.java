@@ -3,6 +3,7 @@ package io.hydrion.cluster.topology;
 import io.hydrion.util.text.Printable;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
@@ -65,6 +66,25 @@ public record ClusterHealth(
             .map(Printable::line);
     List<String> all = Stream.concat(problems.stream(), sentences).distinct().toList();
     return new ClusterHealth(leader, voters, quorumTolerance, shardTolerance, all);
+  }
+
+  /**
+   * Returns a copy whose shard tolerances promise no more than a topology allows. The leader's
+   * report may predate a failover, after which no replica is in sync for a moment.
+   */
+  public ClusterHealth limitedBy(Topology topology) {
+    if (leader.isEmpty()) {
+      return this;
+    }
+    Map<String, Integer> limited = new TreeMap<>();
+    for (String primary : topology.slots().keySet()) {
+      long successors =
+          topology.replicas(primary).stream()
+              .filter(replica -> replica.isInSync() && !replica.hasFailed())
+              .count();
+      limited.put(primary, Math.min(shardTolerance.getOrDefault(primary, 0), (int) successors));
+    }
+    return new ClusterHealth(leader, voters, quorumTolerance, limited, problems);
   }
 
   /** Formats the status message for a node's disk problem. */
