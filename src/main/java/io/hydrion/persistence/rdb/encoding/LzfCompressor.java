@@ -19,6 +19,11 @@ final class LzfCompressor {
   private static final int HASH_BITS = 13;
   private static final int KEPT_MAX = 64 * 1024;
 
+  /** A sample is long enough to contain the most distant reference. */
+  private static final int SAMPLE_BYTES = 2 * DISTANCE_MAX;
+
+  private static final int SAMPLE_SPACING_MAX = 16 * SAMPLE_BYTES;
+
   private int[] last = {};
   private int base;
   private byte[] out = Bytes.EMPTY;
@@ -36,12 +41,29 @@ final class LzfCompressor {
   }
 
   /**
-   * Compresses a string.
+   * Compresses a string. A long one is sampled first, because many, such as images, are already
+   * compressed, and a client that changes a key during a snapshot may have to wait for this.
    *
-   * @return the length of the result in {@link #output}; 0 when it would not be shorter, or when
-   *     there is no memory for it
+   * @return the length of the result in {@link #output}; 0 when the string or all of its samples
+   *     would not become shorter, or when there is no memory for the result
    */
   int compress(ByteBuffer in, int off, int len) {
+    return len <= KEPT_MAX || hasCompressibleSample(in, off, len) ? encode(in, off, len) : 0;
+  }
+
+  /** Divides a long string into equal parts, and tries to compress the middle of each. */
+  private boolean hasCompressibleSample(ByteBuffer in, int off, int len) {
+    int samples = Math.ceilDiv(len, SAMPLE_SPACING_MAX);
+    int spacing = len / samples;
+    for (int i = 0; i < samples; i++) {
+      if (encode(in, off + i * spacing + (spacing - SAMPLE_BYTES) / 2, SAMPLE_BYTES) > 0) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private int encode(ByteBuffer in, int off, int len) {
     if (!prepare(len)) {
       return 0;
     }

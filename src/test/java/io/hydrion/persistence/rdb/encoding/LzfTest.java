@@ -6,8 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class LzfTest {
   @Test
@@ -42,6 +45,35 @@ class LzfTest {
   void repetition_isShort() {
     byte[] in = new byte[10_000];
     assertThat(new LzfCompressor().compress(ByteBuffer.wrap(in), 0, in.length)).isBetween(1, 200);
+  }
+
+  @Test
+  void longNoise_isRejectedWithoutABufferOfItsSize() {
+    byte[] in = new byte[4 << 20];
+    new Random(TestSeed.get()).nextBytes(in);
+    LzfCompressor compressor = new LzfCompressor();
+    assertThat(compressor.compress(ByteBuffer.wrap(in), 0, in.length)).isZero();
+    assertThat(compressor.output().length).isLessThan(in.length / 16);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "65537, 0, 65537",
+    "200000, 50000, 200000",
+    "2000000, 0, 300000",
+    "2000000, 900000, 1200000",
+    "2000000, 1700000, 2000000"
+  })
+  void longNoiseWithARepetitivePart_isCompressed(int length, int from, int to) {
+    byte[] padded = new byte[length + 7];
+    new Random(TestSeed.get()).nextBytes(padded);
+    Arrays.fill(padded, 7 + from, 7 + to, (byte) 'a');
+    LzfCompressor compressor = new LzfCompressor();
+    int n = compressor.compress(ByteBuffer.wrap(padded), 7, length);
+    assertThat(n).isBetween(1, length - (to - from) / 2);
+    byte[] back = new byte[length];
+    Lzf.expand(compressor.output(), 0, n, back, length);
+    assertThat(back).isEqualTo(Arrays.copyOfRange(padded, 7, padded.length));
   }
 
   /**
