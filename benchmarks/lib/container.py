@@ -5,6 +5,9 @@ its own. Nothing enforces that size: the run fails if a server's peak resident m
 
   sizes   100 clients write and read values of 100 bytes to 8 MB, beside readers that are slow or have stopped
   types   strings are replaced by JSON documents, those by tables, and those by strings, over and over
+
+The run also fails if a write is refused, which happens when it has waited 15 s for memory. The writers of "sizes" keep
+about 400 MB waiting, so the server must take in over 30 MB a second. Do not run it on a busy machine.
 """
 
 import argparse
@@ -36,17 +39,22 @@ def in_container(mib, directory):
 
 
 class Client:
-    def __init__(self, server, receive_buffer=None):
-        self.socket = socket.socket()
+    def __init__(self, load, receive_buffer=None):
+        self.load, self.socket = load, socket.socket()
         if receive_buffer:
             self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_buffer)
         self.socket.settimeout(120)
-        self.socket.connect(("127.0.0.1", server.port))
+        self.socket.connect(("127.0.0.1", load.server.port))
         self.replies = self.socket.makefile("rb")
 
     def call(self, *args):
-        self.socket.sendall(encode(*args))
-        return read_reply(self.replies)
+        began = time.monotonic()
+        try:
+            self.socket.sendall(encode(*args))
+            return read_reply(self.replies)
+        finally:
+            with self.load.lock:
+                self.load.longest_call = max(self.load.longest_call, time.monotonic() - began)
 
     def close(self):
         self.replies.close()
@@ -59,6 +67,7 @@ class Load:
     def __init__(self, server, seconds, seed):
         self.server, self.seed, self.end = server, seed, time.monotonic() + seconds
         self.counts, self.failures, self.lock = collections.Counter(), [], threading.Lock()
+        self.longest_call = 0
 
     def goes_on(self):
         return time.monotonic() < self.end and not self.failures
@@ -88,7 +97,7 @@ def value(start, length):
 def writer(load, chance, number):
     """Has keys of its own, and so knows their values. Lengths are uniform in their logarithm."""
     written, key = {}, None
-    with contextlib.closing(Client(load.server)) as client:
+    with contextlib.closing(Client(load)) as client:
         while load.goes_on():
             key = key if key and chance.random() < 0.3 else f"{number}:{chance.randrange(KEYS_PER_CLIENT)}"
             if key in written and chance.random() < 0.5:
@@ -105,7 +114,7 @@ def slow_reader(load, chance, number):
     """Reads a value that is overwritten meanwhile, slowly or not at all. The server may close it."""
     key = f"slow:{number}"
     while load.goes_on():
-        with contextlib.closing(Client(load.server, 64 << 10)) as client, contextlib.closing(Client(load.server)) as other:
+        with contextlib.closing(Client(load, 64 << 10)) as client, contextlib.closing(Client(load)) as other:
             wanted = value(chance.randrange(LARGEST), chance.randrange(MIB, LARGEST))
             other.call("SET", key, wanted)
             try:
@@ -160,7 +169,7 @@ def check_table(client, key, tag):
 def changer(load, chance, number):
     """Writes new keys of one type until the cache has turned over, and then goes on to the next."""
     kinds = [(write_string, check_string), (write_document, check_document), (write_table, check_table)]
-    with contextlib.closing(Client(load.server)) as client:
+    with contextlib.closing(Client(load)) as client:
         serial, turn_began = 0, 0
         while load.goes_on():
             write, check = kinds[load.counts["changes of type"] % len(kinds)]
@@ -201,13 +210,14 @@ def measure(mib, name, a):
             load = Load(primary, a.seconds, a.seed)
             load.run(*LOADS[name])
             if load.failures:
-                fail("\n".join(load.failures[:5]) + "\n" + primary.last_words())
+                fail("\n".join([*load.failures[:5], f"the longest call took {load.longest_call:.1f} s", primary.last_words()]))
             await_same_data(primary, replica)
             info = primary.info("everything")
             peaks = [server.memory_mib("VmHWM") for server in (primary, replica)]
             collections_ = full_collections(primary) + full_collections(replica)
             row = [mib, name, f"{int(info['maxmemory_effective']) / MIB / mib:.0%}", *(f"{peak:.0f}" for peak in peaks), collections_,
-                   info["sync_full"], info["evicted_clients"], ", ".join(f"{count:.0f} {what}" for what, count in sorted(load.counts.items()))]
+                   info["sync_full"], info["evicted_clients"], f"{load.longest_call:.1f}",
+                   ", ".join(f"{count:.0f} {what}" for what, count in sorted(load.counts.items()))]
             say(" ".join(map(str, row)))
             return primary, row, max(peaks) < mib and (name != "sizes" or collections_ == 0)
 
@@ -222,7 +232,7 @@ def main():
     a = p.parse_args()
     runs = [measure(mib, name, a) for mib in a.mib for name in a.loads]
     header = ["container, MiB", "load", "share for data", "peak RSS", "of the replica", "full collections", "full syncs",
-              "clients closed", "the clients"]
+              "clients closed", "longest call, s", "the clients"]
     body = f"{a.seconds} s of each load, seed {a.seed}. No write was refused, and no value was wrong.\n\n" + table(header, [run[1] for run in runs])
     report("A full cache in a container", [runs[0][0]], body, a.out or a.seconds >= 600)
     if not all(run[2] for run in runs):
