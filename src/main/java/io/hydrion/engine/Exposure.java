@@ -185,7 +185,7 @@ public final class Exposure {
     if (password != null) {
       byte[] bytes = Bytes.of(ConfigText.toByteString(password));
       risk(
-          users.isDefaultOpen() || users.login("default", bytes) == null,
+          users.overridesRequirepass(),
           "requirepass has no effect: the ACL rules replace the default user");
       risk(
           bytes.length < PASSWORD_LENGTH_MIN,

@@ -120,6 +120,18 @@ public final class Users {
     }
     statements.forEach(this::add);
     settings.rewriteLines(USER, () -> settings.get(ACLFILE).isEmpty() ? lines() : List.of());
+    if (overridesRequirepass()) {
+      LOG.warn(
+          "requirepass has no effect, because the ACL file or a 'user default' line overrides it."
+              + " Set the password there.");
+    }
+  }
+
+  /** Whether {@code requirepass} is set, but the default user does not need or accept it. */
+  public boolean overridesRequirepass() {
+    String password = settings.getOrNull(REQUIREPASS);
+    return password != null
+        && (isDefaultOpen() || login(DEFAULT, Bytes.of(ConfigText.toByteString(password))) == null);
   }
 
   /** Returns one configuration line per ACL user, with the user's name and rules. */
