@@ -23,6 +23,8 @@
       <includes>
         <include>LICENSE</include>
         <include>*.md</include>
+        <include>benchmarks/README.md</include>
+        <include>benchmarks/results/**</include>
         <include>conf/**</include>
         <include>docs/**</include>
         <include>gpu/*.h</include>
