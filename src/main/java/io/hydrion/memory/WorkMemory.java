@@ -31,6 +31,10 @@ public final class WorkMemory {
    * requests end quickly. So for each second in which the oldest has not ended, one more is admitted
    * if there is space for it and one copy. A request that would have to wait beyond its deadline is
    * refused.
+   *
+   * On a busy server, admission by size alone would starve the largest requests. So a request counts
+   * as aged once half of its time has passed, and while aged requests move through the head of the
+   * queue, younger ones yield to them. Those that fit into the share of small commands never yield.
    */
 
   /**
@@ -81,6 +85,10 @@ public final class WorkMemory {
   /** The monotonic time after which the oldest request counts as slow. */
   @GuardedBy("this")
   private long slowFromMillis;
+
+  /** The monotonic time until which the queue counts as moving, because its head has changed. */
+  @GuardedBy("this")
+  private long movingUntilMillis;
 
   private volatile int waiting;
 
@@ -207,13 +215,13 @@ public final class WorkMemory {
     if (waiters.isEmpty()) {
       return null;
     }
-    for (Admission next : List.of(requests.first(), waiters.first())) {
-      if (next.isWaiting && tryAdmit(next)) {
+    long now = clock.monotonicMillis();
+    Admission smallest = smallestWaiter(now);
+    for (Admission next : List.of(requests.first(), smallest)) {
+      if (next.isWaiting && tryAdmit(next, now)) {
         return () -> next.listener.accept(Decision.ADMITTED);
       }
     }
-    long now = clock.monotonicMillis();
-    Admission smallest = waiters.first();
     if (now >= slowFromMillis && 2 * smallest.wantedBytes + smallest.heldBytes <= available()) {
       slowFromMillis = now + SLOW_MILLIS;
       admit(smallest);
@@ -230,6 +238,25 @@ public final class WorkMemory {
     return null;
   }
 
+  /** Returns the smallest waiting request, preferring those that do not have to yield. */
+  @GuardedBy("this")
+  private Admission smallestWaiter(long now) {
+    for (Admission next : waiters) {
+      if (!mustYield(next, now)) {
+        return next;
+      }
+    }
+    return waiters.first();
+  }
+
+  @GuardedBy("this")
+  private boolean mustYield(Admission request, long now) {
+    return now < movingUntilMillis
+        && !request.isAged(now)
+        && request.neededSpace() > limit() / SMALL_SHARE
+        && requests.first().isAged(now);
+  }
+
   @GuardedBy("this")
   private void stopWaiting(Admission request) {
     waiters.remove(request);
@@ -238,7 +265,10 @@ public final class WorkMemory {
   }
 
   @GuardedBy("this")
-  private boolean tryAdmit(Admission request) {
+  private boolean tryAdmit(Admission request, long now) {
+    if (mustYield(request, now)) {
+      return false;
+    }
     Admission oldest = requests.first();
     long others = admitted.get() - oldest.heldBytes;
     // Leave headroom for commands that wait for a thread or the disk: they were admitted earlier,
@@ -299,9 +329,16 @@ public final class WorkMemory {
       return 2 * GROWTH_FACTOR * wantedBytes + heldBytes;
     }
 
+    private boolean isAged(long now) {
+      return now >= deadlineMillis - WAIT_MILLIS_MAX / 2;
+    }
+
     @GuardedBy("WorkMemory.this")
     private void restartSlowTimerIfOldest(long now) {
-      slowFromMillis = this == requests.first() ? now + SLOW_MILLIS : slowFromMillis;
+      if (this == requests.first()) {
+        slowFromMillis = now + SLOW_MILLIS;
+        movingUntilMillis = slowFromMillis;
+      }
     }
 
     /**
@@ -329,7 +366,7 @@ public final class WorkMemory {
           restartSlowTimerIfOldest(now);
         }
         wantedBytes = bytes;
-        if (tryAdmit(this)) {
+        if (tryAdmit(this, now)) {
           return Decision.ADMITTED;
         } else if (now >= deadlineMillis || keptBytes + heldBytes + bytes > max()) {
           recordRefusal(heldBytes + bytes);

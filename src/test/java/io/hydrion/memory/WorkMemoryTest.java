@@ -190,6 +190,68 @@ class WorkMemoryTest {
     assertThat(second.request(MB / 2, 0)).as("what fits is not refused").isEqualTo(ADMITTED);
   }
 
+  /** Simulates 100 senders of 100 KB to 15 MB, who share 120 MB a second for two minutes. */
+  @Test
+  void largestRequests_areNotOvertakenUntilTheirDeadline() {
+    Random random = new Random(TestSeed.get());
+    Deque<Integer> idle = new ArrayDeque<>();
+    Deque<Integer> sending = new ArrayDeque<>();
+    Admission[] senders = new Admission[100];
+    long[] bytesLeft = new long[senders.length];
+    for (int i = 0; i < senders.length; i++) {
+      int sender = i;
+      senders[i] =
+          work.admission(
+              Part.CLIENTS,
+              decision -> {
+                assertThat(decision).isEqualTo(ADMITTED);
+                sending.add(sender);
+              });
+      idle.add(i);
+    }
+    for (int millis = 0; millis < 120_000; millis++) {
+      for (Integer i; (i = idle.poll()) != null; ) {
+        bytesLeft[i] = (long) (100_000 * Math.pow(150, random.nextDouble()));
+        if (senders[i].request(bytesLeft[i], 0) == ADMITTED) {
+          sending.add(i);
+        }
+      }
+      int i = sending.remove();
+      bytesLeft[i] -= 120_000;
+      if (bytesLeft[i] > 0) {
+        sending.add(i);
+      } else {
+        senders[i].end();
+        idle.add(i);
+      }
+      clock.advanceMillis(1);
+      work.admitWaiting();
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"true, 7500", "false, 1000"})
+  void requestThatFits_yieldsToAgedOnesForALimitedTime(boolean queueMoves, long waitMillis) {
+    Deque<Admission> queue = new ArrayDeque<>();
+    for (int i = 0; i < 30; i++) {
+      queue.add(sender("large"));
+      assertThat(queue.getLast().request(40 * MB, 0)).isNotEqualTo(REFUSED);
+    }
+    clock.advanceMillis(WorkMemory.WAIT_MILLIS_MAX / 2);
+    queue.remove().end();
+    assertThat(sender("small").request(MB, 0)).isEqualTo(ADMITTED);
+    assertThat(sender("medium").request(2 * MB, 0)).isEqualTo(WAITING);
+    for (long waited = 0; waited < waitMillis; waited += 500) {
+      assertThat(decisions).containsOnly("large ADMITTED");
+      clock.advanceMillis(500);
+      if (queueMoves) {
+        queue.remove().end();
+      }
+      work.admitWaiting();
+    }
+    assertThat(decisions).contains("medium ADMITTED");
+  }
+
   @Test
   void sender_doesNotWaitForItsOwnMemory() {
     work.reservation(Part.CLIENTS).grow(60 * MB);
