@@ -4,6 +4,7 @@ import static io.hydrion.config.Directives.HTTP_HEARTBEAT_INTERVAL;
 
 import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpServerResponse;
+import io.vertx.core.http.HttpVersion;
 import io.vertx.ext.web.RoutingContext;
 import java.util.function.BooleanSupplier;
 
@@ -12,6 +13,8 @@ import java.util.function.BooleanSupplier;
  * closing a quiet stream and reveal clients that have gone.
  */
 public final class ServerSentEvents {
+  private static final String HEARTBEAT = ":\n\n";
+
   private ServerSentEvents() {}
 
   /**
@@ -26,8 +29,13 @@ public final class ServerSentEvents {
     response
         .setChunked(true)
         .putHeader("content-type", "text/event-stream")
-        .putHeader("cache-control", "no-cache")
-        .writeHead();
+        .putHeader("cache-control", "no-cache");
+    if (context.request().version() != HttpVersion.HTTP_1_0) {
+      response.writeHead();
+    } else {
+      // HTTP/1.0 has no chunks, and Vert.x then sends the headers only together with content.
+      response.write(HEARTBEAT);
+    }
     long intervalMillis = gateway.backend().settings().get(HTTP_HEARTBEAT_INTERVAL);
     Vertx vertx = context.vertx();
     long timer =
@@ -35,7 +43,7 @@ public final class ServerSentEvents {
             intervalMillis,
             any -> {
               if (isAlive.getAsBoolean() && !response.ended() && !response.writeQueueFull()) {
-                response.write(":\n\n");
+                response.write(HEARTBEAT);
               }
             });
     context.addEndHandler(any -> vertx.cancelTimer(timer));

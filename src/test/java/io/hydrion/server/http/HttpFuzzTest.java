@@ -108,6 +108,7 @@ class HttpFuzzTest {
             "GET /health HTTP/1.1\r\nHost: localhost\r\n" + UPGRADE,
             PREFACE + SETTINGS + headers("localhost"),
             // Inputs that have triggered bugs in the past.
+            "GET /subscribe/streams/s HTTP/1.0\r\nHost: localhost\r\n\r\n",
             "GET / HTTP/1.1\r\nHost: a%80b\r\n\r\n",
             "GET / HTTP/1.1\r\nHost: \200\r\n" + UPGRADE,
             "GET / HTTP/1.1\r\n" + UPGRADE,
