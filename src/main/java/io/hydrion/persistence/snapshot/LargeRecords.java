@@ -265,7 +265,9 @@ final class LargeRecords {
     if (!snapshot.queue().put(a, length)) {
       throw new CancellationException();
     }
-    if (snapshot.isWalker()) {
+    // The pauses are for the clients' sake, so skip them while a client waits for this value to
+    // end.
+    if (snapshot.isWalker() && !snapshot.order().hasQueuedThreads()) {
       pace.pauseIfDue();
     }
   }

@@ -144,7 +144,7 @@ public final class Snapshot {
   private Replication replicationOffset = Replication.NONE;
   private List<byte[]> functions = List.of();
   private final SnapshotQueue queue;
-  private final ReentrantLock order = new ReentrantLock();
+  private final ReentrantLock order = new ReentrantLock(/* fair= */ true);
   private final LargeRecords large;
   private final AtomicLong taken = new AtomicLong();
   private final AtomicLong bytesBeforeChanges = new AtomicLong();
