@@ -7,7 +7,7 @@ its own. Nothing enforces that size: the run fails if a server's peak resident m
   types   strings are replaced by JSON documents, those by tables, and those by strings, over and over
 
 The run also fails if a write is refused, which happens when it has waited 15 s for memory. The writers of "sizes" keep
-about 400 MB waiting, so the server must take in about 40 MB a second. Do not run it on a busy machine.
+about 300 MB waiting, and a slow server cannot take that in soon enough. Do not run it on a busy machine.
 """
 
 import argparse

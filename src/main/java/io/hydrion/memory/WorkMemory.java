@@ -27,14 +27,13 @@ public final class WorkMemory {
    * rest is for their copies, replies and log records. Each also leaves space for smaller ones, so
    * that slow or stalled senders do not hold those up.
    *
-   * Requests that do not fit wait, and are admitted by size. That caution pays only while the oldest
-   * requests end quickly. So for each second in which the oldest has not ended, one more is admitted
-   * if there is space for it and one copy. A request that would have to wait beyond its deadline is
-   * refused.
+   * While the queue moves, requests are admitted in arrival order. If all that fit could overtake, a
+   * busy server would soon have every sender waiting with its largest request, and those would
+   * starve. Only requests that take little time to read always overtake.
    *
-   * On a busy server, admission by size alone would starve the largest requests. So a request counts
-   * as aged once half of its time has passed, and while aged requests move through the head of the
-   * queue, younger ones yield to them. Those that fit into the share of small commands never yield.
+   * Arrival order and the cautious limit pay only while the oldest requests end quickly. Otherwise
+   * requests are admitted by size, and each second one more is admitted if there is space for it and
+   * one copy. A request that would have to wait beyond its deadline is refused.
    */
 
   /**
@@ -53,6 +52,9 @@ public final class WorkMemory {
 
   private static final long SLOW_MILLIS = 1000;
 
+  /** A request up to this size is admitted whenever it fits, even if older ones are waiting. */
+  private static final int OVERTAKING_BYTES_MAX = 512 * 1024;
+
   /** The outcome of a request for memory. */
   public enum Decision {
     ADMITTED,
@@ -70,9 +72,14 @@ public final class WorkMemory {
   private final NavigableSet<Admission> requests =
       new TreeSet<>(Comparator.comparingLong(each -> each.ticket));
 
-  /** The requests that are waiting for memory, smallest need first. */
+  /** The requests that are waiting for memory, oldest first. */
   @GuardedBy("this")
   private final NavigableSet<Admission> waiters =
+      new TreeSet<>(Comparator.comparingLong(each -> each.ticket));
+
+  /** The same requests, smallest need first. */
+  @GuardedBy("this")
+  private final NavigableSet<Admission> waitersBySize =
       new TreeSet<>(
           Comparator.comparingLong(Admission::neededSpace).thenComparingLong(each -> each.ticket));
 
@@ -86,9 +93,9 @@ public final class WorkMemory {
   @GuardedBy("this")
   private long slowFromMillis;
 
-  /** The monotonic time until which the queue counts as moving, because its head has changed. */
+  /** The monotonic time until which the queue counts as moving, because its head was served. */
   @GuardedBy("this")
-  private long movingUntilMillis;
+  private long movingUntilMillis = Long.MIN_VALUE;
 
   private volatile int waiting;
 
@@ -216,9 +223,10 @@ public final class WorkMemory {
       return null;
     }
     long now = clock.monotonicMillis();
-    Admission smallest = smallestWaiter(now);
-    for (Admission next : List.of(requests.first(), smallest)) {
-      if (next.isWaiting && tryAdmit(next, now)) {
+    Admission first = waiters.first();
+    Admission smallest = waitersBySize.first();
+    for (Admission next : List.of(first, smallest)) {
+      if (tryAdmit(next, now)) {
         return () -> next.listener.accept(Decision.ADMITTED);
       }
     }
@@ -227,40 +235,24 @@ public final class WorkMemory {
       admit(smallest);
       return () -> smallest.listener.accept(Decision.ADMITTED);
     }
-    for (Admission next : requests) {
-      if (now < next.deadlineMillis) {
-        break;
-      } else if (next.isWaiting) {
-        stopWaiting(next);
-        return () -> next.listener.accept(Decision.REFUSED);
-      }
+    if (now >= first.deadlineMillis) {
+      stopWaiting(first);
+      return () -> first.listener.accept(Decision.REFUSED);
     }
     return null;
   }
 
-  /** Returns the smallest waiting request, preferring those that do not have to yield. */
-  @GuardedBy("this")
-  private Admission smallestWaiter(long now) {
-    for (Admission next : waiters) {
-      if (!mustYield(next, now)) {
-        return next;
-      }
-    }
-    return waiters.first();
-  }
-
   @GuardedBy("this")
   private boolean mustYield(Admission request, long now) {
-    return now < movingUntilMillis
-        && !request.isAged(now)
-        && request.neededSpace() > limit() / SMALL_SHARE
-        && requests.first().isAged(now);
+    return now < Math.min(movingUntilMillis, request.deadlineMillis)
+        && request.wantedBytes > OVERTAKING_BYTES_MAX
+        && waiters.lower(request) != null;
   }
 
   @GuardedBy("this")
   private void stopWaiting(Admission request) {
     waiters.remove(request);
-    request.isWaiting = false;
+    waitersBySize.remove(request);
     waiting = waiters.size();
   }
 
@@ -314,7 +306,6 @@ public final class WorkMemory {
     private long wantedBytes;
     private long heldBytes;
     private long deadlineMillis;
-    private boolean isWaiting;
 
     private Admission(Reservation granted, Consumer<Decision> listener) {
       this.granted = granted;
@@ -329,15 +320,13 @@ public final class WorkMemory {
       return 2 * GROWTH_FACTOR * wantedBytes + heldBytes;
     }
 
-    private boolean isAged(long now) {
-      return now >= deadlineMillis - WAIT_MILLIS_MAX / 2;
-    }
-
     @GuardedBy("WorkMemory.this")
     private void restartSlowTimerIfOldest(long now) {
       if (this == requests.first()) {
         slowFromMillis = now + SLOW_MILLIS;
-        movingUntilMillis = slowFromMillis;
+        if (heldBytes > 0) {
+          movingUntilMillis = slowFromMillis;
+        }
       }
     }
 
@@ -372,8 +361,8 @@ public final class WorkMemory {
           recordRefusal(heldBytes + bytes);
           return Decision.REFUSED;
         }
-        isWaiting = true;
         waiters.add(this);
+        waitersBySize.add(this);
         waiting = waiters.size();
         return Decision.WAITING;
       }

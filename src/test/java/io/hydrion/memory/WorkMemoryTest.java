@@ -12,9 +12,11 @@ import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestSeed;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -190,34 +192,42 @@ class WorkMemoryTest {
     assertThat(second.request(MB / 2, 0)).as("what fits is not refused").isEqualTo(ADMITTED);
   }
 
-  /** Simulates 100 senders of 100 KB to 15 MB, who share 120 MB a second for two minutes. */
-  @Test
-  void largestRequests_areNotOvertakenUntilTheirDeadline() {
+  /** Returns 100 senders, each of which adds its index to the queue when its wait has ended. */
+  private Admission[] sendersThatMustBeAdmitted(Deque<Integer> admitted) {
+    Admission[] senders = new Admission[100];
+    Arrays.setAll(
+        senders,
+        i ->
+            work.admission(
+                Part.CLIENTS,
+                decision -> {
+                  assertThat(decision).isEqualTo(ADMITTED);
+                  admitted.add(i);
+                }));
+    return senders;
+  }
+
+  /** Simulates 100 senders of 100 KB and more, who share the server's intake for two minutes. */
+  @ParameterizedTest
+  @CsvSource({"80, 15, 120", "45, 8, 40", "140, 8, 50", "300, 8, 100"})
+  void largestRequests_areNotOvertakenUntilTheirDeadline(
+      long workMb, long largestMb, long mbPerSecond) {
+    budget.setLimits(keys, workMb * MB);
     Random random = new Random(TestSeed.get());
     Deque<Integer> idle = new ArrayDeque<>();
     Deque<Integer> sending = new ArrayDeque<>();
-    Admission[] senders = new Admission[100];
+    Admission[] senders = sendersThatMustBeAdmitted(sending);
     long[] bytesLeft = new long[senders.length];
-    for (int i = 0; i < senders.length; i++) {
-      int sender = i;
-      senders[i] =
-          work.admission(
-              Part.CLIENTS,
-              decision -> {
-                assertThat(decision).isEqualTo(ADMITTED);
-                sending.add(sender);
-              });
-      idle.add(i);
-    }
+    IntStream.range(0, senders.length).forEach(idle::add);
     for (int millis = 0; millis < 120_000; millis++) {
       for (Integer i; (i = idle.poll()) != null; ) {
-        bytesLeft[i] = (long) (100_000 * Math.pow(150, random.nextDouble()));
+        bytesLeft[i] = (long) (100_000 * Math.pow(10.0 * largestMb, random.nextDouble()));
         if (senders[i].request(bytesLeft[i], 0) == ADMITTED) {
           sending.add(i);
         }
       }
       int i = sending.remove();
-      bytesLeft[i] -= 120_000;
+      bytesLeft[i] -= 1000 * mbPerSecond;
       if (bytesLeft[i] > 0) {
         sending.add(i);
       } else {
@@ -230,16 +240,15 @@ class WorkMemoryTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"true, 7500", "false, 1000"})
-  void requestThatFits_yieldsToAgedOnesForALimitedTime(boolean queueMoves, long waitMillis) {
+  @CsvSource({"true, 4000", "false, 1000"})
+  void requestThatFits_waitsForItsTurn_onlyWhileTheQueueMoves(boolean queueMoves, long waitMillis) {
     Deque<Admission> queue = new ArrayDeque<>();
-    for (int i = 0; i < 30; i++) {
+    for (int i = 0; i < 10; i++) {
       queue.add(sender("large"));
       assertThat(queue.getLast().request(40 * MB, 0)).isNotEqualTo(REFUSED);
     }
-    clock.advanceMillis(WorkMemory.WAIT_MILLIS_MAX / 2);
     queue.remove().end();
-    assertThat(sender("small").request(MB, 0)).isEqualTo(ADMITTED);
+    assertThat(sender("small").request(MB / 2, 0)).isEqualTo(ADMITTED);
     assertThat(sender("medium").request(2 * MB, 0)).isEqualTo(WAITING);
     for (long waited = 0; waited < waitMillis; waited += 500) {
       assertThat(decisions).containsOnly("large ADMITTED");
@@ -250,6 +259,20 @@ class WorkMemoryTest {
       work.admitWaiting();
     }
     assertThat(decisions).contains("medium ADMITTED");
+  }
+
+  @Test
+  void requestThatFits_doesNotWaitBehindRequestsThatEndWithoutBeingServed() {
+    work.reservation(Part.QUERIES).grow(40 * MB);
+    Admission first = sender("first");
+    assertThat(first.request(40 * MB, 0)).isEqualTo(WAITING);
+    clock.advanceMillis(500);
+    assertThat(sender("second").request(40 * MB, 0)).isEqualTo(WAITING);
+    clock.advanceMillis(WorkMemory.WAIT_MILLIS_MAX - 500);
+    work.admitWaiting();
+    assertThat(decisions).containsExactly("first REFUSED");
+    first.end();
+    assertThat(sender("medium").request(2 * MB, 0)).isEqualTo(ADMITTED);
   }
 
   @Test
@@ -289,17 +312,9 @@ class WorkMemoryTest {
   void requestsThatAskAgainWhileTheyHoldMemory_allFinish() {
     Random random = new Random(TestSeed.get());
     Deque<Integer> runnable = new ArrayDeque<>();
-    Admission[] senders = new Admission[100];
+    Admission[] senders = sendersThatMustBeAdmitted(runnable);
     int[] partsLeft = new int[senders.length];
     for (int i = 0; i < senders.length; i++) {
-      int sender = i;
-      senders[i] =
-          work.admission(
-              Part.CLIENTS,
-              decision -> {
-                assertThat(decision).isEqualTo(ADMITTED);
-                runnable.add(sender);
-              });
       partsLeft[i] = 1 + random.nextInt(10);
       runnable.add(i);
     }
