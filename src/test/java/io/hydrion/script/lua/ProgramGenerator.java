@@ -222,7 +222,8 @@ final class ProgramGenerator {
     loops = 0;
     line("print(pcall(function()");
     block(1 + random.nextInt(3));
-    line(chance(30) ? "  error(" + anything() + ")" : "  return " + expressions());
+    // The parentheses drop a second value, which would be a level that may reach beyond pcall.
+    line(chance(30) ? "  error((" + anything() + "))" : "  return " + expressions());
     line("end))");
     isVararg = outerVararg;
     loops = outerLoops;

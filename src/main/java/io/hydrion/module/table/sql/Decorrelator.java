@@ -33,7 +33,7 @@ final class Decorrelator {
    * The maximum number of operators in a decorrelated plan. Decorrelation copies parts of the outer
    * query repeatedly, so plans can grow quickly.
    */
-  private static final int OPERATIONS_MAX = 5000;
+  private static final int OPERATIONS_MAX = 10_000;
 
   private final Correlate correlate;
   private final RelBuilder builder;

@@ -892,7 +892,12 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
    * is never NULL.
    */
   private Value orElse(Value value) {
-    String other = "COALESCE(" + value.sql + ", " + literal(value.kind) + ")";
+    String fallback = literal(value.kind);
+    if (value.kind == Kind.DECIMAL) {
+      // DuckDB gives a sum all 38 digits, and so would round a fraction to the scale of the sum.
+      fallback = fallback.replaceFirst("\\.\\d+", ".00");
+    }
+    String other = "COALESCE(" + value.sql + ", " + fallback + ")";
     return oneIn(2) ? value : new Value(other, value.kind, value.isExact);
   }
 
