@@ -127,17 +127,21 @@ class Server:
             self.pid = int(info.get("process_id", self.process.pid))
             self.label = label_of(info, name)
             if "hydrion_version" in info and not is_cold:
-                self._await_warm_up()
+                self.await_warm_up()
         except BaseException:
             self.stop()
             raise
 
-    def _await_warm_up(self):
+    def threads(self):
+        """The folders of the server's threads in /proc."""
+        return pathlib.Path(f"/proc/{self.pid}/task").glob("*")
+
+    def await_warm_up(self):
         names = ["hydrion-warm-up"]
         while "hydrion-warm-up" in names:
             time.sleep(0.3)
             with contextlib.suppress(OSError): # a thread has ended meanwhile
-                names = [name.read_text().strip() for name in pathlib.Path(f"/proc/{self.pid}/task").glob("*/comm")]
+                names = [(thread / "comm").read_text().strip() for thread in self.threads()]
 
     def _open_tls(self):
         """Makes a certificate, sends the load to a TLS port, and returns the directives for that."""

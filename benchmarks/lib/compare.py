@@ -1,6 +1,6 @@
 """benchmarks/compare: CPU per operation of this checkout beside an earlier commit.
 
-It builds both, and measures them as benchmarks/run measures Hydrion and Redis. A ratio above 1 means that
+It builds both, and puts them under load at the same time, on one core. A ratio above 1 means that
 the checkout, with its uncommitted changes, is slower. The commit's build is kept in target/compare."""
 import argparse
 import fnmatch
@@ -10,7 +10,7 @@ import subprocess
 
 from cases import SUITES
 from common import ROOT, fail, median, need_tools, report, say, spread, table
-from paired import measure, ratios
+from duet import measure
 
 DEFAULT_CASES = ["?et-p16", "?et-p64"]
 
@@ -58,21 +58,21 @@ def main():
     cases = [c for c in SUITES[a.suite] if any(fnmatch.fnmatch(c.name, t) for t in patterns)]
     need_tools("redis-benchmark", "redis-cli")
     before = export(a.commit)
-    start, samples = {"before": build(before), "now": build(ROOT)}, {}
+    start = {"before": build(before), "now": build(ROOT)}
+    ratios = {case.name: [] for case in cases}
     os.environ["HYDRION_HTTP_PORT"] = "0"  # else only the first to start would have one
     say(f"{len(cases)} cases, {a.launches} launches of A ({before.name}) and B (this checkout)")
     for launch in range(a.launches):
-        servers = measure(cases, start, a.rounds, launch * a.rounds, a.seconds, samples, a.suite == "tls")
+        servers = measure(cases, start, launch, a.rounds, a.seconds, ratios, a.suite == "tls")
     rows, losses = [], []
     for case in cases:
-        mine = samples[case.name]
-        loss = (median(ratios(mine)) - 1) * 100
-        rows.append([case.name, *(f"{median([x.us for x in mine[name]]):.3f}" for name in start), spread(ratios(mine), "%.3f"), f"{loss:+.1f} %"])
+        loss = (median(ratios[case.name]) - 1) * 100
+        rows.append([case.name, spread(ratios[case.name], "%.3f"), f"{loss:+.1f} %"])
         if a.max_loss is not None and loss > a.max_loss:
             losses.append(case.name)
-    body = (f"{a.launches} launches of both servers, each with {a.rounds} interleaved rounds of {a.seconds:g} s. Medians;"
-            " the ratio is paired by round: median (min–max).\n\n"
-            + table(["case", f"{before.name}: µs/op", "this checkout: µs/op", "CPU ratio", "change"], rows))
+    body = (f"{a.launches} launches of both servers, each with {a.rounds} rounds of {a.seconds:g} s in which both are under load."
+            " The ratio is this checkout's CPU time divided by the commit's: median (min–max).\n\n"
+            + table(["case", "CPU ratio", "change"], rows))
     report(f"CPU per operation beside commit {before.name}", servers, body, a.out)
     if losses:
         fail(f"more than {a.max_loss:g} % slower: {', '.join(losses)}")
