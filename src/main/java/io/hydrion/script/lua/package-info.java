@@ -16,7 +16,8 @@
  *
  * <p>Differences from the reference implementation: weak tables keep their contents, {@code __gc}
  * is never called, precompiled programs are refused, and {@code getfenv} and {@code setfenv} accept
- * only functions and the levels 0 and 1.
+ * only functions and the levels 0 and 1. {@code error} adds no position for a level beyond the
+ * {@code pcall} that catches it.
  *
  * <p>One thread at a time uses a state and everything that belongs to it; only {@link
  * io.hydrion.script.lua.LuaState#interrupt} may be called from another thread. Strings, library
