@@ -240,10 +240,11 @@ class WorkMemoryTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"true, 4000", "false, 1000"})
-  void requestThatFits_waitsForItsTurn_onlyWhileTheQueueMoves(boolean queueMoves, long waitMillis) {
+  @CsvSource({"10, true, 4000", "100, true, 15000", "100, false, 1000"})
+  void requestThatFits_waitsForItsTurn_onlyWhileTheQueueMoves_andUntilItsDeadline(
+      int queueLength, boolean queueMoves, long waitMillis) {
     Deque<Admission> queue = new ArrayDeque<>();
-    for (int i = 0; i < 10; i++) {
+    for (int i = 0; i < queueLength; i++) {
       queue.add(sender("large"));
       assertThat(queue.getLast().request(40 * MB, 0)).isNotEqualTo(REFUSED);
     }
