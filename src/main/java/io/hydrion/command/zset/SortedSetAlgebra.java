@@ -291,11 +291,13 @@ public final class SortedSetAlgebra {
           double sum = weigh(smallest.weight, score);
           for (int i = 1; i < operands.size(); i++) {
             ScoredOperand other = operands.get(i);
-            if (!other.find(a, at, n)) {
+            boolean isRepeated = other.isSameAs(smallest);
+            if (!isRepeated && !other.find(a, at, n)) {
               return;
             }
+            double otherScore = isRepeated ? score : other.score();
             boolean counts = aggregate == Aggregate.COUNT;
-            sum = aggregate(sum, counts ? other.weight : other.weight * other.score());
+            sum = aggregate(sum, counts ? other.weight : other.weight * otherScore);
           }
           result.add(a, at, n, sum);
         });
@@ -348,6 +350,7 @@ public final class SortedSetAlgebra {
   private long countShared() {
     operands.sort(SMALLEST_FIRST);
     ScoredOperand smallest = operands.getFirst();
+    operands.subList(1, operands.size()).removeIf(smallest::isSameAs);
     long most = limit == 0 ? Long.MAX_VALUE : limit;
     long[] shared = {0};
     long cursor = 0;
