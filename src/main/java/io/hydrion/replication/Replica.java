@@ -18,6 +18,12 @@ public final class Replica {
   /** The maximum number of unsent bytes queued on a replica's connection. */
   private static final int PENDING_MAX = 256 * 1024;
 
+  /**
+   * How long further writes are collected after a send. Without this, a busy primary would wake the
+   * replica's event loop, and write to its socket, for nearly every command.
+   */
+  private static final long LINGER_NANOS = 500_000;
+
   /** The replica's sync stage. */
   public enum State {
     /** The replica has begun the handshake, but has not requested a sync yet. */
@@ -57,6 +63,7 @@ public final class Replica {
   private volatile boolean wantsFileOnly;
   private volatile boolean wantsFunctionsOnly;
   private volatile boolean isReady;
+  private volatile boolean isLingering;
   private volatile boolean isDisconnected;
   private volatile boolean acknowledges = true;
   private volatile long acknowledged;
@@ -368,6 +375,13 @@ public final class Replica {
 
   /** Schedules a send to the replica after the replication stream has grown. */
   void wake() {
+    if (!isLingering) {
+      flush();
+    }
+  }
+
+  /** Schedules a send to the replica without waiting for further writes. */
+  void flush() {
     if (isReady && isOnline() && !isAwake.get() && !isAwake.getAndSet(true)) {
       session.output().execute(this::send);
     }
@@ -386,14 +400,28 @@ public final class Replica {
       if (length == 0 || isDisconnected) {
         if (at.isLost()) {
           output.close(false);
+        } else if (sent > 0 && behind() < Backlog.BLOCK) {
+          linger(); // it has caught up, and does not wait for a block from the disk
         }
         return;
       }
-      output.sendFullSync(piece, length);
+      output.sendCopy(piece, length);
       onSent.accept(length);
       sent += length;
     }
-    output.whenDrained(this::wake);
+    output.whenDrained(this::flush);
+  }
+
+  private void linger() {
+    if (!isLingering) {
+      isLingering = true;
+      session.output().schedule(this::endLinger, LINGER_NANOS);
+    }
+  }
+
+  private void endLinger() {
+    isLingering = false;
+    flush();
   }
 
   /**

@@ -486,7 +486,7 @@ public final class Replicas {
         .execute(
             () -> {
               waiting.put(client, isReached);
-              journal.signal(GETACK);
+              askAll();
               serveWaiting();
             });
   }
@@ -518,7 +518,7 @@ public final class Replicas {
     long until = now() + millisMax;
     endMillis = until;
     isEnding = true;
-    journal.signal(GETACK);
+    askAll();
     long offset = journal.offset();
     while (isEnding && now() < until && count(offset, Replica::acknowledged) < online.length) {
       LockSupport.parkNanos(WAIT_NANOS);
@@ -577,6 +577,9 @@ public final class Replicas {
   /** Requests an acknowledgement from all replicas. */
   public void askAll() {
     journal.signal(GETACK);
+    for (Replica replica : online) {
+      replica.flush();
+    }
   }
 
   /**
@@ -586,7 +589,7 @@ public final class Replicas {
     // An offset that went backwards means that the replication stream was replaced.
     if (askedOffset < offset || history.offset() < askedOffset) {
       askedOffset = journal.changedOffset();
-      journal.signal(GETACK);
+      askAll();
     }
   }
 

@@ -41,6 +41,11 @@ public final class FakeReplica implements Closeable {
     socket.getOutputStream().write(RawSocket.encode(words));
   }
 
+  /** Sends inline commands, each with its CRLF, in a single write. */
+  public void sendInline(String commands) throws IOException {
+    socket.getOutputStream().write(commands.getBytes(ISO_8859_1));
+  }
+
   /** Reads the next non-empty line from the primary. */
   public String line() throws IOException {
     StringBuilder line = new StringBuilder();

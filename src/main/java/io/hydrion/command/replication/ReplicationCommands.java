@@ -320,6 +320,7 @@ public final class ReplicationCommands {
           return Errors.NOT_INTEGER;
         }
         replica.setPort((int) request.longAt(value));
+        request.session().output().moveToReplicationLoop();
         return null;
       case "rdb-only":
         if (!request.isLong(value)) {
@@ -360,7 +361,6 @@ public final class ReplicationCommands {
         if (request.is(i, "cluster-replica")) {
           replica.setNodeId(node.id()); // makes the replica eligible for the in-sync set
         }
-        request.session().output().moveToReplicationLoop();
         return null;
       case "cluster-includes":
         return includes(request.text(value)) ? null : "ERR This node lacks some of that";

@@ -72,7 +72,7 @@ public interface ClientOutput {
   }
 
   /** Sends the first bytes of an array that the caller will reuse. */
-  default void sendFullSync(byte[] bytes, int length) {
+  default void sendCopy(byte[] bytes, int length) {
     send(Arrays.copyOf(bytes, length));
   }
 
@@ -157,14 +157,19 @@ public interface ClientOutput {
    */
   void execute(Runnable task);
 
+  /** Like {@link #execute}, but after a delay. An output without a timer ignores the delay. */
+  default void schedule(Runnable task, long delayNanos) {
+    execute(task);
+  }
+
   /** Whether the client is being served without running commands, so that it is not idle. */
   default boolean isBusy() {
     return false;
   }
 
   /**
-   * Moves the connection of a cluster's replica to the event loop that serves no clients, once the
-   * reply to its current command has been sent.
+   * Moves the connection of a replica to the event loop that serves no clients, once the reply to
+   * its current command has been sent. Called by the thread that runs the client's commands.
    */
   default void moveToReplicationLoop() {}
 

@@ -26,6 +26,7 @@ import io.netty.channel.ChannelPipeline;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import java.io.IOException;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -67,6 +68,9 @@ final class Connection extends ChannelInboundHandlerAdapter {
 
   /** Whether reading and command execution are suspended until pending replies have been sent. */
   private boolean stalled;
+
+  /** Whether reading is suspended until the connection has moved to another event loop. */
+  private boolean isMoving;
 
   private volatile boolean isEncrypted;
 
@@ -320,7 +324,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
   }
 
   private void readOn() {
-    if (!unfinished && !ended && !stalled && !input.isWaiting()) {
+    if (!unfinished && !ended && !stalled && !isMoving && !input.isWaiting()) {
       boolean waits = session.halt() != Session.Halt.NONE;
       channel.config().setAutoRead(!waits || input.length() <= HALTED_MAX);
     }
@@ -420,27 +424,44 @@ final class Connection extends ChannelInboundHandlerAdapter {
     ctx.close();
   }
 
-  /** Hands the connection to another event loop, unless it has work under way on this one. */
+  /**
+   * Hands the connection to another event loop once its replies have been sent, unless it then has
+   * work under way on this one. Nothing is read meanwhile, so the client's next command cannot
+   * prevent the move.
+   */
   void moveTo(LoopContext next) {
+    if (next != loop && !isMoving && loop.eventLoop.inEventLoop()) {
+      isMoving = true;
+      channel.config().setAutoRead(false);
+      // A scheduled task runs after the replies of the current event loop cycle have been sent.
+      loop.eventLoop.schedule(() -> moveNow(next), 0, TimeUnit.NANOSECONDS);
+    }
+  }
+
+  private void moveNow(LoopContext next) {
     boolean isIdle =
         !unfinished && !stalled && !input.isWaiting() && session.halt() == Session.Halt.NONE;
     if (!isIdle
         || !channel.isRegistered()
-        || !loop.eventLoop.inEventLoop()
         || session.peer() == Session.Peer.REPLICA
         || output.isHeld()
         || output.isExpecting()) {
+      endMove();
       return;
     }
-    channel.config().setAutoRead(false);
     channel
         .deregister()
         .addListener(
             left -> {
               loop = next;
               output.setLoop(next);
-              next.eventLoop.register(channel).addListener(arrived -> readOn());
+              next.eventLoop.register(channel).addListener(arrived -> endMove());
             });
+  }
+
+  private void endMove() {
+    isMoving = false;
+    readOn();
   }
 
   /** Closes the connection immediately. Must be called on the connection's event loop. */

@@ -523,9 +523,9 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   }
 
   @Override
-  public void sendFullSync(byte[] bytes, int length) {
+  public void sendCopy(byte[] bytes, int length) {
     if (!channel.eventLoop().inEventLoop()) {
-      ClientOutput.super.sendFullSync(bytes, length);
+      ClientOutput.super.sendCopy(bytes, length);
       return;
     }
     writeMessages();
@@ -572,6 +572,10 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   }
 
   private void sendMessages() {
+    if (!channel.eventLoop().inEventLoop()) {
+      execute(this::sendMessages); // the connection has moved to another loop meanwhile
+      return;
+    }
     scheduled.set(false);
     writeMessages(true);
     flush();
@@ -676,12 +680,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   @Override
   public void moveToReplicationLoop() {
-    LoopContext next = loop.replication;
-    if (next != null) {
-      // A scheduled task runs in the next event loop cycle, after the current cycle's replies have
-      // been sent.
-      channel.eventLoop().schedule(() -> connection.moveTo(next), 0, TimeUnit.NANOSECONDS);
-    }
+    connection.moveTo(loop.replication.get());
   }
 
   @Override
@@ -749,6 +748,11 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
       // The event loop rejected the task because the server has shut down, which also closed this
       // connection.
     }
+  }
+
+  @Override
+  public void schedule(Runnable task, long delayNanos) {
+    channel.eventLoop().schedule(task, delayNanos, TimeUnit.NANOSECONDS);
   }
 
   /**

@@ -18,7 +18,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
+import java.util.function.Supplier;
 
 /** State shared by all connections of one event loop. */
 final class LoopContext {
@@ -41,11 +41,8 @@ final class LoopContext {
   final EventLoop eventLoop;
   final Worker worker;
 
-  /**
-   * The event loop dedicated to replicas in cluster mode. Null if this is that loop, or outside
-   * cluster mode.
-   */
-  final @Nullable LoopContext replication;
+  /** Supplies the event loop dedicated to replicas, which may be this one. */
+  final Supplier<LoopContext> replication;
 
   private final byte[] scratch = new byte[ReadAllocator.SMALL_BYTES];
   private byte[] largeScratch = {};
@@ -97,7 +94,7 @@ final class LoopContext {
   LoopContext(
       EventLoop eventLoop,
       Worker worker,
-      @Nullable LoopContext replication,
+      Supplier<LoopContext> replication,
       AppendLogService durability,
       Clock clock) {
     this.eventLoop = eventLoop;

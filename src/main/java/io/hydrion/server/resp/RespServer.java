@@ -105,10 +105,13 @@ public final class RespServer implements AutoCloseable {
   private final EventLoopGroup acceptor;
 
   /**
-   * Serves the replicas of a cluster, so that no slow command of a client delays them; null without
-   * a cluster.
+   * Serves the replicas. On a loop with clients, a replica would wait for their slow commands, and
+   * would get one connection's share of the loop although it needs the writes of all.
    */
-  private final @Nullable EventLoopGroup replicationLoop;
+  private final EventLoopGroup replicationLoop;
+
+  /** Null until the first replica connects. */
+  private @Nullable LoopContext replicationContext;
 
   private final Map<EventLoop, LoopContext> contexts = new IdentityHashMap<>();
   private final List<Channel> listeners = new ArrayList<>();
@@ -133,16 +136,9 @@ public final class RespServer implements AutoCloseable {
     transport = Transports.of(settings.get(TRANSPORT));
     loops = new EventLoops(settings.ioThreads(), localThreads, threadName, transport.handlers());
     acceptor = loopBeside("hydrion-accept", loops);
-    replicationLoop =
-        settings.get(CLUSTER_ENABLED)
-            ? loopBeside(threadName + "-replicas", loops, acceptor)
-            : null;
-    LoopContext replication =
-        replicationLoop == null
-            ? null
-            : newContext(replicationLoop.next(), settings.ioThreads(), null);
+    replicationLoop = loopBeside(threadName + "-replicas", loops, acceptor);
     for (EventExecutor loop : loops) {
-      contexts.put((EventLoop) loop, newContext((EventLoop) loop, contexts.size(), replication));
+      contexts.put((EventLoop) loop, newContext((EventLoop) loop, contexts.size()));
     }
     nodeLinks =
         settings.get(CLUSTER_ENABLED)
@@ -150,11 +146,20 @@ public final class RespServer implements AutoCloseable {
             : null;
   }
 
-  private LoopContext newContext(EventLoop loop, int number, @Nullable LoopContext replication) {
+  private LoopContext replicationContext() {
+    synchronized (replicationLoop) {
+      if (replicationContext == null) {
+        replicationContext = newContext(replicationLoop.next(), contexts.size());
+      }
+      return replicationContext;
+    }
+  }
+
+  private LoopContext newContext(EventLoop loop, int number) {
     Worker worker = backend.newWorker();
     worker.stats().ioThread = number;
     return new LoopContext(
-        loop, worker, replication, backend.durability(), backend.context().clock());
+        loop, worker, this::replicationContext, backend.durability(), backend.context().clock());
   }
 
   /**
@@ -545,9 +550,7 @@ public final class RespServer implements AutoCloseable {
     }
     acceptor.shutdownGracefully(0, 2, TimeUnit.SECONDS);
     loops.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();
-    if (replicationLoop != null) {
-      replicationLoop.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();
-    }
+    replicationLoop.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();
     acceptor.terminationFuture().awaitUninterruptibly();
     if (unixSocket != null && !UnixSockets.isInUse(unixSocket)) {
       LOG.info("Removing the unix socket file.");
