@@ -293,7 +293,7 @@ class Load:
 
     def finish(self):
         out = self.process.communicate()[0]
-        rate = re.search(r"throughput summary: ([0-9.]+)", out)
+        rate = re.search(r"throughput summary: ([0-9.]+|inf)", out)  # inf if it took less than 1 ms
         if self.process.returncode != 0 or not rate or "Error" in out:
             fail(f"redis-benchmark failed:\n{out[-2000:]}")
         self.rate = float(rate[1])

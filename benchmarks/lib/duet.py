@@ -2,16 +2,19 @@
 
 This is duet benchmarking: when a shared host changes its speed, both builds see the same change. Only the ratio
 means something, since each build also disturbs the other's caches."""
+import collections
 import contextlib
 import os
 import time
 
 from common import Load, Server, alternate, cores, say, spread
 
-WARM_BURSTS_MAX = 20
+WARM_MAX_S = 10
 WARM_BURST_S = 0.5
 IDLE_POLL_S = 0.03
 IDLE_POLLS_MAX = 200
+
+Burst = collections.namedtuple("Burst", "load_s compiler_s")
 
 
 def run_round(servers, case, ops, core):
@@ -21,8 +24,11 @@ def run_round(servers, case, ops, core):
         for server in servers:
             case.each(server, ops)
     before_ns = {server: server.cpu_ns() for server in servers}
+    began = time.monotonic()
     loads = [Load(server, case.args, ops, case.keys, case.pipeline, core=core) for server in servers]
-    rate = min(load.finish().rate for load in loads)
+    for load in loads:
+        load.finish()
+    rate = ops / (time.monotonic() - began)
     return {server.name: (server.cpu_ns() - before_ns[server]) / ops / 1000 for server in servers}, rate
 
 
@@ -49,15 +55,21 @@ def await_compilers(servers):
 
 
 def warm(servers, case, core):
-    """Runs the case until two bursts in a row cause next to no compilation; returns the operations per second."""
-    ops, used_s = case.operations(case.first_ops), []
-    for _ in range(WARM_BURSTS_MAX):
+    """Runs the case until the compilers take next to none of the time; returns the operations per second."""
+    ops, bursts = case.operations(1), []  # some commands take 100,000 times as long as others
+    used_s = await_compilers(servers)
+    while sum(burst.load_s for burst in bursts) < WARM_MAX_S and not is_warm(bursts):
         _, rate = run_round(servers, case, ops, core)
+        before_s, used_s = used_s, await_compilers(servers)
+        bursts.append(Burst(ops / rate, used_s - before_s))
         ops = case.operations(rate * WARM_BURST_S)
-        used_s.append(await_compilers(servers))
-        if len(used_s) > 2 and used_s[-1] - used_s[-3] < WARM_BURST_S / 10:
-            break
     return rate
+
+
+def is_warm(bursts):
+    """Whether the last two bursts were long enough to tell, and caused compilation for less than 5 % of their time."""
+    load_s = sum(burst.load_s for burst in bursts[-2:])
+    return load_s > 1.5 * WARM_BURST_S and sum(burst.compiler_s for burst in bursts[-2:]) < 0.05 * load_s
 
 
 def measure(cases, start, launch, rounds, seconds, ratios, tls):
@@ -75,6 +87,7 @@ def measure(cases, start, launch, rounds, seconds, ratios, tls):
                 with contextlib.suppress(ProcessLookupError):
                     os.sched_setaffinity(int(thread.name), {server_core})
         for case in cases:
+            began = time.monotonic()
             if case.once:
                 for server in servers:
                     case.once(server)
@@ -83,5 +96,5 @@ def measure(cases, start, launch, rounds, seconds, ratios, tls):
                 us, _ = run_round(alternate(servers, r), case, ops, load_core)
                 ratios[case.name].append(us[b] / us[a])
                 await_compilers(servers)
-            say(f"launch {launch + 1}: {case.name:20} ratio {spread(ratios[case.name][-rounds:])}")
+            say(f"launch {launch + 1}: {case.name:20} ratio {spread(ratios[case.name][-rounds:])}, in {time.monotonic() - began:.0f} s")
         return servers
