@@ -13,6 +13,7 @@ from common import ROOT, fail, median, need_tools, report, say, spread, table
 from duet import measure
 
 DEFAULT_CASES = ["?et-p16", "?et-p64"]
+LAUNCHES = 9
 
 
 def export(commit):
@@ -39,12 +40,18 @@ def build(folder):
     return [str(folder / "hydrion"), "server"]
 
 
+def is_undecided(ratios, rounds, max_loss):
+    """Whether a case has about as many launches above the bound as below it."""
+    above = [median(ratios[i:i + rounds]) > 1 + max_loss / 100 for i in range(0, len(ratios), rounds)]
+    return abs(above.count(True) - above.count(False)) < 2
+
+
 def main():
     p = argparse.ArgumentParser(prog="benchmarks/compare", description=__doc__)
     p.add_argument("commit", help="what to compare with, such as HEAD~1")
     p.add_argument("pattern", nargs="*", help="cases of benchmarks/run --list (default: pipelined GET and SET; of another suite, all)")
     p.add_argument("--suite", choices=SUITES, default="core", help="where the cases are from (core)")
-    p.add_argument("--launches", type=int, default=9, help="how often both servers are started anew (9)")
+    p.add_argument("--launches", type=int, default=LAUNCHES, help="how often both servers are started anew (9)")
     p.add_argument("--rounds", type=int, default=3, help="rounds of each launch (3)")
     p.add_argument("--seconds", type=float, default=1, help="length of one measurement (1)")
     p.add_argument("--max-loss", type=float, metavar="PERCENT", help="end with 1 if a case costs more CPU by more than this")
@@ -62,17 +69,20 @@ def main():
     ratios = {case.name: [] for case in cases}
     os.environ["HYDRION_HTTP_PORT"] = "0"  # else only the first to start would have one
     say(f"{len(cases)} cases, {a.launches} launches of A ({before.name}) and B (this checkout)")
-    for launch in range(a.launches):
-        servers = measure(cases, start, launch, a.rounds, a.seconds, ratios, a.suite == "tls")
+    for launch in range(max(a.launches, LAUNCHES)):
+        due = [case for case in cases
+               if launch < a.launches or (a.max_loss is not None and is_undecided(ratios[case.name], a.rounds, a.max_loss))]
+        if due:
+            servers = measure(due, start, launch, a.rounds, a.seconds, ratios, a.suite == "tls")
     rows, losses = [], []
     for case in cases:
         loss = (median(ratios[case.name]) - 1) * 100
-        rows.append([case.name, spread(ratios[case.name], "%.3f"), f"{loss:+.1f} %"])
+        rows.append([case.name, len(ratios[case.name]) // a.rounds, spread(ratios[case.name], "%.3f"), f"{loss:+.1f} %"])
         if a.max_loss is not None and loss > a.max_loss:
             losses.append(case.name)
-    body = (f"{a.launches} launches of both servers, each with {a.rounds} rounds of {a.seconds:g} s in which both are under load."
+    body = (f"Each launch of both servers has {a.rounds} rounds of {a.seconds:g} s in which both are under load."
             " The ratio is this checkout's CPU time divided by the commit's: median (min–max).\n\n"
-            + table(["case", "CPU ratio", "change"], rows))
+            + table(["case", "launches", "CPU ratio", "change"], rows))
     report(f"CPU per operation beside commit {before.name}", servers, body, a.out)
     if losses:
         fail(f"more than {a.max_loss:g} % slower: {', '.join(losses)}")
