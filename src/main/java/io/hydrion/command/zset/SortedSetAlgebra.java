@@ -286,18 +286,23 @@ public final class SortedSetAlgebra {
 
   private void intersect(ScoredList result) {
     ScoredOperand smallest = operands.getFirst();
+    // With these arrays, the loop below never has to visit a repeat of the smallest set.
+    double[] weights = new double[operands.size()];
+    boolean[] isRepeated = new boolean[operands.size()];
+    for (int i = 1; i < weights.length; i++) {
+      weights[i] = operands.get(i).weight;
+      isRepeated[i] = operands.get(i).isSameAs(smallest);
+    }
     smallest.forEach(
         (a, at, n, score) -> {
           double sum = weigh(smallest.weight, score);
-          for (int i = 1; i < operands.size(); i++) {
-            ScoredOperand other = operands.get(i);
-            boolean isRepeated = other.isSameAs(smallest);
-            if (!isRepeated && !other.find(a, at, n)) {
+          for (int i = 1; i < weights.length; i++) {
+            if (!isRepeated[i] && !operands.get(i).find(a, at, n)) {
               return;
             }
-            double otherScore = isRepeated ? score : other.score();
+            double otherScore = isRepeated[i] ? score : operands.get(i).score();
             boolean counts = aggregate == Aggregate.COUNT;
-            sum = aggregate(sum, counts ? other.weight : other.weight * otherScore);
+            sum = aggregate(sum, counts ? weights[i] : weights[i] * otherScore);
           }
           result.add(a, at, n, sum);
         });
