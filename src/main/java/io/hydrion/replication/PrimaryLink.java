@@ -332,6 +332,11 @@ public final class PrimaryLink implements Runnable {
     LOG.info("Connecting to MASTER {}:{}", host, port);
     try (Network.Link opened = replication.network().connect(target(), port, timeoutMillis())) {
       link = opened;
+      // A full primary waits only briefly for the greeting, so nothing slow may come before it.
+      if (asksForReservedPlace(opened)) {
+        byte[] greeting = Bytes.of(AdmissionControl.REPLICA_GREETING);
+        opened.write(greeting, 0, greeting.length);
+      }
       enter(State.HANDSHAKE); // from here on, close() waits for this thread to exit
       ReplicationHandshake handshake =
           new ReplicationHandshake(
@@ -343,10 +348,6 @@ public final class PrimaryLink implements Runnable {
       try {
         if (isClosed) {
           return;
-        }
-        if (asksForReservedPlace(opened)) {
-          byte[] greeting = Bytes.of(AdmissionControl.REPLICA_GREETING);
-          opened.write(greeting, 0, greeting.length);
         }
         // A former primary must stop adding its own writes to the replication stream now, so that
         // the offset that it sends in PSYNC stays valid.

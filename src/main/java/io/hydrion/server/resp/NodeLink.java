@@ -254,7 +254,9 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
       }
       channel = ctx.channel();
     }
-    ctx.write(Unpooled.wrappedBuffer(Bytes.of(AdmissionControl.NODE_GREETING)), ctx.voidPromise());
+    // A full node waits only briefly for the greeting, and the first nonce can take a while.
+    ctx.writeAndFlush(
+        Unpooled.wrappedBuffer(Bytes.of(AdmissionControl.NODE_GREETING)), ctx.voidPromise());
     if (NodeLogin.isOn(settings)) {
       String nonce = NodeLogin.nonce();
       exchange(
