@@ -89,6 +89,7 @@ import io.hydrion.security.audit.AuditLog;
 import io.hydrion.security.limits.Logins;
 import io.hydrion.security.limits.RateLimiter;
 import io.hydrion.security.tls.Tls;
+import io.hydrion.server.AcceptBackpressure;
 import io.hydrion.server.Backend;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Stores;
@@ -101,6 +102,7 @@ import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.Network;
+import io.hydrion.util.io.ProcessStats;
 import io.hydrion.util.io.SocketNetwork;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
@@ -252,6 +254,8 @@ public final class Engine implements AutoCloseable {
         new Backend(
             context,
             admission,
+            new AcceptBackpressure(
+                FileLimit.socketsMax(context.settings(), ProcessStats.openFilesMax())),
             tls,
             dispatcher,
             clients,

@@ -5,6 +5,7 @@ import static io.hydrion.config.Directives.CLUSTER_PROXY_PORT;
 import static io.hydrion.config.Directives.MAXCLIENTS;
 
 import io.hydrion.config.Settings;
+import io.hydrion.execution.session.AdmissionControl;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -14,14 +15,17 @@ final class FileLimit {
 
   /**
    * The minimum number of file descriptors reserved for jars, logs, snapshots, event segments, the
-   * disk tier, other nodes and replicas.
+   * disk tier, other nodes and replicas. A server without clients has about 190 during its warm-up.
    */
-  private static final int RESERVED_MIN = 256;
+  private static final int RESERVED_MIN = 384;
 
   private static final int RESERVED_MAX = 2048;
 
   /** The file descriptors per I/O thread: three each for a RESP and an HTTP event loop. */
   private static final int PER_THREAD = 6;
+
+  /** How many sockets a full server can still accept in order to refuse them. */
+  private static final int REFUSALS = 16;
 
   private FileLimit() {}
 
@@ -32,17 +36,11 @@ final class FileLimit {
    * @throws io.hydrion.config.ConfigException when that leaves none for clients
    */
   static void apply(Settings settings, long limit) {
-    long reserved =
-        Math.clamp(limit / 8, RESERVED_MIN, RESERVED_MAX)
-            + (long) PER_THREAD * settings.ioThreads();
-    // Allow two file descriptors per proxy client, which may have a dedicated connection to another
-    // node.
-    int perClient = settings.get(CLUSTER_ENABLED) && settings.get(CLUSTER_PROXY_PORT) != 0 ? 2 : 1;
-    long most = (limit - reserved) / perClient;
+    long most = clientsMax(settings, limit);
     if (most < 1) {
       throw MAXCLIENTS.error(
           "Your current 'ulimit -n' of %d is not enough for the server to start. Please increase your open file limit to at least %d."
-              .formatted(limit, reserved + perClient));
+              .formatted(limit, reserved(settings, limit) + perClient(settings)));
     } else if (settings.get(MAXCLIENTS) > most) {
       LOG.warn(
           "Current maximum open files is {}. maxclients has been reduced to {} to compensate for"
@@ -59,5 +57,26 @@ final class FileLimit {
                 : "The operating system is not able to handle the specified number of clients, try"
                     + " with "
                     + most);
+  }
+
+  /** How many accepted sockets may be open, if the process may have {@code limit} descriptors. */
+  static long socketsMax(Settings settings, long limit) {
+    return Math.max(0, clientsMax(settings, limit))
+        + AdmissionControl.RESERVED_CONNECTIONS
+        + REFUSALS;
+  }
+
+  private static long clientsMax(Settings settings, long limit) {
+    return (limit - reserved(settings, limit)) / perClient(settings);
+  }
+
+  private static long reserved(Settings settings, long limit) {
+    return Math.clamp(limit / 8, RESERVED_MIN, RESERVED_MAX)
+        + (long) PER_THREAD * settings.ioThreads();
+  }
+
+  /** A proxy client needs two descriptors if it has a dedicated connection to another node. */
+  private static int perClient(Settings settings) {
+    return settings.get(CLUSTER_ENABLED) && settings.get(CLUSTER_PROXY_PORT) != 0 ? 2 : 1;
   }
 }

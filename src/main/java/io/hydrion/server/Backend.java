@@ -25,6 +25,7 @@ import org.jspecify.annotations.Nullable;
 public record Backend(
     ServerContext context,
     AdmissionControl admission,
+    AcceptBackpressure backpressure,
     Tls tls,
     Dispatcher dispatcher,
     ClientLifecycle clients,

@@ -15,8 +15,8 @@ class FileLimitTest {
   void lowLimit_lowersMaxclients_forGood() {
     FileLimit.apply(settings, 1024);
 
-    assertThat(settings.get(MAXCLIENTS)).isEqualTo(756);
-    assertThat(settings.set("maxclients", "757")).contains("try with 756");
+    assertThat(settings.get(MAXCLIENTS)).isEqualTo(628);
+    assertThat(settings.set("maxclients", "629")).contains("try with 628");
     assertThat(settings.set("maxclients", "100")).isNull();
   }
 

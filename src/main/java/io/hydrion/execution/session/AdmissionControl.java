@@ -47,8 +47,10 @@ public final class AdmissionControl {
    */
   public static final String REPLICA_GREETING = "\r\n";
 
+  /** How many connections beyond maxclients are reserved for other nodes and replicas. */
+  public static final int RESERVED_CONNECTIONS = 64;
+
   private static final int NODE_CONNECTIONS = 32;
-  private static final int RESERVED_CONNECTIONS = 64;
 
   private static final String PROTECTED =
       "DENIED Hydrion is running in protected mode because protected mode is enabled and no"

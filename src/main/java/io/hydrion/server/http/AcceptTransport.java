@@ -1,5 +1,6 @@
 package io.hydrion.server.http;
 
+import io.hydrion.server.AcceptBackpressure;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandler;
@@ -23,8 +24,9 @@ final class AcceptTransport implements Transport {
   /**
    * @param first creates the first handler of each connection
    */
-  AcceptTransport(boolean usesEpoll, Supplier<ChannelHandler> first) {
-    Acceptor acceptor = new Acceptor(first);
+  AcceptTransport(
+      boolean usesEpoll, AcceptBackpressure backpressure, Supplier<ChannelHandler> first) {
+    Acceptor acceptor = new Acceptor(backpressure, first);
     implementation =
         usesEpoll
             ? new EpollTransport() {
@@ -48,9 +50,11 @@ final class AcceptTransport implements Transport {
   /** Sees each accepted connection before it is registered with an event loop. */
   @Sharable
   private static final class Acceptor extends ChannelInboundHandlerAdapter {
+    private final AcceptBackpressure backpressure;
     private final Supplier<ChannelHandler> first;
 
-    Acceptor(Supplier<ChannelHandler> first) {
+    Acceptor(AcceptBackpressure backpressure, Supplier<ChannelHandler> first) {
+      this.backpressure = backpressure;
       this.first = first;
     }
 
@@ -58,6 +62,7 @@ final class AcceptTransport implements Transport {
     public void channelRead(ChannelHandlerContext ctx, Object accepted) {
       ((Channel) accepted).pipeline().addLast(first.get());
       ctx.fireChannelRead(accepted);
+      backpressure.count(ctx.channel(), (Channel) accepted);
     }
   }
 

@@ -53,7 +53,9 @@ public final class HttpGateway implements AutoCloseable {
             .with(options(backend))
             .withTransport(
                 new AcceptTransport(
-                    usesEpoll, () -> new HttpClientConnection(backend, workers, sockets)))
+                    usesEpoll,
+                    backend.backpressure(),
+                    () -> new HttpClientConnection(backend, workers, sockets)))
             .build();
   }
 

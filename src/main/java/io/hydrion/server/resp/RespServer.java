@@ -376,6 +376,14 @@ public final class RespServer implements AutoCloseable {
         new ServerBootstrap()
             .group(acceptor, loops)
             .channel(type)
+            .handler(
+                new ChannelInboundHandlerAdapter() {
+                  @Override
+                  public void channelRead(ChannelHandlerContext ctx, Object accepted) {
+                    ctx.fireChannelRead(accepted);
+                    backend.backpressure().count(ctx.channel(), (Channel) accepted);
+                  }
+                })
             .childOption(ChannelOption.ALLOCATOR, PooledByteBufAllocator.DEFAULT)
             // Allow half-closure, so that a client that shuts down its sending side still gets its
             // replies.
