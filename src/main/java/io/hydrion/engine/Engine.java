@@ -102,7 +102,6 @@ import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.Network;
-import io.hydrion.util.io.ProcessStats;
 import io.hydrion.util.io.SocketNetwork;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
@@ -254,8 +253,7 @@ public final class Engine implements AutoCloseable {
         new Backend(
             context,
             admission,
-            new AcceptBackpressure(
-                FileLimit.socketsMax(context.settings(), ProcessStats.openFilesMax())),
+            new AcceptBackpressure(),
             tls,
             dispatcher,
             clients,

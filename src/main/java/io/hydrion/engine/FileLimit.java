@@ -33,10 +33,11 @@ final class FileLimit {
    * Lowers maxclients to fit the file descriptor limit, and refuses higher values from now on.
    *
    * @param limit how many descriptors the process may have
+   * @return how many accepted sockets may be open
    * @throws io.hydrion.config.ConfigException when that leaves none for clients
    */
-  static void apply(Settings settings, long limit) {
-    long most = clientsMax(settings, limit);
+  static long apply(Settings settings, long limit) {
+    long most = (limit - reserved(settings, limit)) / perClient(settings);
     if (most < 1) {
       throw MAXCLIENTS.error(
           "Your current 'ulimit -n' of %d is not enough for the server to start. Please increase your open file limit to at least %d."
@@ -57,17 +58,7 @@ final class FileLimit {
                 : "The operating system is not able to handle the specified number of clients, try"
                     + " with "
                     + most);
-  }
-
-  /** How many accepted sockets may be open, if the process may have {@code limit} descriptors. */
-  static long socketsMax(Settings settings, long limit) {
-    return Math.max(0, clientsMax(settings, limit))
-        + AdmissionControl.RESERVED_CONNECTIONS
-        + REFUSALS;
-  }
-
-  private static long clientsMax(Settings settings, long limit) {
-    return (limit - reserved(settings, limit)) / perClient(settings);
+    return most + AdmissionControl.RESERVED_CONNECTIONS + REFUSALS;
   }
 
   private static long reserved(Settings settings, long limit) {

@@ -112,7 +112,6 @@ public final class Server implements AutoCloseable {
    */
   public static Server listen(Settings settings) {
     Exposure.requireListener(settings);
-    FileLimit.apply(settings, ProcessStats.openFilesMax());
     return listen(
         settings,
         Modules.ALL,
@@ -253,6 +252,9 @@ public final class Server implements AutoCloseable {
     if (!isProcess) {
       refuseToHideUserData(settings);
     }
+    // An embedded server cannot know how many file descriptors its application needs.
+    long socketsMax =
+        isProcess ? FileLimit.apply(settings, ProcessStats.openFilesMax()) : Long.MAX_VALUE;
     settings.onChange(DIR, FilesInUse::refuseDirectory);
     Thread preload = RespServer.preload(settings);
     Disk disk;
@@ -260,6 +262,7 @@ public final class Server implements AutoCloseable {
     try {
       disk = DataEncryption.open(settings, plainDisk, isProcess);
       engine = newEngine(settings, modules, clock, random, disk, memory);
+      engine.backend().backpressure().limitTo(socketsMax);
     } finally {
       Uninterruptibles.run(preload::join);
     }

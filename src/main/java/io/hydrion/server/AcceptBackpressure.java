@@ -12,14 +12,16 @@ import java.util.Set;
  * loop, and for a while after it has been refused.
  */
 public final class AcceptBackpressure {
-  private final long socketsMax;
   private final Set<Channel> paused = new HashSet<>();
+  private long socketsMax = Long.MAX_VALUE;
   private long sockets;
 
   /**
+   * Sets the limit, before any listener starts.
+   *
    * @param socketsMax how many accepted sockets may be open; each listener may add one more
    */
-  public AcceptBackpressure(long socketsMax) {
+  public synchronized void limitTo(long socketsMax) {
     this.socketsMax = socketsMax;
   }
 

@@ -4,9 +4,18 @@ import static io.hydrion.config.Directives.MAXCLIENTS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.WireClient;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 
 class FileLimitTest {
   private final Settings settings = new Settings(Config.builder().set("io-threads", "2").build());
@@ -32,5 +41,52 @@ class FileLimitTest {
   void limitWithoutAPlaceForClients_stopsTheStart() {
     assertThatThrownBy(() -> FileLimit.apply(settings, 200))
         .hasMessageContaining("'ulimit -n' of 200");
+  }
+
+  @Test
+  @Integration
+  @EnabledOnOs(OS.LINUX)
+  void embeddedServer_keepsAcceptingUnderALowLimit() throws IOException {
+    Process process =
+        new ProcessBuilder(
+                "prlimit",
+                "--nofile=1024",
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-cp",
+                System.getProperty("java.class.path"),
+                Application.class.getName())
+            .redirectErrorStream(true)
+            .start();
+    List<WireClient> clients = new ArrayList<>();
+    try {
+      String port =
+          process
+              .inputReader()
+              .lines()
+              .filter(line -> line.matches("\\d+"))
+              .findFirst()
+              .orElseThrow();
+      while (clients.size() < 720) {
+        clients.add(new WireClient(Integer.parseInt(port)));
+        clients.getLast().send("PING\r\n");
+        assertThat(clients.getLast().line()).isEqualTo("+PONG");
+      }
+    } finally {
+      process.destroy();
+      for (WireClient client : clients) {
+        client.close();
+      }
+    }
+  }
+
+  /** Prints the port of an embedded server, and serves until its input ends. */
+  static final class Application {
+    static void main() throws IOException {
+      try (Hydrion server =
+          Hydrion.start(Config.builder().port(0).set("io-threads", "2").build())) {
+        System.out.println(server.port());
+        System.in.readAllBytes();
+      }
+    }
   }
 }

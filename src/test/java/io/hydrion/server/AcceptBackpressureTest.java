@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the bound on the open sockets of all ports. */
 class AcceptBackpressureTest {
-  private final AcceptBackpressure backpressure = new AcceptBackpressure(2);
+  private final AcceptBackpressure backpressure = new AcceptBackpressure();
   private final Channel resp = new EmbeddedChannel();
   private final Channel http = new EmbeddedChannel();
 
@@ -22,6 +22,7 @@ class AcceptBackpressureTest {
 
   @Test
   void listeners_pauseAtTheBound_untilEnoughSocketsHaveClosed() {
+    backpressure.limitTo(2);
     Channel first = accept(resp);
     Channel second = accept(http);
     accept(resp);
