@@ -564,7 +564,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       if (now != null && now.primary() == null) {
         return null; // the primary failed meanwhile, and an automatic failover chose this node
       }
-      LOG.warn("The primary has not handed over: {}", String.valueOf(e.getCause()));
+      LOG.warn("The primary has not handed over: {}", OsErrors.withoutClasses(e));
       return "ERR Master is down or failed, please use CLUSTER FAILOVER FORCE";
     }
   }

@@ -8,6 +8,7 @@ import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.replication.Replica;
 import io.hydrion.replication.Replicas;
 import io.hydrion.util.Uninterruptibles;
+import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -89,7 +90,7 @@ final class Switchover {
           .ask(id, MigrationMessage.of(Kind.LEARN, server.cluster().id()).toBytes(), TELL_MILLIS)
           .join();
     } catch (CompletionException e) {
-      LOG.warn("Node {} has not confirmed its new role: {}", id, String.valueOf(e.getCause()));
+      LOG.warn("Node {} has not confirmed its new role: {}", id, OsErrors.withoutClasses(e));
     }
   }
 
