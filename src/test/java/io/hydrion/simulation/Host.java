@@ -31,6 +31,9 @@ public final class Host {
   /** The extra network latency of this host, in each direction. */
   long delayNanos;
 
+  /** Whether the gossip that this host sends is lost. */
+  boolean dropsGossip;
+
   SimulatedDisk disk;
 
   /** The server process that was most recently started on this host. */

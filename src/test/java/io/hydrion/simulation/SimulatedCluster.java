@@ -14,11 +14,9 @@ import io.hydrion.testing.SimulatedDisk;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.BooleanSupplier;
@@ -202,9 +200,6 @@ final class SimulatedCluster {
   /** Starts all nodes, and their clients once the cluster has formed. */
   void form() {
     nodes.forEach(SimulatedNode::start);
-    if (operator.random().nextBoolean()) {
-      overload();
-    }
     require(await(this::isWhole, RECOVERY_MILLIS_MAX), () -> "No cluster forms: " + state());
     Guarantees guarantees = new Guarantees(this);
     operator.spawn(
@@ -214,38 +209,6 @@ final class SimulatedCluster {
             writeEverywhere();
           }
         });
-  }
-
-  /**
-   * Simulates overload while the cluster forms. New nodes discover each other late and in one
-   * direction only, so several may each create a cluster.
-   */
-  private void overload() {
-    Random random = operator.random();
-    Set<String> withSlots = new HashSet<>();
-    for (int round = 0; round < 5; round++) {
-      for (SimulatedNode node : nodes) {
-        node.host.unreachable.clear();
-        nodes.stream()
-            .filter(other -> other != node && random.nextInt(4) == 0)
-            .forEach(other -> node.host.unreachable.add(other.host));
-        node.process().pause(random.nextInt(3) == 0 ? random.nextLong(4000 * MILLI) : 0);
-      }
-      await(() -> countClustersWithSlots(withSlots) > 1, random.nextLong(3000, 7000));
-    }
-    nodes.forEach(node -> node.host.unreachable.clear());
-    await(() -> countClustersWithSlots(withSlots) > 1 || isWhole(), 4 * RECOVERY_MILLIS_MAX);
-    require(withSlots.size() <= 1, () -> "Two clusters have assigned their slots: " + withSlots);
-  }
-
-  private int countClustersWithSlots(Set<String> found) {
-    for (SimulatedNode node : nodes) {
-      Cluster cluster = node.cluster();
-      if (cluster != null && !cluster.quorum().topology().slots().isEmpty()) {
-        found.add(node.clusterId());
-      }
-    }
-    return found.size();
   }
 
   /** Picks a random slot, and writes to it on every node that believes it is the owner. */

@@ -33,6 +33,7 @@ import org.jspecify.annotations.Nullable;
 final class SimulatedNode {
   private static final Pattern BATCH_MARK =
       Pattern.compile("CRC(?<sum>[0-9a-f]{8})(?<length>[0-9a-f]{8})[0-9a-f]{24}\r\n");
+  private static final Pattern CLUSTER_ID = Pattern.compile("\"cluster\":\"([^\"]*)");
 
   final Host host;
   private final Timeline timeline;
@@ -63,6 +64,11 @@ final class SimulatedNode {
       SplittableRandom random = new SplittableRandom(timeline.random.nextLong());
       process.spawn(() -> server = Server.start(config.build(), process, random, host.disk, null));
     }
+  }
+
+  void startWithoutSeeds() {
+    config.set("cluster-seeds", "");
+    start();
   }
 
   /** Changes {@code cluster-node-timeout} on this node alone, now and for its next starts. */
@@ -113,15 +119,15 @@ final class SimulatedNode {
     return server == null ? null : EngineParts.cluster(server.engine());
   }
 
-  /** Returns the cluster ID that this node has saved on disk. */
-  String clusterId() {
+  /** Returns the cluster ID that this node has saved on disk, or null if it has none yet. */
+  @Nullable String clusterId() {
     Path file =
         host.disk.files().stream()
             .filter(path -> path.endsWith("node.json"))
             .findAny()
             .orElseThrow();
-    return new String(host.disk.bytes(file), ISO_8859_1)
-        .replaceAll(".*\"cluster\":\"([^\"]*).*", "$1");
+    Matcher id = CLUSTER_ID.matcher(new String(host.disk.bytes(file), ISO_8859_1));
+    return id.find() ? id.group(1) : null;
   }
 
   /** Returns whether this node has a lease and all slots have an owner. */

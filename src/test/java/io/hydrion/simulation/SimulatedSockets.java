@@ -99,7 +99,9 @@ public final class SimulatedSockets {
 
   @Replaces(ClusterBus.class)
   public static void sendOneWay(ClusterBus bus, String address, Kind kind, byte[] body) {
-    var _ = current().sockets.busTo(address).ask(kind, body);
+    if (kind != Kind.GOSSIP || !current().host.dropsGossip) {
+      var _ = current().sockets.busTo(address).ask(kind, body);
+    }
   }
 
   @Replaces(ClusterBus.class)

@@ -42,28 +42,40 @@ public final class Simulation extends AbstractAppender {
           "slots belong to node",
           "has been quarantined");
 
+  /** What a run does with its cluster. */
+  enum Scenario {
+    /** Only forms it, from seeds; see {@link Formation}. */
+    SEEDS,
+    /** Only forms it, by CLUSTER MEET. */
+    MEET,
+    /** Forms it, injects the faults of {@link Nemesis} amid writes, and replaces all hosts. */
+    LIFE_CYCLE
+  }
+
+  private final Scenario scenario;
   private final long seed;
   private final Timeline timeline;
   private final List<String> log = new ArrayList<>();
   private String summary = "";
 
-  private Simulation(long seed) {
+  private Simulation(Scenario scenario, long seed) {
     super("simulation", null, null, false, Property.EMPTY_ARRAY);
+    this.scenario = scenario;
     this.seed = seed;
     timeline = new Timeline(seed);
   }
 
   /**
-   * Runs one simulation for each seed given as an argument, and prints the server log of any run
-   * that fails.
+   * Runs the {@link Scenario} that the first argument names, once for each seed that follows, and
+   * prints the server log of any run that fails.
    */
-  public static void main(String[] seeds) {
+  public static void main(String[] arguments) {
     Logger root = (Logger) LogManager.getRootLogger();
     Configurator.setRootLevel(Level.INFO);
     List.copyOf(root.getAppenders().values()).forEach(root::removeAppender);
     Map<String, Long> covered = new TreeMap<>();
-    for (String seed : seeds) {
-      Simulation simulation = new Simulation(Long.parseLong(seed));
+    for (String seed : List.of(arguments).subList(1, arguments.length)) {
+      Simulation simulation = new Simulation(Scenario.valueOf(arguments[0]), Long.parseLong(seed));
       simulation.start();
       root.addAppender(simulation);
       Throwable failure = simulation.run();
@@ -95,8 +107,9 @@ public final class Simulation extends AbstractAppender {
   }
 
   /**
-   * Runs the scenario that the seed selects. Any four consecutive seeds cover all combinations of
-   * append log and synchronous replication. A negative seed selects a replication group.
+   * Runs the scenario on the cluster that the seed selects. Any four consecutive seeds cover all
+   * combinations of append log and synchronous replication. A negative seed selects a replication
+   * group.
    */
   private void operate(SimulatedProcess operator) {
     boolean isGroup = seed < 0;
@@ -109,6 +122,17 @@ public final class Simulation extends AbstractAppender {
     log.add(summary);
     SimulatedCluster cluster =
         new SimulatedCluster(operator, size, isGroup, hasLog, waitsForReplicas);
+    summary +=
+        switch (scenario) {
+          case SEEDS -> new Formation(cluster, operator).fromSeeds();
+          case MEET -> new Formation(cluster, operator).byMeeting();
+          case LIFE_CYCLE -> runLifeCycle(cluster, operator);
+        };
+    cluster.nodes.forEach(SimulatedNode::kill);
+    timeline.end(null);
+  }
+
+  private String runLifeCycle(SimulatedCluster cluster, SimulatedProcess operator) {
     cluster.form();
     Routine routine = new Routine(cluster, operator.random());
     routine.pauseBriefly();
@@ -117,15 +141,12 @@ public final class Simulation extends AbstractAppender {
     routine.replaceHosts();
     cluster.verify();
     require(!cluster.history.kept.isEmpty(), () -> "No write is left to check");
-    summary +=
-        ": %d s, %d events, %d writes kept, %d promised"
-            .formatted(
-                timeline.nanos() / (1000 * MILLI),
-                timeline.count(),
-                cluster.history.kept.cardinality(),
-                cluster.history.promised.cardinality());
-    cluster.nodes.forEach(SimulatedNode::kill);
-    timeline.end(null);
+    return ": %d s, %d events, %d writes kept, %d promised"
+        .formatted(
+            timeline.nanos() / (1000 * MILLI),
+            timeline.count(),
+            cluster.history.kept.cardinality(),
+            cluster.history.promised.cardinality());
   }
 
   /** Records a server log message. An error with a stack trace fails the simulation run. */

@@ -2,6 +2,7 @@ package io.hydrion.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.simulation.Simulation.Scenario;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
@@ -37,28 +38,40 @@ class SimulationTest {
   void overlappingFaults_breakNoInvariant() throws Exception {
     long first = TestSeed.get();
 
-    List<String> lines = simulate(first, runCount);
+    List<String> lines = simulate(Scenario.LIFE_CYCLE, first, runCount);
 
     lines.forEach(System.out::println);
     assertThat(lines.getLast()).startsWith("covered: ").doesNotContainPattern("=0\\b");
     assertThat(lines)
         .as("the last run, repeated alone")
-        .contains(simulate(first + runCount - 1, 1).getFirst());
+        .contains(simulate(Scenario.LIFE_CYCLE, first + runCount - 1, 1).getFirst());
   }
 
   @Test
   void replicationGroups_breakNoInvariant() throws Exception {
     int runs = runCount / 2;
-    assertThat(simulate(-TestSeed.get() - runs, runs).getLast())
+    assertThat(simulate(Scenario.LIFE_CYCLE, -TestSeed.get() - runs, runs).getLast())
         .containsPattern("has been promoted=[1-9]");
   }
 
-  private List<String> simulate(long firstSeed, int runs) throws Exception {
+  @Test
+  void rivalFounders_endInOneCluster() throws Exception {
+    assertThat(simulate(Scenario.SEEDS, TestSeed.get(), 3 * runCount))
+        .anyMatch(line -> line.matches(".*: [2-9] founders.*"));
+  }
+
+  @Test
+  void concurrentMeetings_endInOneCluster_withAllSlots() throws Exception {
+    simulate(Scenario.MEET, TestSeed.get(), 3 * runCount);
+  }
+
+  private List<String> simulate(Scenario scenario, long firstSeed, int runs) throws Exception {
     List<String> command = new ArrayList<>();
     command.add(ProcessHandle.current().info().command().orElse("java"));
     command.addAll(List.of(OPTIONS.strip().split("\\s+")));
     command.addAll(List.of("-cp", System.getProperty("java.class.path")));
     command.add(SimulationLoader.class.getName());
+    command.add(scenario.name());
     LongStream.range(0, runs).forEach(run -> command.add(Long.toString(firstSeed + run)));
     File log = directory.resolve("log").toFile();
     File errors = directory.resolve("errors").toFile();

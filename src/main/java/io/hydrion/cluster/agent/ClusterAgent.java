@@ -308,6 +308,7 @@ public final class ClusterAgent implements AutoCloseable {
             id,
             bus,
             gossip,
+            membership,
             random,
             loop,
             () ->
@@ -316,7 +317,11 @@ public final class ClusterAgent implements AutoCloseable {
                     state.topology(),
                     membership.isDetached(),
                     stage()),
-            changes::move);
+            home -> {
+              if (changes.move(home)) {
+                recovery.onMove();
+              }
+            });
     meetings =
         new Meetings(bus, gossip, membership, merger, loop, local::metadata, state::topology);
     bus.serve(Kind.MEET, question -> loop.call(() -> meetings.answer(question)));
@@ -370,20 +375,19 @@ public final class ClusterAgent implements AutoCloseable {
         membership.usesSeeds() && !discovery.awaitsFounders(state.topology(), clock.nanos()),
         settings.get(CLUSTER_REBALANCE),
         !settings.get(CLUSTER_ACKS).equals("in-sync"),
-        seeds::haveMajorityAmong);
+        nodes -> !membership.usesSeeds() || seeds.haveMajorityAmong(nodes));
   }
 
   private ClusterMerger.Stage stage() {
     Topology known = recovery.lastKnown();
-    Set<String> alive =
-        known.nodes().stream()
-            .filter(node -> !node.hasFailed())
-            .map(Node::id)
-            .collect(Collectors.toSet());
     if (!known.slots().isEmpty()) {
       return ClusterMerger.Stage.HAS_SLOTS;
     }
-    return membership.usesSeeds() && seeds.mayHaveMajorityAmong(alive)
+    // Other voters prove that the majority was there, even if this node has restarted since.
+    boolean hasSeedMajority =
+        seeds.haveMajorityAmong(known.nodes().stream().map(Node::id).collect(Collectors.toSet()))
+            || voting.configuration().ids().size() > 1;
+    return membership.usesSeeds() && hasSeedMajority
         ? ClusterMerger.Stage.FORMING
         : ClusterMerger.Stage.EMPTY;
   }
@@ -497,7 +501,9 @@ public final class ClusterAgent implements AutoCloseable {
           discovery.search(local.metadata(), now);
         }
       } else {
-        merger.compare(own, voting.voter() != null, local.isNew() && recovery.isLeaderless());
+        boolean isStranded =
+            recovery.isLeaderless() && (local.isNew() || lastKnown().slots().isEmpty());
+        merger.compare(own, voting.voter() != null, isStranded);
         leadership.update();
         sender.send(now);
       }

@@ -2,19 +2,21 @@ package io.hydrion.cluster.agent;
 
 import io.hydrion.cluster.agent.ClusterAgent.Progress;
 import io.hydrion.cluster.bus.SerialExecutor;
+import io.hydrion.cluster.gossip.ClusterIds;
 import io.hydrion.cluster.gossip.ClusterMerger.Home;
 import io.hydrion.cluster.gossip.Membership;
 import io.hydrion.cluster.raft.Heartbeats;
 import io.hydrion.cluster.raft.Proposals;
 import io.hydrion.cluster.raft.Voter;
 import io.hydrion.cluster.raft.Voters;
+import io.hydrion.cluster.topology.ChangeRefusedException;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.Objects;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -51,8 +53,10 @@ final class MembershipChanges {
    */
   private @Nullable String refusedCluster;
 
-  /** The slots that this node brings from another cluster. */
+  /** The slots that this node brings from another cluster, until a leader has decided on them. */
   private @Nullable BitSet broughtSlots;
+
+  private boolean isClaiming;
 
   MembershipChanges(
       LocalNode local,
@@ -81,7 +85,7 @@ final class MembershipChanges {
   }
 
   void found() {
-    String founded = new UUID(random.nextLong(), random.nextLong()).toString();
+    String founded = ClusterIds.create(local.id(), random);
     try {
       voting.start(founded, Voter.Start.FOUND);
       membership.join(founded);
@@ -101,13 +105,15 @@ final class MembershipChanges {
   /**
    * Moves this node to another cluster, keeping those of its slots that are unassigned there. Does
    * nothing if data would be lost.
+   *
+   * @return whether the node has moved
    */
-  void move(Home home) {
+  boolean move(Home home) {
     String own = Objects.requireNonNull(membership.cluster());
     String to = Objects.requireNonNull(home.cluster());
     Topology theirs = home.topology();
     try {
-      BitSet slots = state.topology().slots(local.id());
+      BitSet slots = broughtSlots != null ? broughtSlots : state.topology().slots(local.id());
       boolean isContested =
           state.topology().node(local.id()) == null
               || slots.stream().anyMatch(slot -> theirs.owner(slot) != null);
@@ -125,7 +131,7 @@ final class MembershipChanges {
                   : "has another value of cluster-shards");
         }
         refusedCluster = to;
-        return;
+        return false;
       }
       membership.join(to);
       Thread.startVirtualThread(() -> voting.end(own));
@@ -133,12 +139,12 @@ final class MembershipChanges {
       heartbeats.forgetLeader();
       state.lease().end();
       state.feed().hold();
-      // If this node switches clusters twice in a row, keep the slots from its first cluster that
-      // it has yet to claim.
-      broughtSlots = broughtSlots == null ? slots : broughtSlots;
+      broughtSlots = slots;
       state.forgetTopology();
+      return true;
     } catch (IOException e) {
       LOG.error("Cannot join cluster {}: {}", to, e.getMessage());
+      return false;
     }
   }
 
@@ -164,29 +170,46 @@ final class MembershipChanges {
     heartbeats.forgetLeader();
   }
 
-  /** Claims the slots that this node had before it joined this cluster. */
+  /**
+   * Claims the slots that this node had before it joined this cluster. It runs after each reply
+   * from the leader, and so repeats a claim that got no answer.
+   */
   void claimBroughtSlots() {
     BitSet slots = broughtSlots;
     Topology current = state.topology();
-    if (slots == null || current.node(local.id()) == null) {
+    if (slots == null || isClaiming || current.node(local.id()) == null) {
       return;
     }
-    broughtSlots = null;
     BitSet free = (BitSet) slots.clone();
     slots.stream().filter(slot -> current.owner(slot) != null).forEach(free::clear);
     if (free.isEmpty()) {
-      state.feed().release();
-    } else {
-      proposals
-          .submit(new TopologyChange.Assign(free, local.id(), true))
-          .whenComplete(
-              (done, failure) -> {
-                if (failure != null) {
-                  LOG.warn("This node's slots were not accepted: {}", failure.toString());
-                }
-                state.feed().release();
-              });
+      finishMove();
+      return;
     }
+    String asked = membership.cluster();
+    isClaiming = true;
+    proposals
+        .submit(new TopologyChange.Assign(free, local.id(), true))
+        .whenCompleteAsync((done, failure) -> onClaimed(asked, failure), loop::execute);
+  }
+
+  private void onClaimed(@Nullable String cluster, @Nullable Throwable failure) {
+    isClaiming = false;
+    if (!Objects.equals(cluster, membership.cluster())) {
+      return; // this node has moved on, and claims the slots again
+    }
+    Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+    if (cause instanceof ChangeRefusedException) {
+      LOG.warn("This node's slots were not accepted: {}", cause.getMessage());
+      finishMove();
+    } else if (cause == null) {
+      finishMove();
+    }
+  }
+
+  private void finishMove() {
+    broughtSlots = null;
+    state.feed().release();
   }
 
   /**

@@ -168,6 +168,11 @@ final class QuorumRecovery {
     verdictNanos = askedNanos;
   }
 
+  /** Records that this node has entered another cluster, whose leader gets time to answer. */
+  void onMove() {
+    heardNanos = clock.nanos();
+  }
+
   /**
    * Whether this node may act as leader: its last check is recent enough that no recovery can have
    * replaced the cluster since.
@@ -233,7 +238,7 @@ final class QuorumRecovery {
     if (cluster == null || !ClusterIds.replaces(cluster, membership.cluster())) {
       return false;
     }
-    heardNanos = clock.nanos();
+    onMove();
     mover.accept(cluster, topology);
     return true;
   }

@@ -109,7 +109,8 @@ public final class Controller {
    * @param places whether a cluster without slots places them by itself
    * @param rebalances whether nodes that join later get slots
    * @param mayLose whether primaries acknowledge writes before any replica has them
-   * @param isSeedMajority whether these nodes include a majority of the seeds
+   * @param isSeedMajority whether these nodes include a majority of the seeds; always true without
+   *     seeds
    */
   public record Rules(
       long leaseNanos,
@@ -1038,6 +1039,11 @@ public final class Controller {
             Math.max(able.size(), Math.min(topology.nodes().size(), VOTERS_FOR_A_FAILURE)));
     Set<String> wanted = Placement.voters(able, current, self, count);
     lacksVoters = !current.containsAll(wanted) && current.size() < VOTERS_FOR_A_FAILURE;
+    if (topology.slots().isEmpty()
+        && !rules.isSeedMajority.test(
+            topology.nodes().stream().map(Node::id).collect(Collectors.toSet()))) {
+      return current; // the founder may still dissolve this cluster; see ClusterMerger
+    }
     Set<String> next = new HashSet<>(current);
     for (String id : wanted) {
       if (!current.contains(id)) {

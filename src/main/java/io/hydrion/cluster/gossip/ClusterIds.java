@@ -1,12 +1,14 @@
 package io.hydrion.cluster.gossip;
 
+import java.util.HexFormat;
 import java.util.UUID;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The ids of clusters, which are UUIDs. A recovery keeps the first half and increases the second,
- * so any two ids tell whether one cluster has replaced the other.
+ * The ids of clusters, which are UUIDs. The first half is random, and the second half names the
+ * founder. A recovery keeps the first half and increases the second, so any two ids tell whether
+ * one cluster has replaced the other.
  */
 public final class ClusterIds {
   /**
@@ -16,6 +18,18 @@ public final class ClusterIds {
   private static final long STEP = 1L << 48;
 
   private ClusterIds() {}
+
+  /** Returns the ID for a new cluster, given the ID of the node that founds it. */
+  public static String create(String founder, RandomGenerator random) {
+    return new UUID(random.nextLong(), HexFormat.fromHexDigitsToLong(founder, 0, 16)).toString();
+  }
+
+  /** Whether a node has founded a cluster. A cluster that comes from a recovery has no founder. */
+  static boolean isFoundedBy(@Nullable String id, String node) {
+    UUID parsed = parse(id);
+    return parsed != null
+        && node.startsWith(HexFormat.of().toHexDigits(parsed.getLeastSignificantBits()));
+  }
 
   /** Returns the ID for a cluster that replaces another. Competing recoveries get different IDs. */
   public static String successor(String id, RandomGenerator random) {

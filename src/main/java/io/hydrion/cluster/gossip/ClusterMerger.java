@@ -13,16 +13,21 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Merges two clusters that discover each other: the nodes of the cluster at the earlier {@link
  * Stage}, or on a tie of the smaller cluster, join the other. Confined to the agent's thread.
  *
- * <p>Nodes with the same seeds may found several clusters, but only one of them gets slots. A
- * leader assigns them once a majority of the seeds has seen a topology that lists such a majority.
- * A node that has seen that topology is {@link Stage#FORMING}, and leaves only for a cluster that
- * has slots.
+ * <p>The two founders compare the clusters, and the other nodes move after their founder. If each
+ * node decided from its own topology, which may be stale, two clusters could take each other's
+ * voters and both lose their quorum.
+ *
+ * <p>Nodes with the same seeds may found several clusters, but only one of them gets slots. Until a
+ * cluster lists a majority of the seeds, its founder is its only voter, and dissolves it by
+ * leaving. So a seed counts for only one live cluster. The cluster with the majority is {@link
+ * Stage#FORMING}: it gets more voters, and then slots.
  */
 public final class ClusterMerger {
   private static final long ANSWER_MILLIS = 5000;
@@ -31,7 +36,7 @@ public final class ClusterMerger {
   /** How far a cluster's formation has progressed. */
   public enum Stage {
     EMPTY,
-    /** The cluster's leader may be in the middle of assigning slots. */
+    /** The cluster lists a majority of the seeds, and its leader may be assigning slots. */
     FORMING,
     HAS_SLOTS
   }
@@ -47,6 +52,7 @@ public final class ClusterMerger {
   private final String id;
   private final ClusterBus bus;
   private final Gossip gossip;
+  private final Membership membership;
   private final RandomGenerator random;
   private final SerialExecutor loop;
   private final Supplier<Home> home;
@@ -60,6 +66,7 @@ public final class ClusterMerger {
       String id,
       ClusterBus bus,
       Gossip gossip,
+      Membership membership,
       RandomGenerator random,
       SerialExecutor loop,
       Supplier<Home> home,
@@ -67,6 +74,7 @@ public final class ClusterMerger {
     this.id = id;
     this.bus = bus;
     this.gossip = gossip;
+    this.membership = membership;
     this.random = random;
     this.loop = loop;
     this.home = home;
@@ -78,37 +86,70 @@ public final class ClusterMerger {
    * Compares this node's cluster with another cluster known to gossip, to decide whether to move
    * there.
    *
-   * @param isStranded whether this node is new and no leader answers, perhaps because the cluster's
-   *     founder has joined another cluster
+   * @param isStranded whether no leader has answered for longer than an election takes, and this
+   *     node has not restarted in a cluster with slots
    */
   public void compare(String own, boolean isVoter, boolean isStranded) {
-    Node self = home.get().topology.node(id);
-    String primary = self == null ? null : self.primary();
-    if (isAsking
-        || (primary != null && stays(primary, own))
-        || (self == null
-            // Postpone the merge decision, for example until this node has received its own
-            // cluster's topology.
-            && (isVoter || (isThere(own) && !isStranded)))) {
+    MemberMetadata stranger = isAsking ? null : pickStranger(own);
+    if (stranger == null) {
       return;
     }
+    isAsking = true;
+    ask(
+        stranger.address(),
+        theirs -> {
+          isAsking = false;
+          if (theirs.cluster != null
+              && !ClusterIds.areRelated(own, theirs.cluster)
+              && !theirs.topology.nodes().isEmpty()
+              && (isDissolved(own, stranger)
+                  || (isFree(own, isVoter, isStranded) && prevails(theirs, stranger.id(), own)))) {
+            mover.accept(theirs);
+          }
+        });
+  }
+
+  /**
+   * Picks a node of another cluster, or returns null if there is none. Every second time on average
+   * it prefers founders, which would be hard to hit among many nodes, but may be unreachable.
+   */
+  private @Nullable MemberMetadata pickStranger(String own) {
     List<MemberMetadata> strangers =
         gossip.others().stream()
             .filter(
-                metadata ->
-                    metadata.cluster() != null && !ClusterIds.areRelated(own, metadata.cluster()))
+                other -> other.cluster() != null && !ClusterIds.areRelated(own, other.cluster()))
             .toList();
-    if (!strangers.isEmpty()) {
-      isAsking = true;
-      ask(
-          strangers.get(random.nextInt(strangers.size())).address(),
-          theirs -> {
-            isAsking = false;
-            if (prevails(theirs, own)) {
-              mover.accept(theirs);
-            }
-          });
+    List<MemberMetadata> founders =
+        strangers.stream()
+            .filter(
+                other ->
+                    ClusterIds.isFoundedBy(own, other.id())
+                        || ClusterIds.isFoundedBy(other.cluster(), other.id()))
+            .toList();
+    List<MemberMetadata> choice =
+        !founders.isEmpty() && random.nextBoolean() ? founders : strangers;
+    return choice.isEmpty() ? null : choice.get(random.nextInt(choice.size()));
+  }
+
+  /** Whether the stranger has founded this node's cluster, and left it before it got slots. */
+  private boolean isDissolved(String own, MemberMetadata stranger) {
+    return membership.usesSeeds()
+        && home.get().stage != Stage.HAS_SLOTS
+        && ClusterIds.isFoundedBy(own, stranger.id())
+        && !stranger.isDetached();
+  }
+
+  /**
+   * Whether this node may decide to move. A replica that may have data waits for its primary, and
+   * any node waits for its own cluster's topology while there is hope of getting it.
+   */
+  private boolean isFree(String own, boolean isVoter, boolean isStranded) {
+    Home ours = home.get();
+    Node self = ours.topology.node(id);
+    if (self == null) {
+      return isStranded || !(isVoter || isThere(own));
     }
+    return self.primary() == null || ours.stage != Stage.HAS_SLOTS || !stays(self.primary(), own);
   }
 
   private boolean isThere(String cluster) {
@@ -121,11 +162,13 @@ public final class ClusterMerger {
     return metadata == null || cluster.equals(metadata.cluster());
   }
 
-  private boolean prevails(Home theirs, String own) {
+  private boolean prevails(Home theirs, String stranger, String own) {
     Home ours = home.get();
     int size = theirs.topology.nodes().size();
     int ownSize = ours.topology.nodes().size();
-    if (theirs.cluster == null || ClusterIds.areRelated(own, theirs.cluster) || size == 0) {
+    if (theirs.stage == Stage.HAS_SLOTS && ours.stage != Stage.HAS_SLOTS) {
+      return true;
+    } else if (!mayCompare(ours, own, theirs, stranger)) {
       return false;
     } else if (ours.stage == Stage.FORMING || theirs.stage != ours.stage) {
       return theirs.stage.compareTo(ours.stage) > 0;
@@ -137,6 +180,27 @@ public final class ClusterMerger {
       return !theirs.isDetached;
     }
     return own.compareTo(theirs.cluster) > 0;
+  }
+
+  /**
+   * Whether this node and the stranger speak for their clusters. Founders do. Other nodes take over
+   * when the founder is gone, except while a cluster forms from seeds, where a seed that left on
+   * its own could count for two majorities.
+   */
+  private boolean mayCompare(Home ours, String own, Home theirs, String stranger) {
+    if (membership.usesSeeds() && ours.stage != Stage.HAS_SLOTS) {
+      return ClusterIds.isFoundedBy(own, id) && ClusterIds.isFoundedBy(theirs.cluster, stranger);
+    }
+    return activeFounder(own, ours.topology).allMatch(node -> node.equals(id) || !stays(node, own))
+        && activeFounder(theirs.cluster, theirs.topology).allMatch(stranger::equals);
+  }
+
+  /** The founder's ID, unless it has failed, or is a replica and so waits for another node. */
+  private static Stream<String> activeFounder(@Nullable String cluster, Topology topology) {
+    return topology.nodes().stream()
+        .filter(node -> node.isPrimary() && !node.hasFailed())
+        .map(Node::id)
+        .filter(node -> ClusterIds.isFoundedBy(cluster, node));
   }
 
   /**

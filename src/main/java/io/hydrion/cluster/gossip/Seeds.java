@@ -273,16 +273,6 @@ public final class Seeds {
   }
 
   /**
-   * Whether these nodes might include a majority of the seeds, assuming that unidentified nodes are
-   * seeds. If so, {@link #haveMajorityAmong} may be true on another node.
-   */
-  public boolean mayHaveMajorityAmong(Set<String> nodes) {
-    long known = ids.values().stream().filter(nodes::contains).count();
-    long strangers = nodes.stream().filter(node -> !ids.containsValue(node)).count();
-    return known + Math.min(strangers, count() - ids.size()) > count() / 2;
-  }
-
-  /**
    * Why no new cluster can form, as a sentence; null if enough seeds answer. May be called from any
    * thread.
    */

@@ -182,6 +182,19 @@ class ControllerTest {
   }
 
   @Test
+  void founder_votesAlone_untilAMajorityOfTheSeedsHasJoined() throws Exception {
+    controller.setRules(
+        new Controller.Rules(LEASE, 1, false, true, true, nodes -> nodes.size() > 3));
+    start(0, 3);
+    run(2);
+    assertThat(controller.voters(topology, Set.of("node0"), "node0", now)).hasSize(1);
+
+    start(3, 4);
+    run(2);
+    assertThat(controller.voters(topology, Set.of("node0"), "node0", now)).hasSize(2);
+  }
+
+  @Test
   void nodeThatHasBeenForgotten_staysAway() throws Exception {
     start(0, 3);
     run(10);

@@ -12,6 +12,19 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class ClusterIdsTest {
   @ParameterizedTest
+  @ValueSource(strings = {"0a", "f0"})
+  void id_namesItsFounder_untilARecovery(String digits) {
+    SplittableRandom random = new SplittableRandom(1);
+    String founder = digits.repeat(20);
+    String id = ClusterIds.create(founder, random);
+
+    assertThat(ClusterIds.isFoundedBy(id, founder)).isTrue();
+    assertThat(ClusterIds.isFoundedBy(id, "1".repeat(40))).isFalse();
+    assertThat(ClusterIds.isFoundedBy(successor(id, random), founder)).isFalse();
+    assertThat(areRelated(id, ClusterIds.create(founder, random))).isFalse();
+  }
+
+  @ParameterizedTest
   @ValueSource(longs = {0, -1, Long.MAX_VALUE, Long.MIN_VALUE})
   void recoveriesOfOneCluster_areOrdered(long half) {
     SplittableRandom random = new SplittableRandom(1);
