@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.SequencedSet;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import org.apache.logging.log4j.LogManager;
@@ -27,6 +28,7 @@ final class Formation {
   private static final Logger LOG = LogManager.getLogger(Formation.class);
 
   private static final long FORMING_MILLIS_MAX = 60_000;
+  private static final long MEET_MILLIS_MAX = 3000;
 
   /** How many nodes get slots by hand. */
   private static final int PRIMARIES = 4;
@@ -45,7 +47,7 @@ final class Formation {
     random = operator.random();
   }
 
-  /** Sends CLUSTER MEET to all nodes at once, and returns a summary for the log. */
+  /** Introduces nodes without seeds by CLUSTER MEET, and returns a summary for the log. */
   String byMeeting() {
     addHosts();
     cluster.nodes.forEach(SimulatedNode::startWithoutSeeds);
@@ -54,12 +56,10 @@ final class Formation {
     if (hasSlotsFirst) {
       addSlots();
     }
-    long delayNanosMax = (random.nextInt(4) > 0 ? 300 : 5) * MILLI;
-    cluster.nodes.forEach(node -> node.host.delayNanos = random.nextLong(delayNanosMax));
-    boolean isStar = random.nextBoolean();
-    for (int i = 1; i < cluster.nodes.size(); i++) {
-      String other = cluster.nodes.get(isStar ? 0 : random.nextInt(i)).host.ip;
-      var _ = cluster.nodes.get(i).call("CLUSTER", "MEET", other, "" + SimulatedSockets.PORT);
+    if (random.nextInt(4) == 0) {
+      meetInTurn();
+    } else {
+      meetAtOnce();
     }
     long metNanos = operator.nanos();
     require(
@@ -73,6 +73,28 @@ final class Formation {
         watch(() -> cluster.nodes.stream().allMatch(SimulatedNode::isUp), FORMING_MILLIS_MAX),
         () -> "The merged cluster does not serve: " + cluster.state());
     return summary(metNanos);
+  }
+
+  /** Tools send one CLUSTER MEET after the other, and each must take effect promptly. */
+  private void meetInTurn() {
+    for (int i = 1; i < cluster.nodes.size(); i++) {
+      SimulatedNode next = cluster.nodes.get(i);
+      var reply = meet(cluster.nodes.getFirst(), next);
+      require(watch(reply::isDone, MEET_MILLIS_MAX), () -> "CLUSTER MEET is slow for " + next);
+    }
+  }
+
+  private void meetAtOnce() {
+    long delayNanosMax = (random.nextInt(4) > 0 ? 300 : 5) * MILLI;
+    cluster.nodes.forEach(node -> node.host.delayNanos = random.nextLong(delayNanosMax));
+    boolean isStar = random.nextBoolean();
+    for (int i = 1; i < cluster.nodes.size(); i++) {
+      var _ = meet(cluster.nodes.get(i), cluster.nodes.get(isStar ? 0 : random.nextInt(i)));
+    }
+  }
+
+  private static CompletableFuture<String> meet(SimulatedNode node, SimulatedNode other) {
+    return node.call("CLUSTER", "MEET", other.host.ip, "" + SimulatedSockets.PORT);
   }
 
   /** Waits until each node's topology meets the condition, and returns false on timeout. */

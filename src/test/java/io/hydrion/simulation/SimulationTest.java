@@ -61,7 +61,7 @@ class SimulationTest {
   }
 
   @Test
-  void concurrentMeetings_endInOneCluster_withAllSlots() throws Exception {
+  void meetings_endInOneCluster_withAllSlots() throws Exception {
     simulate(Scenario.MEET, TestSeed.get(), 3 * runCount);
   }
 

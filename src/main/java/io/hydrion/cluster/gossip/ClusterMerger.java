@@ -8,12 +8,12 @@ import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -59,6 +59,9 @@ public final class ClusterMerger {
   private final Consumer<Home> mover;
   private boolean isAsking;
 
+  /** Another cluster's founder, which is asked next. Gossip may take seconds to discover it. */
+  private @Nullable Node referral;
+
   /**
    * @param mover moves this node into a larger cluster
    */
@@ -90,53 +93,47 @@ public final class ClusterMerger {
    *     node has not restarted in a cluster with slots
    */
   public void compare(String own, boolean isVoter, boolean isStranded) {
-    MemberMetadata stranger = isAsking ? null : pickStranger(own);
-    if (stranger == null) {
+    List<MemberMetadata> strangers =
+        gossip.others().stream().filter(other -> isOther(own, other.cluster())).toList();
+    if (isAsking || strangers.isEmpty()) {
       return;
     }
+    MemberMetadata any = strangers.get(random.nextInt(strangers.size()));
+    Node referred = referral;
+    String stranger = referred == null ? any.id() : referred.id();
+    referral = null;
     isAsking = true;
     ask(
-        stranger.address(),
+        referred == null ? any.address() : referred.busAddress(),
         theirs -> {
           isAsking = false;
-          if (theirs.cluster != null
-              && !ClusterIds.areRelated(own, theirs.cluster)
-              && !theirs.topology.nodes().isEmpty()
-              && (isDissolved(own, stranger)
-                  || (isFree(own, isVoter, isStranded) && prevails(theirs, stranger.id(), own)))) {
+          if (!isOther(own, theirs.cluster) || theirs.topology.nodes().isEmpty()) {
+            return;
+          } else if ((isFormingFromSeeds() && founder(own, theirs.topology).isPresent())
+              || (isFree(own, isVoter, isStranded) && prevails(theirs, stranger, own))) {
             mover.accept(theirs);
+          } else if (referred == null) {
+            referral =
+                founder(theirs.cluster, theirs.topology)
+                    .filter(node -> !node.hasFailed())
+                    .orElse(null);
           }
         });
   }
 
-  /**
-   * Picks a node of another cluster, or returns null if there is none. Every second time on average
-   * it prefers founders, which would be hard to hit among many nodes, but may be unreachable.
-   */
-  private @Nullable MemberMetadata pickStranger(String own) {
-    List<MemberMetadata> strangers =
-        gossip.others().stream()
-            .filter(
-                other -> other.cluster() != null && !ClusterIds.areRelated(own, other.cluster()))
-            .toList();
-    List<MemberMetadata> founders =
-        strangers.stream()
-            .filter(
-                other ->
-                    ClusterIds.isFoundedBy(own, other.id())
-                        || ClusterIds.isFoundedBy(other.cluster(), other.id()))
-            .toList();
-    List<MemberMetadata> choice =
-        !founders.isEmpty() && random.nextBoolean() ? founders : strangers;
-    return choice.isEmpty() ? null : choice.get(random.nextInt(choice.size()));
+  private static boolean isOther(String own, @Nullable String cluster) {
+    return cluster != null && !ClusterIds.areRelated(own, cluster);
   }
 
-  /** Whether the stranger has founded this node's cluster, and left it before it got slots. */
-  private boolean isDissolved(String own, MemberMetadata stranger) {
-    return membership.usesSeeds()
-        && home.get().stage != Stage.HAS_SLOTS
-        && ClusterIds.isFoundedBy(own, stranger.id())
-        && !stranger.isDetached();
+  private boolean isFormingFromSeeds() {
+    return membership.usesSeeds() && home.get().stage != Stage.HAS_SLOTS;
+  }
+
+  /** Finds a cluster's founder in a topology. If another cluster lists it, it has moved there. */
+  private static Optional<Node> founder(@Nullable String cluster, Topology topology) {
+    return topology.nodes().stream()
+        .filter(node -> ClusterIds.isFoundedBy(cluster, node.id()))
+        .findAny();
   }
 
   /**
@@ -188,19 +185,18 @@ public final class ClusterMerger {
    * its own could count for two majorities.
    */
   private boolean mayCompare(Home ours, String own, Home theirs, String stranger) {
-    if (membership.usesSeeds() && ours.stage != Stage.HAS_SLOTS) {
+    if (isFormingFromSeeds()) {
       return ClusterIds.isFoundedBy(own, id) && ClusterIds.isFoundedBy(theirs.cluster, stranger);
     }
-    return activeFounder(own, ours.topology).allMatch(node -> node.equals(id) || !stays(node, own))
-        && activeFounder(theirs.cluster, theirs.topology).allMatch(stranger::equals);
+    return (speaksFor(id, own, ours.topology) || founder(own, theirs.topology).isPresent())
+        && speaksFor(stranger, theirs.cluster, theirs.topology);
   }
 
-  /** The founder's ID, unless it has failed, or is a replica and so waits for another node. */
-  private static Stream<String> activeFounder(@Nullable String cluster, Topology topology) {
-    return topology.nodes().stream()
-        .filter(node -> node.isPrimary() && !node.hasFailed())
-        .map(Node::id)
-        .filter(node -> ClusterIds.isFoundedBy(cluster, node));
+  /** A founder that has failed does not count, nor does a replica, which waits for its primary. */
+  private static boolean speaksFor(String node, @Nullable String cluster, Topology topology) {
+    return founder(cluster, topology)
+        .map(founder -> founder.id().equals(node) || founder.hasFailed() || !founder.isPrimary())
+        .orElse(true);
   }
 
   /**
