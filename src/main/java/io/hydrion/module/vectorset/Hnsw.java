@@ -4,6 +4,7 @@ import static io.hydrion.module.vectorset.NodeReader.NONE;
 
 import it.unimi.dsi.fastutil.HashCommon;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
+import it.unimi.dsi.fastutil.ints.IntOpenHashSet;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
@@ -31,6 +32,12 @@ final class Hnsw {
   static final int EF_MAX = 1024;
 
   static final int LEVEL_MAX = 16;
+
+  /**
+   * Restoring a graph may use one unit of search work per this many nodes. Each search costs one
+   * unit, and another for each periodic check of its {@link GraphWalk}.
+   */
+  private static final int NODES_PER_SEARCH_WORK = 16;
 
   /** The former neighbours of a removed node in one graph layer; at most 2 * M_MAX. */
   record Gap(int[] around, int layer) {}
@@ -271,7 +278,7 @@ final class Hnsw {
   private int nearestWithFreeLink(int start, int layer) {
     IntArrayList reached = IntArrayList.of(start);
     IntArrayList parents = IntArrayList.of(NONE);
-    BitSet seen = new BitSet();
+    IntOpenHashSet seen = new IntOpenHashSet();
     // The loop terminates: a graph without a cycle has a leaf, which can take a link.
     for (int i = 0; ; i++) {
       int node = reached.getInt(i);
@@ -281,10 +288,9 @@ final class Hnsw {
       if (free != NONE) {
         return free;
       }
-      seen.set(node);
+      seen.add(node);
       for (int next : links) {
-        if (!seen.get(next)) {
-          seen.set(next);
+        if (seen.add(next)) {
           reached.add(next);
           parents.add(node);
         } else if (next != parents.getInt(i)) {
@@ -427,21 +433,30 @@ final class Hnsw {
     nodes.setGraph(links.size(), entry);
   }
 
-  /** Connects the components of graph layer 0 that are unreachable from the entry node. */
+  /**
+   * Connects the components of graph layer 0 that are unreachable from the entry node. A real graph
+   * has few, and each is linked to its nearest nodes. A crafted one may consist of nothing else, so
+   * the searches share a limit, beyond which each component is linked to the previous one.
+   */
   private void connectAll(int entry, int count) {
     BitSet reached = new BitSet(count);
     flood(entry, reached);
+    int[] workLeft = {1 + count / NODES_PER_SEARCH_WORK};
+    int previous = entry;
     for (int node = reached.nextClearBit(0); node < count; node = reached.nextClearBit(node)) {
-      GraphWalk walk = new GraphWalk(nodes, space, nodes.vector(node), GraphWalk.UNCHECKED);
-      int start = walk.descend(entry, 0);
-      long[] near = candidates(walk, reached.get(start) ? start : entry, 0, 2 * m);
-      boolean isAlone = nodes.degree(node, 0) == 0;
-      flood(node, reached);
-      if (isAlone) {
-        link(node, 0, near);
-      } else {
-        bridge(node, Candidates.slot(near[0]), 0);
+      int[] near = {previous};
+      if (workLeft[0] > 0) {
+        workLeft[0]--;
+        GraphWalk walk = new GraphWalk(nodes, space, nodes.vector(node), () -> workLeft[0]--);
+        int start = walk.descend(entry, 0);
+        near = slots(candidates(walk, reached.get(start) ? start : entry, 0, 2 * m));
       }
+      flood(node, reached);
+      bridge(node, near[0], 0);
+      for (int i = 1; i < near.length && nodes.degree(node, 0) < degreeMin(); i++) {
+        tryConnect(node, near[i], 0);
+      }
+      previous = node;
     }
   }
 

@@ -9,9 +9,11 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.Collections;
 import java.util.List;
 import java.util.Queue;
 import java.util.Random;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -75,6 +77,22 @@ class HnswTest {
       assertThat(nodes.linked()).isEqualTo(300);
       assertValid(nodes);
     }
+  }
+
+  /** A search for the neighbours of each node would take minutes, and give each many links. */
+  @Test
+  void restore_ofNodesWithoutLinks_searchesForOnlyAFewOfThem() {
+    VectorSpace space = new VectorSpace(VectorType.FLOAT32, 4, VectorMetric.L2);
+    NodeTable nodes = new NodeTable(Hnsw.linksMax(Hnsw.M_MAX));
+    int count = 2000;
+    for (int i = 0; i < count; i++) {
+      nodes.append(new Content(i, i, space.fromNumbers(random.doubles(4).toArray()), null, false));
+    }
+    new Hnsw(nodes, space, Hnsw.M_MAX)
+        .restore(Collections.nCopies(count, new int[1][0]), List.of());
+    assertValid(nodes);
+    assertThat(IntStream.range(0, count).filter(slot -> nodes.degree(slot, 0) > 2).count())
+        .isLessThan(count / 10);
   }
 
   private static List<String> describe(NodeView view) {
