@@ -466,7 +466,11 @@ final class Planner {
     plan = run(planner(WINDOWS), plan);
     cluster.invalidateMetadataQuery();
     return Planned.of(
-        plan, selected.getRowType().getFieldNames(), parameters, cluster.getRexBuilder());
+        plan,
+        selected.getRowType().getFieldNames(),
+        parameters,
+        cluster.getRexBuilder(),
+        types.columns());
   }
 
   private static HepPlanner planner(HepProgram program) {
@@ -488,7 +492,12 @@ final class Planner {
    * @param wanted the number of parameters
    */
   private record Planned(
-      RelNode plan, List<String> names, int wanted, RexBuilder builder, boolean isShort)
+      RelNode plan,
+      List<String> names,
+      int wanted,
+      RexBuilder builder,
+      boolean isShort,
+      int columns)
       implements Sql.Statement {
     /**
      * The maximum number of plan operators for a statement to count as short, meaning that it
@@ -496,7 +505,8 @@ final class Planner {
      */
     private static final int SHORT = 8;
 
-    static Planned of(RelNode plan, List<String> names, int wanted, RexBuilder builder) {
+    static Planned of(
+        RelNode plan, List<String> names, int wanted, RexBuilder builder, int columns) {
       int operations = 1;
       RelNode last = plan;
       while (last.getInputs().size() == 1) {
@@ -505,7 +515,7 @@ final class Planner {
       }
       boolean isShort =
           operations <= SHORT && last.getInputs().isEmpty() && !(last instanceof TableFunctionScan);
-      return new Planned(plan, names, wanted, builder, isShort);
+      return new Planned(plan, names, wanted, builder, isShort, columns);
     }
 
     @Override

@@ -21,13 +21,20 @@ import org.jspecify.annotations.Nullable;
 /** Plans SQL queries. Thread-safe; its first use loads Apache Calcite. */
 public final class Sql {
 
-  private static final int STATEMENTS_MAX = 256;
-
   /**
-   * The statement length per unit of weight in the plan cache. Longer statements weigh more,
-   * because their plans are larger.
+   * The maximum estimated size of the plan cache in bytes. All servers of a process share the
+   * cache, so it is limited to a small part of the heap instead of being charged to one of them.
    */
-  private static final int USUAL_LENGTH = 2048;
+  private static final long CACHE_BYTES_MAX =
+      Math.min(32 << 20, Runtime.getRuntime().maxMemory() / 64);
+
+  /*
+   * The size of a plan is estimated from the length of its statement, and from the columns of its
+   * intermediate results, of which a short statement on wide tables can have many.
+   */
+  private static final int PLAN_BYTES = 8192;
+  private static final int BYTES_PER_CHARACTER = 80;
+  private static final int BYTES_PER_COLUMN = 32;
 
   /**
    * The plan cache key. A statement's plan depends only on its text and on the schemas of its
@@ -50,12 +57,15 @@ public final class Sql {
 
     /** Whether the plan is a few operations on one table. */
     boolean isShort();
+
+    /** The number of columns in all row types that were created during planning. */
+    int columns();
   }
 
   private static final Cache<Key, Statement> STATEMENTS =
       Caffeine.newBuilder()
-          .maximumWeight(STATEMENTS_MAX)
-          .weigher((Key key, Statement any) -> 1 + key.text.length() / USUAL_LENGTH)
+          .maximumWeight(CACHE_BYTES_MAX)
+          .weigher(Sql::estimatedBytes)
           .executor(Runnable::run)
           .build();
 
@@ -68,6 +78,12 @@ public final class Sql {
   static volatile boolean isLoaded;
 
   private Sql() {}
+
+  private static int estimatedBytes(Key key, Statement statement) {
+    return PLAN_BYTES
+        + BYTES_PER_CHARACTER * key.text.length()
+        + BYTES_PER_COLUMN * statement.columns();
+  }
 
   /**
    * Plans a query, a DESCRIBE or an EXPLAIN.

@@ -110,6 +110,11 @@ final class SqlTypes extends SqlTypeFactoryImpl {
     return super.createStructType(kind, types, names);
   }
 
+  /** Returns the number of columns in all row types created so far. */
+  int columns() {
+    return columns;
+  }
+
   RelDataType of(Type type, boolean nullable) {
     RelDataType sql =
         type.kind() == Type.Kind.DECIMAL
