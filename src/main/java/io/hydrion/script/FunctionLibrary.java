@@ -18,11 +18,13 @@ public record FunctionLibrary(
    *
    * @param isBounded whether its whole library is proven to have a {@linkplain
    *     ScriptTraits#isBounded bounded running time}
+   * @param owner the identity under which the data of its library is counted
    */
   public record Function(
       String name,
       LuaFunction callback,
       @Nullable String description,
       Set<ScriptFlag> flags,
-      boolean isBounded) {}
+      boolean isBounded,
+      Object owner) {}
 }

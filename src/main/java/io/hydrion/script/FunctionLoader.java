@@ -36,6 +36,7 @@ final class FunctionLoader {
   private final LuaState lua;
   private long loadedBytes;
   private boolean isLoadedBounded;
+  private Object loadedOwner = new Object();
   private final CommandTable commands;
   private final Scheduler timers;
   private final LuaTable lookup;
@@ -80,6 +81,8 @@ final class FunctionLoader {
    * @param isLimited whether loading must finish within a few seconds
    */
   Map<String, Function> load(byte[] code, boolean isLimited) throws InvalidScriptException {
+    loadedOwner = new Object();
+    lua.setOwner(loadedOwner);
     LuaFunction main;
     try {
       Chunk chunk = Chunk.parse(code, "@user_function");
@@ -167,7 +170,7 @@ final class FunctionLoader {
     if (!(callback instanceof LuaFunction function)) {
       throw error("second argument to redis.register_function must be a function");
     }
-    return new Function(text.toString(), function, null, Set.of(), isLoadedBounded);
+    return new Function(text.toString(), function, null, Set.of(), isLoadedBounded, loadedOwner);
   }
 
   private Function named(@Nullable Object arguments) {
@@ -212,7 +215,7 @@ final class FunctionLoader {
     if (callback == null) {
       throw error("redis.register_function must get a callback argument");
     }
-    return new Function(name, callback, description, flags, isLoadedBounded);
+    return new Function(name, callback, description, flags, isLoadedBounded, loadedOwner);
   }
 
   private String text(@Nullable Object value, String argument) {

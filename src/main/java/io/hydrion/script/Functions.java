@@ -55,6 +55,9 @@ public final class Functions {
     /** The registered functions, keyed by lower-case name. */
     final Map<String, Function> functions = new ConcurrentHashMap<>();
 
+    /** The {@linkplain Function#owner owners} of the registered functions' data. */
+    final Set<Object> owners = ConcurrentHashMap.newKeySet();
+
     volatile long codeBytes;
     volatile @Nullable LuaHost host;
     @Nullable FunctionLoader loader;
@@ -88,9 +91,18 @@ public final class Functions {
       added.forEach(this::put);
     }
 
+    /** Stops counting the data of libraries that were deleted or replaced, or failed to load. */
+    void forgetUnusedData() {
+      LuaHost current = host;
+      if (current != null) {
+        current.lua().forgetOwners(owner -> !owners.contains(owner));
+      }
+    }
+
     private void put(FunctionLibrary library) {
       libraries.put(library.name(), library);
       library.functions().forEach((name, function) -> functions.put(key(name), function));
+      library.functions().values().forEach(function -> owners.add(function.owner()));
       codeBytes += library.memory();
     }
 
@@ -98,6 +110,7 @@ public final class Functions {
       FunctionLibrary library = libraries.remove(name);
       if (library != null) {
         library.functions().keySet().forEach(function -> functions.remove(key(function)));
+        library.functions().values().forEach(function -> owners.remove(function.owner()));
         codeBytes -= library.memory();
       }
       return library;
@@ -156,10 +169,14 @@ public final class Functions {
       throws InvalidScriptException {
     State current = state;
     Set<String> taken = replaces ? Set.of() : current.libraries.keySet();
-    FunctionLibrary library = read(current, code, taken, isLimited);
-    beforeChange.run();
-    current.add(List.of(library));
-    return library.name();
+    try {
+      FunctionLibrary library = read(current, code, taken, isLimited);
+      beforeChange.run();
+      current.add(List.of(library));
+      return library.name();
+    } finally {
+      current.forgetUnusedData();
+    }
   }
 
   /**
@@ -193,7 +210,9 @@ public final class Functions {
 
   /** Drops a library; false when there is none of that name. */
   public boolean delete(String name) {
-    return state.remove(name) != null;
+    boolean existed = state.remove(name) != null;
+    state.forgetUnusedData();
+    return existed;
   }
 
   /** Drops all libraries and their state. */
@@ -208,6 +227,15 @@ public final class Functions {
   public void restore(List<byte[]> codes, Policy policy, Runnable beforeChange)
       throws InvalidScriptException {
     State target = policy == Policy.FLUSH ? new State() : state;
+    try {
+      restore(target, codes, policy, beforeChange);
+    } finally {
+      target.forgetUnusedData();
+    }
+  }
+
+  private void restore(State target, List<byte[]> codes, Policy policy, Runnable beforeChange)
+      throws InvalidScriptException {
     Map<String, FunctionLibrary> added = new LinkedHashMap<>();
     for (byte[] code : codes) {
       FunctionLibrary library = read(target, code, added.keySet(), false);
@@ -264,6 +292,7 @@ public final class Functions {
     int keys = Scripts.keys(request, "ERR Bad number of keys provided");
     scripts.checkRunnable(request, function.flags(), isReadOnly);
     ScriptRun run = scripts.newRun(function.name(), true, request, function.flags(), isReadOnly);
+    host.lua().setOwner(function.owner());
     if (function.isBounded()) {
       // A function with a bounded running time needs no slow-script tracking.
       host.call(run, function.callback(), keys, out);

@@ -1,6 +1,5 @@
 package io.hydrion.script.lua;
 
-import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,13 +24,6 @@ public abstract class Code {
   /** Returns whether the function is compiled to JVM bytecode rather than interpreted. */
   public boolean isCompiled() {
     return true;
-  }
-
-  /** The arguments beyond the named parameters: the values of {@code ...}. */
-  public static @Nullable Object[] extra(@Nullable Object[] args, int parameters) {
-    return args.length > parameters
-        ? Arrays.copyOfRange(args, parameters, args.length)
-        : LuaFunction.NONE;
   }
 
   /** Copies the varargs ({@code ...}), because a callee may modify its argument array. */

@@ -5,9 +5,6 @@ import org.jspecify.annotations.Nullable;
 
 /** A coroutine. It runs in a {@link CoroutineThread} from its first resumption on. */
 public final class Coroutine {
-  /** The stack size of an active virtual thread, for memory accounting. */
-  private static final int STRAND_BYTES = 8192;
-
   public enum Status {
     SUSPENDED,
     RUNNING,
@@ -63,7 +60,7 @@ public final class Coroutine {
     try {
       Object outcome;
       if (strand == null) {
-        strand = state.newStrand(this, STRAND_BYTES);
+        strand = state.newStrand();
         outcome = strand.start(() -> function.call(state, args), 0);
       } else {
         outcome = strand.resume(args);

@@ -38,12 +38,18 @@ final class CoroutineThread {
   private @Nullable CoroutineThread below;
 
   private long depth;
-  private final int depthLimit;
 
-  CoroutineThread(LuaState state, Thread.Builder thread, int depthLimit) {
+  /** The number of JVM frames that have been charged to the program, and may be used. */
+  int depthLimit;
+
+  /** The number of JVM frames that fit on this thread's stack. */
+  final int depthMax;
+
+  CoroutineThread(LuaState state, Thread.Builder thread, int depthLimit, int depthMax) {
     this.state = state;
     this.thread = thread.unstarted(this::run);
     this.depthLimit = depthLimit;
+    this.depthMax = depthMax;
   }
 
   private void run() {

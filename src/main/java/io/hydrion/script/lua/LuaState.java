@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -30,6 +31,19 @@ public final class LuaState {
   private static final int DEEP_MAX = 410_000;
 
   private static final long DEEP_STACK_BYTES = 96L << 20;
+  /*
+   * The stack of a coroutine or a deep call is charged to the program in steps. Its frame limit
+   * starts low, and each time a call reaches it, more is charged and the limit is raised.
+   */
+  private static final int FRAMES_FIRST = 64;
+  private static final int FRAMES_STEP_MAX = 16_384;
+
+  /** The estimated average size of a JVM frame in bytes. */
+  private static final int FRAME_BYTES = 64;
+
+  /** The estimated size of a thread with an empty stack in bytes. */
+  private static final int STRAND_BYTES = 4096;
+
   private static final long CALL = 1L << Integer.SIZE;
   private static final long CALLS_END = 16_385 * CALL;
 
@@ -44,6 +58,9 @@ public final class LuaState {
 
   private static final int CLOSURE_BYTES = 48;
   private static final int UPVALUE_BYTES = 32;
+
+  /** A vararg is referenced by the arguments of its call, and by the callee's copy of them. */
+  private static final int VARARG_BYTES = 8;
 
   /** How many large stacks a program may use at once; each coroutine can need one. */
   private static final int DEEP_STRANDS_MAX = 20;
@@ -176,10 +193,33 @@ public final class LuaState {
     account.clear();
   }
 
+  /** Attributes what the following programs allocate to an owner, such as a function library. */
+  public void setOwner(Object owner) {
+    account.setOwner(owner);
+  }
+
+  /**
+   * Stops counting the memory of owners whose objects no program can reach any more, without
+   * waiting for a garbage collection to find that out.
+   */
+  public void forgetOwners(Predicate<Object> isGone) {
+    account.forget(isGone);
+  }
+
   public LuaClosure newClosure(Prototype prototype, Cell[] upvalues, LuaTable environment) {
     LuaClosure closure = new LuaClosure(prototype, this, upvalues, environment);
     account.charge(closure, CLOSURE_BYTES + (long) UPVALUE_BYTES * upvalues.length);
     return closure;
+  }
+
+  /** Returns the arguments beyond the named parameters: the values of {@code ...}. */
+  public @Nullable Object[] varargs(@Nullable Object[] args, int parameters) {
+    if (args.length <= parameters) {
+      return LuaFunction.NONE;
+    }
+    @Nullable Object[] values = Arrays.copyOfRange(args, parameters, args.length);
+    account.charge(values, (long) VARARG_BYTES * values.length);
+    return values;
   }
 
   /** The {@code arg} table of a vararg function. */
@@ -259,6 +299,8 @@ public final class LuaState {
         abandonStrands();
       }
       account.endRun();
+      tailFunction = null;
+      tailArguments = LuaFunction.NONE;
       strand = null;
       running = null;
       depthLimit = DEPTH_MAX;
@@ -378,10 +420,22 @@ public final class LuaState {
     deepStrands.clear();
   }
 
-  /** Runs a deeply nested call on a thread with a large stack. */
+  /**
+   * Runs a call for which {@link #enter} has failed. It continues on the current stack if that can
+   * grow, and otherwise on a thread with a large stack.
+   */
   public @Nullable Object callDeeper(Supplier<@Nullable Object> call) {
-    if (depthLimit == DEEP_MAX) {
+    if (depthLimit == DEEP_MAX || depth + CALL >= CALLS_END) {
       throw new LuaError("stack overflow");
+    }
+    CoroutineThread current = strand;
+    if (current != null && current.depthLimit < current.depthMax) {
+      int step = Math.min(current.depthLimit, FRAMES_STEP_MAX);
+      int more = Math.min(step, current.depthMax - current.depthLimit);
+      account.chargeStack((long) FRAME_BYTES * more);
+      current.depthLimit += more;
+      depthLimit = current.depthLimit;
+      return call.get();
     }
     return freeDeepStrand().start(call, depth & -CALL);
   }
@@ -397,26 +451,33 @@ public final class LuaState {
     }
     Thread.Builder thread =
         Thread.ofPlatform().daemon().name("lua-deep").stackSize(DEEP_STACK_BYTES);
-    deepStrands.add(new CoroutineThread(this, thread, DEEP_MAX));
+    deepStrands.add(newStrand(thread, DEEP_MAX));
     return deepStrands.getLast();
   }
 
-  /** Retries a call that did not fit on the current stack, on a thread with a large stack. */
+  /** Retries a call of a Lua function that did not fit on the current stack. */
   public @Nullable Object callDeeper(LuaClosure closure, @Nullable Object[] args) {
     return callDeeper(() -> closure.prototype.code.call(closure, args));
   }
 
   /** Creates the thread for a coroutine, and charges its memory to the program. */
-  CoroutineThread newStrand(Coroutine coroutine, int bytes) {
-    account.charge(coroutine, bytes);
-    account.checkHeld((suspended.size() + 1L) * bytes);
-    CoroutineThread made =
-        new CoroutineThread(this, Thread.ofVirtual().name("lua-coroutine"), DEPTH_MAX);
+  CoroutineThread newStrand() {
+    CoroutineThread made = newStrand(Thread.ofVirtual().name("lua-coroutine"), DEPTH_MAX);
     suspended.add(made);
     return made;
   }
 
+  private CoroutineThread newStrand(Thread.Builder thread, int depthMax) {
+    account.chargeStack(strandBytes(FRAMES_FIRST));
+    return new CoroutineThread(this, thread, FRAMES_FIRST, depthMax);
+  }
+
+  private static long strandBytes(int frames) {
+    return STRAND_BYTES + (long) FRAME_BYTES * frames;
+  }
+
   void endStrand(CoroutineThread ended) {
+    account.releaseStack(strandBytes(ended.depthLimit));
     suspended.remove(ended);
     ended.abandon();
   }

@@ -4,6 +4,8 @@ import io.hydrion.memory.Heap;
 import java.lang.ref.WeakReference;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Estimates and limits the memory that a program holds. For every {@link #STEP} bytes that it
@@ -50,6 +52,16 @@ final class MemoryAccount {
   private long sampled;
 
   private long survived;
+
+  /**
+   * The size of the stacks of coroutines and deep calls. It is counted exactly, because their
+   * lifetimes are known and no garbage collection is needed to free them.
+   */
+  private long stacks;
+
+  /** The owner to which new samples are attributed, or null if there is none. */
+  private @Nullable Object owner;
+
   private int futileCollections;
 
   /**
@@ -69,9 +81,12 @@ final class MemoryAccount {
 
   private static final class Sample extends WeakReference<Object> {
     final long bytes;
+    final @Nullable Object owner;
+    boolean hasSurvived;
 
-    Sample(Object holder, long bytes) {
+    Sample(Object holder, long bytes, @Nullable Object owner) {
       super(holder);
+      this.owner = owner;
       this.bytes = bytes;
     }
   }
@@ -89,6 +104,17 @@ final class MemoryAccount {
     retained = 0;
   }
 
+  void setOwner(Object value) {
+    owner = value;
+  }
+
+  /** Forgets what has been allocated for the given owners, none of which is reachable any more. */
+  void forget(Predicate<Object> isGone) {
+    samples.removeIf(sample -> sample.owner != null && isGone.test(sample.owner));
+    sumUp();
+    retained = survived;
+  }
+
   /** Releases the memory reservation when a Lua program ends. */
   void endRun() {
     if (sampled >= SMALL && !shared.canCollect() && sampled > shared.limit() / 4) {
@@ -96,6 +122,7 @@ final class MemoryAccount {
       // against the next program's limit.
       clear();
     }
+    stacks = 0;
     futileCollections = 0;
     assumedGarbage = 0;
     claim(0);
@@ -111,7 +138,7 @@ final class MemoryAccount {
     if (bytes > credit) {
       long steps = Math.ceilDiv(bytes - credit, STEP) * STEP;
       check(steps);
-      samples.add(new Sample(holder, steps));
+      samples.add(new Sample(holder, steps, owner));
       sampled += steps;
       credit += steps;
     }
@@ -129,7 +156,22 @@ final class MemoryAccount {
     }
   }
 
-  private void check(long bytes) {
+  /**
+   * Counts more bytes of stack, until {@link #releaseStack} or the end of the program.
+   *
+   * @throws LuaError "not enough memory"; the bytes are not counted then
+   */
+  void chargeStack(long bytes) {
+    check(bytes);
+    stacks += bytes;
+  }
+
+  void releaseStack(long bytes) {
+    stacks -= bytes;
+  }
+
+  private void check(long more) {
+    long bytes = stacks + more;
     checkHeld(futileCollections < FUTILE_COLLECTIONS_MAX ? bytes : survived + bytes);
     if (sampled + bytes < SMALL) {
       return;
@@ -143,7 +185,7 @@ final class MemoryAccount {
       futileCollections = 0;
       return;
     }
-    claim(survived);
+    claim(survived + stacks);
     futileCollections++;
     if (!shared.canCollect() && assumedGarbage == 0) {
       assumedGarbage = survived;
@@ -179,15 +221,24 @@ final class MemoryAccount {
   private void review() {
     // Use refersTo, because get() would keep the object alive.
     samples.removeIf(sample -> sample.refersTo(null));
-    sampled = samples.stream().mapToLong(sample -> sample.bytes).sum();
-    survived = sampled;
+    samples.forEach(sample -> sample.hasSurvived = true);
+    sumUp();
     sentinel = new WeakReference<>(new Object());
+  }
+
+  private void sumUp() {
+    sampled = 0;
+    survived = 0;
+    for (Sample sample : samples) {
+      sampled += sample.bytes;
+      survived += sample.hasSurvived ? sample.bytes : 0;
+    }
   }
 
   /**
    * Throws "not enough memory" if an amount that is known to be live exceeds the per-program limit.
    */
-  void checkHeld(long bytes) {
+  private void checkHeld(long bytes) {
     if (bytes > shared.limit()) {
       throw LuaError.outOfMemory();
     }

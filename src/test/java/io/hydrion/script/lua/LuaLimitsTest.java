@@ -120,6 +120,36 @@ class LuaLimitsTest {
     assertThat(run("local t = {} for i = 1, 1e5 do t[i] = {i} end return #t")).isEqualTo(1e5);
   }
 
+  /** Each of these programs allocates next to nothing except its stacks, which exceed the limit. */
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "for i = 1, 8 do coroutine.wrap(f)(5000) end",
+        "for i = 1, 200 do coroutine.wrap(f)(140) end",
+        "local t = {} for i = 1, 7000 do t[i] = true end"
+            + " local function g(n, ...) return n == 0 and 0 or g(n - 1, ...) + #{(...)} end"
+            + " g(1000, unpack(t))"
+      })
+  void run_programWithLargeStacks_runsOutOfMemory(String source) {
+    LuaState small =
+        BaseLibrary.newState(
+            new LuaMemory(() -> 4 << 20) {
+              @Override
+              void collect() {
+                System.gc();
+              }
+            });
+    String recursion =
+        "local function f(n) if n == 0 then coroutine.yield() return 0 end"
+            + " return 1 + f(n - 1) end ";
+    assertThatThrownBy(() -> small.run(LuaFiles.parse(recursion + source, "=p").load(small)))
+        .hasMessageContaining("not enough memory");
+
+    small.forgetHeldBytes();
+    String oneAtATime = "for i = 1, 200 do local c = coroutine.wrap(f) c(140) c() end return 1";
+    assertThat(small.run(LuaFiles.parse(recursion + oneAtATime, "=p").load(small))).isEqualTo(1.0);
+  }
+
   @Test
   @Integration
   void run_programThatDropsWhatItHeld_hasMemoryAgain() {

@@ -20,6 +20,8 @@ public final class InterpretedCode extends Code {
    */
   static final int SLOTS_MIN = 3;
 
+  private static final int SLOTS_PER_FRAME = 8;
+
   private final Syntax.Function function;
   private final int parameters;
   private @Nullable Body body;
@@ -34,14 +36,14 @@ public final class InterpretedCode extends Code {
     /** The number of variable slots in the function's frame. */
     final int slots;
 
-    /** The nesting depth of the nodes, in JVM frames. */
+    /** The nesting depth of the nodes in JVM frames, and an equivalent for the slots' memory. */
     final int frames;
 
     Body(StatementNode[] actions, int[] captured, int slots, int frames) {
       this.actions = actions;
       this.captured = captured;
       this.slots = slots;
-      this.frames = frames;
+      this.frames = frames + slots / SLOTS_PER_FRAME;
     }
   }
 
@@ -126,7 +128,7 @@ public final class InterpretedCode extends Code {
     @Nullable Object[] slots = new Object[b.slots];
     System.arraycopy(args, 0, slots, 0, Math.min(args.length, parameters));
     if (function.isVararg) {
-      @Nullable Object[] extra = extra(args, parameters);
+      @Nullable Object[] extra = closure.state.varargs(args, parameters);
       slots[b.slots - 1] = extra;
       Variable arg = function.arg;
       if (arg != null) {

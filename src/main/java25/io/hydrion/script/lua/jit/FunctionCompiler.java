@@ -1,7 +1,6 @@
 package io.hydrion.script.lua.jit;
 
 import io.hydrion.script.lua.Cell;
-import io.hydrion.script.lua.Code;
 import io.hydrion.script.lua.Iteration;
 import io.hydrion.script.lua.LuaArguments;
 import io.hydrion.script.lua.LuaClosure;
@@ -44,7 +43,7 @@ final class FunctionCompiler extends ExpressionCompiler {
       Callee.of(STATE, "callDeeper", LuaClosure.class, Object[].class);
   private static final Callee INTERRUPT = Callee.of(Site.class, "checkInterrupt", STATE);
   private static final Callee ARGUMENT_TABLE = Callee.of(STATE, "argumentTable", Object[].class);
-  private static final Callee EXTRA = Callee.of(Code.class, "extra", Object[].class, int.class);
+  private static final Callee VARARGS = Callee.of(STATE, "varargs", Object[].class, int.class);
   private static final Callee ARGUMENT =
       Callee.of(LuaArguments.class, "get", Object[].class, int.class);
   private static final Callee SET = Callee.of(Site.class, "set", STATE, O, O, O);
@@ -104,8 +103,8 @@ final class FunctionCompiler extends ExpressionCompiler {
       declare(function.parameters.get(i));
     }
     if (function.isVararg) {
-      code.aload(1).loadConstant(function.parameters.size());
-      call(EXTRA);
+      code.aload(state).aload(1).loadConstant(function.parameters.size());
+      call(VARARGS);
       code.astore(varargs);
     }
     if (function.arg != null) {

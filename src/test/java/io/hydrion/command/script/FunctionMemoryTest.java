@@ -1,0 +1,61 @@
+package io.hydrion.command.script;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.TestServers;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.testing.CommandTest;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Tests that the data which a library keeps between calls is charged as long as it is loaded. */
+class FunctionMemoryTest extends CommandTest {
+  private static final long MB = 1 << 20;
+
+  private static String library(String name) {
+    return "#!lua name=%s\nlocal cache = {} redis.register_function('%s', function()"
+            .formatted(name, name)
+        + " for i = 1, 4 do cache[#cache + 1] = string.rep('x', 2^20) end end)";
+  }
+
+  private long keptMegabytes() {
+    MemoryBudget budget = TestServers.engine(server).context().budget();
+    budget.refresh();
+    return Math.round((double) budget.bytes(MemoryBudget.Part.LUA) / MB);
+  }
+
+  /** Fills the caches of two libraries. Data is charged once a garbage collection has kept it. */
+  @BeforeEach
+  void fill() {
+    for (String name : new String[] {"first", "second"}) {
+      check(name, "FUNCTION", "LOAD", library(name));
+      run("FCALL", name, "0");
+    }
+    run(
+        "FUNCTION",
+        "LOAD",
+        "#!lua name=other\nredis.register_function('other', function() string.rep('x', 2^17) end)");
+    System.gc();
+    run("FCALL", "other", "0");
+    assertThat(keptMegabytes()).isEqualTo(8);
+  }
+
+  @Test
+  void delete_releasesTheDataOfOnlyThatLibrary() {
+    check("OK", "FUNCTION", "DELETE", "first");
+    assertThat(keptMegabytes()).isEqualTo(4);
+    check("OK", "FUNCTION", "DELETE", "second");
+    assertThat(keptMegabytes()).isZero();
+  }
+
+  @Test
+  void replacement_releasesTheData_unlessItFails() {
+    String clash = library("first") + " redis.register_function('second', function() end)";
+    check("-ERR Function second already exists", "FUNCTION", "LOAD", "REPLACE", clash);
+    assertThat(keptMegabytes()).isEqualTo(8);
+    check("first", "FUNCTION", "LOAD", "REPLACE", library("first"));
+    assertThat(keptMegabytes()).isEqualTo(4);
+    check("OK", "FUNCTION", "RESTORE", (String) run("FUNCTION", "DUMP"), "REPLACE");
+    assertThat(keptMegabytes()).isZero();
+  }
+}
