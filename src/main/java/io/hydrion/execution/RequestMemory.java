@@ -5,11 +5,13 @@ import io.hydrion.memory.Heap;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.Reservation;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** Owns the {@link Budget} of a running command, and checks the command against memory limits. */
 public final class RequestMemory {
@@ -25,6 +27,15 @@ public final class RequestMemory {
    */
   private static final int WAITING_FREE = 4096;
 
+  /**
+   * The steps that a command may spend before it counts as costly: about a millisecond of work, and
+   * more in proportion to the size of its request.
+   */
+  private static final long STEPS_FREE = 1 << 17;
+
+  private static final long STEPS_PER_BYTE = 16;
+  private static final long STEPS_PER_ARGUMENT = 256;
+
   private static final Set<String> COLLECTIONS =
       Set.of("hash", "list", "set", "sorted-set", "geo", "stream", "array");
 
@@ -32,6 +43,7 @@ public final class RequestMemory {
   private final Worker worker;
   private final Budget budget;
   private boolean isBudgetUsed;
+  private @Nullable AtomicTimeLimit timeLimit;
   private long handedOverBytes;
   private byte[] scratch = Bytes.EMPTY;
 
@@ -49,6 +61,38 @@ public final class RequestMemory {
       budget.setMandatory(request.isReplaying());
     }
     return budget;
+  }
+
+  /**
+   * Returns the command's budget for work that may be much larger than its request. In a
+   * transaction or script, the budget then enforces the {@link AtomicTimeLimit}, so the command may
+   * use it only where a failure leaves its keys and its log record consistent.
+   */
+  public Budget timedBudget() {
+    if (timeLimit == null && isTimed()) {
+      long freeSteps =
+          STEPS_FREE + STEPS_PER_BYTE * request.byteCount() + STEPS_PER_ARGUMENT * request.argc();
+      timeLimit = new AtomicTimeLimit(worker, budget, freeSteps);
+      budget.setSupervisor(timeLimit);
+    }
+    return budget();
+  }
+
+  /**
+   * Announces work that cannot be interrupted once it has begun. This does nothing outside a
+   * transaction or script.
+   *
+   * @throws CommandError if the work is costly, and the {@link AtomicTimeLimit} is used up
+   */
+  public void expectSteps(long steps) {
+    if (isTimed()) {
+      timedBudget().spend(steps);
+    }
+  }
+
+  /** A command that has succeeded on another server must also succeed here, however slowly. */
+  private boolean isTimed() {
+    return worker.isNested() && !request.isCopying();
   }
 
   /**
@@ -96,6 +140,11 @@ public final class RequestMemory {
       scratch = Bytes.EMPTY;
       budget.releaseAll();
       budget.limitSteps(Long.MAX_VALUE);
+      if (timeLimit != null) {
+        timeLimit.end();
+        timeLimit = null;
+        budget.setSupervisor(null);
+      }
     }
   }
 

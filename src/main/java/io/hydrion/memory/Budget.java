@@ -247,6 +247,11 @@ public final class Budget {
     nextCheckSteps = Math.min(STEPS_PER_CHECK, stepsMax + 1);
   }
 
+  /** Returns the number of steps that the current piece of work has spent. */
+  public long steps() {
+    return steps;
+  }
+
   /** Whether the limit of {@link #limitSteps} has not been exceeded. */
   public boolean hasStepsLeft() {
     return steps <= stepsMax;
@@ -336,7 +341,7 @@ public final class Budget {
     isCancelled = true;
   }
 
-  public void setSupervisor(Supervisor value) {
+  public void setSupervisor(@Nullable Supervisor value) {
     supervisor = value;
   }
 

@@ -5,6 +5,7 @@ import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.RequestMemory;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -17,6 +18,7 @@ import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** ARGREP: finds elements of an array by their text. */
@@ -44,6 +46,8 @@ public final class ArraySearch {
    * few milliseconds.
    */
   private static final long COMPARED_MAX = 10_000_000;
+
+  private static final int BYTES_PER_STEP = 8;
 
   /** One ARGREP predicate on an element's bytes. */
   @FunctionalInterface
@@ -166,11 +170,11 @@ public final class ArraySearch {
     byte[] wanted = request.copy(kind + 1);
     int n = wanted.length;
     if (request.is(kind, "exact")) {
-      return (a, off, len) -> len == n && common(a, off, wanted) == n;
+      return timed(n, (a, off, len) -> len == n && common(a, off, wanted) == n);
     } else if (request.is(kind, "match")) {
-      return (a, off, len) -> isIn(a, off, len, wanted);
+      return timed(n, (a, off, len) -> isIn(a, off, len, wanted));
     } else if (request.is(kind, "glob")) {
-      return (a, off, len) -> Glob.matches(wanted, 0, n, a, off, len, ignoresCase);
+      return timed(n, (a, off, len) -> Glob.matches(wanted, 0, n, a, off, len, ignoresCase));
     } else if (n == 0) {
       throw new RegexException("regular expression is empty");
     }
@@ -179,7 +183,17 @@ public final class ArraySearch {
     if (states > STATES_MAX) {
       throw RegexException.tooLarge();
     }
-    return (a, off, len) -> regex.isIn(request.memory().scratchCopy(a, off, len), 0, len);
+    RequestMemory memory = request.memory();
+    LongConsumer spend = steps -> memory.expectSteps(regex.size() / BYTES_PER_STEP + 1 + steps);
+    return (a, off, len) -> regex.isIn(memory.scratchCopy(a, off, len), 0, len, spend);
+  }
+
+  /** Announces the work of a condition, which may compare its pattern at each position. */
+  private Condition timed(int patternLength, Condition condition) {
+    return (a, off, len) -> {
+      request.memory().expectSteps(1 + (long) len * patternLength / BYTES_PER_STEP);
+      return condition.accepts(a, off, len);
+    };
   }
 
   // ---- matching elements

@@ -1,9 +1,8 @@
 package io.hydrion.execution.query;
 
-import static io.hydrion.config.Directives.ATOMIC_QUERY_TIMEOUT;
-import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
+import io.hydrion.execution.AtomicTimeLimit;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
@@ -13,7 +12,7 @@ import io.hydrion.memory.Budget;
 import io.hydrion.memory.BudgetException;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.memory.NoMemoryException;
-import io.hydrion.protocol.CommandError;
+import io.hydrion.memory.Reservation;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.Keyspace;
@@ -34,6 +33,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 
@@ -45,6 +45,18 @@ import java.util.function.Function;
 public final class QueryRunner implements AutoCloseable {
   /** A query may use this much memory before it asks for work-memory. */
   private static final int UNRESERVED_MAX = 32 * 1024;
+
+  /**
+   * The memory that a background query holds without reserving it: the above, and the stack of its
+   * thread. It is charged as a whole, because nothing else bounds the number of such queries.
+   */
+  private static final int BACKGROUND_BYTES = UNRESERVED_MAX + 8 * 1024;
+
+  /**
+   * This many queries are exempt from that charge, so that they can run in the background even when
+   * others have used up work-memory.
+   */
+  private static final int BACKGROUND_EXEMPT = 32;
 
   /** The maximum number of parallel queries that run at once. Further queries wait for a thread. */
   public static final int PARALLEL_QUERIES_MAX = 256;
@@ -99,6 +111,7 @@ public final class QueryRunner implements AutoCloseable {
   private final Semaphore parallelPermits = new Semaphore(PARALLEL_QUERIES_MAX, true);
   private final ExecutorService parallelThreads;
   private final ThreadPoolExecutor helpers;
+  private final AtomicInteger admitted = new AtomicInteger();
   private final AtomicLong lastId = new AtomicLong();
   private final Map<Long, BackgroundQuery> background = new ConcurrentSkipListMap<>();
 
@@ -216,14 +229,9 @@ public final class QueryRunner implements AutoCloseable {
     }
   }
 
-  /**
-   * Runs a query inside a transaction or script. Other clients wait for the locks meanwhile, so all
-   * of its queries share one time limit.
-   */
-  private void runNested(Request request, RespWriter out, Budget budget, Task task) {
-    long limitMillis = server.settings().get(ATOMIC_QUERY_TIMEOUT);
-    long leftNanos = MILLISECONDS.toNanos(limitMillis) - request.worker().nestedQueryNanos();
-    long began = server.clock().nanos();
+  /** Runs a query inside a transaction or script, within the time limit that they share. */
+  private static void runNested(Request request, RespWriter out, Budget budget, Task task) {
+    AtomicTimeLimit limit = new AtomicTimeLimit(request.worker(), budget, 0);
     // In a script, this is the script's internal session, so a client disconnect does not cancel
     // the query.
     Session session = request.session();
@@ -231,17 +239,14 @@ public final class QueryRunner implements AutoCloseable {
         () -> {
           if (session.isClosing()) {
             budget.cancel();
-          } else if (server.clock().nanos() - began > leftNanos) {
-            throw new CommandError(
-                "TIMEOUT the queries of a transaction or script may take "
-                    + limitMillis
-                    + " ms in all; see 'atomic-query-timeout'");
+          } else {
+            limit.check();
           }
         });
     try {
       runHere(new RunningQuery(budget, Place.NESTED, session), out, task);
     } finally {
-      request.worker().addNestedQueryNanos(server.clock().nanos() - began);
+      limit.end();
     }
   }
 
@@ -278,12 +283,17 @@ public final class QueryRunner implements AutoCloseable {
       Finish<T> finish,
       Runnable last) {
     RunningQuery query = new RunningQuery(budget, Place.BACKGROUND, request.session());
+    Reservation overhead = server.budget().work().reservation(Part.QUERIES);
     try {
       request.memory().reserveToWait();
+      if (admitted.get() >= BACKGROUND_EXEMPT) {
+        overhead.grow(BACKGROUND_BYTES);
+      }
     } catch (NoMemoryException e) {
       query.release();
       throw e;
     }
+    admitted.incrementAndGet();
     BackgroundQuery listed = new BackgroundQuery(request, budget, mode);
     CompletableFuture<T> result = new CompletableFuture<>();
     Runnable compute =
@@ -305,6 +315,8 @@ public final class QueryRunner implements AutoCloseable {
             },
             () -> {
               query.release();
+              overhead.close();
+              admitted.decrementAndGet();
               scheduler.end(listed.usage);
               last.run();
             });

@@ -9,9 +9,16 @@ import java.util.TreeMap;
 
 /** The commands that a client has queued since MULTI. */
 public final class Transaction {
+  /**
+   * Any command of a module may be costly. From this many on, a transaction runs on a thread of its
+   * own, as it does with a query; the handoff then costs little compared with the commands.
+   */
+  private static final int MODULE_COMMANDS_LONG = 8;
+
   private final List<QueuedCommand> commands = new ArrayList<>();
   private boolean failed;
   private int flags;
+  private int moduleCommands;
 
   /**
    * The command flags, out of STALE and LOADING, that at least one queued command lacks. They
@@ -50,7 +57,14 @@ public final class Transaction {
   // Only the session's own thread writes the volatile fields.
   public void add(QueuedCommand command) {
     commands.add(command);
-    flags |= command.flags() | (command.command().has(CommandTrait.QUERY) ? CommandFlags.LONG : 0);
+    moduleCommands += command.command().has(CommandFlags.MODULE) ? 1 : 0;
+    // A query computes for long, and a change of the cluster waits for other nodes.
+    boolean isLong =
+        command.command().has(CommandTrait.QUERY)
+            || (command.command().has(CommandFlags.ADMIN)
+                && command.command().group().equals("cluster"))
+            || moduleCommands >= MODULE_COMMANDS_LONG;
+    flags |= command.flags() | (isLong ? CommandFlags.LONG : 0);
     lacking |= ~command.flags() & (CommandFlags.STALE | CommandFlags.LOADING);
     memory += command.memory();
     size = commands.size();

@@ -189,6 +189,7 @@ public final class CuckooValue extends ScalableFilter {
         return true;
       }
     }
+    quota.expect((bucketSize + 4L) * kicksMax);
     int kicks = tables.getLast().displace(hash, fingerprint(hash), kicksMax);
     quota.charge((bucketSize + 4L) * (kicks == 0 ? kicksMax : kicks));
     return kicks > 0;
@@ -200,16 +201,24 @@ public final class CuckooValue extends ScalableFilter {
    */
   public boolean remove(byte[] a, int off, int len, Quota quota) {
     long hash = hash(a, off, len, quota);
+    boolean compacts = deletions + 1 > (size - 1) / 10 && tables.size() > 1;
+    quota.expect(compacts ? compactionSteps() : 0);
     for (Table table : tables.reversed()) {
       if (table.remove(hash, fingerprint(hash))) {
         size--;
-        if (++deletions > size / 10 && tables.size() > 1) {
+        deletions++;
+        if (compacts) {
           compact(false);
         }
         return true;
       }
     }
     return false;
+  }
+
+  /** Estimates the work of {@link #compact}, which offers each fingerprint to the older tables. */
+  public long compactionSteps() {
+    return dataLength() * (tables.size() - 1);
   }
 
   /**

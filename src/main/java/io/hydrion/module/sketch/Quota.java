@@ -2,6 +2,7 @@ package io.hydrion.module.sketch;
 
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
+import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 
 /**
@@ -28,9 +29,16 @@ public final class Quota {
   }
 
   private final MemoryLimit memoryLimit;
+  private final LongConsumer timeLimit;
   private long stepsLeft;
 
-  public Quota(long steps, MemoryLimit memoryLimit) {
+  /**
+   * Creates the quota of one command.
+   *
+   * @param timeLimit receives the steps that are about to be done, and may throw to refuse them
+   */
+  public Quota(long steps, LongConsumer timeLimit, MemoryLimit memoryLimit) {
+    this.timeLimit = timeLimit;
     this.memoryLimit = memoryLimit;
     stepsLeft = steps;
   }
@@ -39,6 +47,7 @@ public final class Quota {
   public static Quota ofBytes(long bytesMax) {
     return new Quota(
         Long.MAX_VALUE,
+        steps -> {},
         (bytes, more) -> {
           if (more > bytesMax - bytes) {
             throw new NoMemoryException("the value would not fit into maxmemory");
@@ -51,6 +60,15 @@ public final class Quota {
     if (steps > stepsLeft) {
       throw new ExceededException();
     }
+    expect(steps);
+  }
+
+  /**
+   * Announces work of up to this many steps to the time limit of a transaction or script, without
+   * charging it to this quota. The caller must not have changed its value yet.
+   */
+  void expect(long steps) {
+    timeLimit.accept(steps);
   }
 
   /** Charges work that has already been done, without checking the limit. */

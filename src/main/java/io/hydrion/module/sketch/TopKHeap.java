@@ -81,7 +81,7 @@ final class TopKHeap {
 
   /** Returns an item's position in the heap, or -1 if it is absent. */
   int find(long fingerprint, byte[] a, int off, int len, Quota quota) {
-    quota.charge(k() / 4);
+    quota.charge(searchSteps());
     for (int place = k() - 1; place >= 0; place--) {
       if (fingerprint(place) == fingerprint && items[place] != null) {
         quota.charge(1L + len / 32);
@@ -139,6 +139,11 @@ final class TopKHeap {
           IntArrays.stableSort(order, (a, b) -> Long.compare(count(b), count(a)));
           return order;
         });
+  }
+
+  /** Returns the work of comparing a fingerprint with those of all items. */
+  int searchSteps() {
+    return k() / 4;
   }
 
   TopKHeap duplicate() {

@@ -69,6 +69,7 @@ public final class TopKValue extends Sketch {
   /** Hashes an item, and charges the quota for probing its buckets. */
   private long fingerprint(byte[] a, int off, int len, Quota quota) {
     quota.spend(CountMinValue.steps(depth, len));
+    quota.expect(heap.searchSteps());
     return Integer.toUnsignedLong(MurmurHash2.hash32(a, off, len, FINGERPRINT_SEED));
   }
 

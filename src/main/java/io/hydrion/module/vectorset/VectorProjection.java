@@ -14,6 +14,8 @@ public final class VectorProjection {
    */
   public static final int ENTRIES_MAX = 1 << 22;
 
+  private static final int BYTES_PER_STEP = 8 * Float.BYTES;
+
   private final int inputs;
 
   /** The projection matrix as FLOAT32 values, with one row per output dimension. */
@@ -54,6 +56,11 @@ public final class VectorProjection {
   /** Returns the number of dimensions of the projection's input vectors. */
   public int inputs() {
     return inputs;
+  }
+
+  /** Estimates the work of {@link #apply}, in the steps of a budget. */
+  public long steps() {
+    return matrix.length / BYTES_PER_STEP;
   }
 
   long bytes() {

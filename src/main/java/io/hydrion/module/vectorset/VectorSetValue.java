@@ -31,6 +31,11 @@ public final class VectorSetValue implements ObjectValue {
     }
   }
 
+  /** Computing a distance takes a fixed number of steps, and more for a long vector. */
+  private static final long DISTANCE_STEPS = 8;
+
+  private static final int BYTES_PER_STEP = 128;
+
   private static final AtomicLong NEXT_ID = new AtomicLong();
 
   private final long id = NEXT_ID.getAndIncrement();
@@ -121,6 +126,22 @@ public final class VectorSetValue implements ObjectValue {
       append(element);
       graph().linkNext(ef);
     }
+  }
+
+  /** Estimates the work of {@link #put}, in the steps of a budget. */
+  public long stepsToPut(int ef) {
+    long candidates = Math.min(Math.max(shape.m(), Math.min(ef, Hnsw.EF_MAX)), size());
+    return candidates * shape.m() * stepsPerDistance();
+  }
+
+  /** Estimates the work of {@link #remove}, which compares all pairs of an element's neighbours. */
+  public long stepsToRemove() {
+    long neighbours = Math.min(Hnsw.linksMax(shape.m()), size());
+    return neighbours * neighbours / 2 * stepsPerDistance();
+  }
+
+  private long stepsPerDistance() {
+    return DISTANCE_STEPS + shape.space().blobBytes() / BYTES_PER_STEP;
   }
 
   /** Replaces the existing element that has the same name and vector. */

@@ -164,6 +164,32 @@ class QueryRunnerTest extends CommandTest {
 
   @Test
   @Integration
+  void backgroundQuery_needsWorkMemoryEvenIfItIsSmall_whenManyAreRunning() throws IOException {
+    play("FT.CREATE small PREFIX 1 small SCHEMA n NUMERIC");
+    for (int i = 0; i < 200; i++) {
+      play("HSET small" + i + " n 1 t " + "a".repeat(4000));
+    }
+    budget().setLimits(1, 32 << 20);
+    String endless =
+        "FT.AGGREGATE small * TIMEOUT 0 LOAD 1 t"
+            + " FILTER contains(@t,substr(@t,0,2000))".repeat(10);
+    for (int i = 0; i < 64; i++) {
+      send(endless);
+    }
+    awaitQueries(64);
+    assertThat(play("TS.MGET FILTER a=b")).isEqualTo("[]");
+    try (Reservation rest = budget().work().reservation(MemoryBudget.Part.COMMANDS)) {
+      rest.add(budget().work().limit());
+      assertThat(play("TS.MGET FILTER a=b")).startsWith("-OOM");
+    }
+
+    disconnect();
+    awaitQueries(0);
+    awaitUntil(() -> budget().work().reservedBytes() == 0);
+  }
+
+  @Test
+  @Integration
   void idleCursor_isClosedWhenOthersNeedItsMemory() {
     budget().setLimits(1, 10 << 20);
     String open = "TABLE.QUERY 1 t LIMIT 0 40 JOIN t AS b ON 1 a a WITHCURSOR COUNT 1";

@@ -107,8 +107,8 @@ interface PathCondition {
       }
       Regex compiled = compile(right, budget);
       byte[] text = JsonStrings.content(left, budget);
-      boolean matches = compiled.isIn(text, 0, text.length);
-      budget.spend(compiled.size() + 2 * compiled.steps());
+      budget.spend(compiled.size());
+      boolean matches = compiled.isIn(text, 0, text.length, steps -> budget.spend(2 * steps));
       if (!matches && compiled.steps() > Regex.STEPS_MAX) {
         throw new JsonException("the regular expression is too costly for a string of this length");
       }

@@ -81,7 +81,7 @@ final class JsonCall {
   private JsonCall(Request request, RespWriter out) {
     this.request = request;
     this.out = out;
-    budget = request.budget();
+    budget = request.memory().timedBudget();
     // Replayed commands have no work limit. The step count depends on how a document is split into
     // rope leaves, and a command that succeeded on the primary must also succeed on its replicas.
     budget.limitSteps(request.isReplaying() ? Long.MAX_VALUE : Json.STEPS_FREE);

@@ -134,7 +134,7 @@ public final class SuggestionCommands {
     byte[] prefix = request.copy(2);
     require(new String(prefix, UTF_8).length() < PREFIX_CHARS_LIMIT, "Invalid query");
     request.budget().reserve(MATCH_BYTES * Math.min(max, dictionary.size()));
-    List<Match> matches = dictionary.complete(prefix, isFuzzy, max);
+    List<Match> matches = dictionary.complete(prefix, isFuzzy, max, request.memory().timedBudget());
     out.array((long) matches.size() * (1 + (withScores ? 1 : 0) + (withPayloads ? 1 : 0)));
     for (Match match : matches) {
       out.bulk(match.suggestion().text());

@@ -1,5 +1,6 @@
 package io.hydrion.module.search.suggest;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.store.object.ModuleInput;
@@ -91,8 +92,8 @@ public final class SuggestionDictionary implements ObjectValue {
    * @param max the maximum number of results, at least 1
    * @throws CommandError if the search would visit more than half a million entries
    */
-  public List<Match> complete(byte[] prefix, boolean isFuzzy, long max) {
-    return new SuggestionSearch(root, prefix, max).run(isFuzzy);
+  public List<Match> complete(byte[] prefix, boolean isFuzzy, long max, Budget budget) {
+    return new SuggestionSearch(root, prefix, max, budget).run(isFuzzy);
   }
 
   @Override

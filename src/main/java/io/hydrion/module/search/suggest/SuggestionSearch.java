@@ -1,5 +1,6 @@
 package io.hydrion.module.search.suggest;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.module.search.suggest.SuggestionDictionary.Match;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.util.Bytes;
@@ -22,6 +23,9 @@ final class SuggestionSearch {
    */
   private static final int STEPS_PER_LETTER = 16;
 
+  /** The steps of a {@link Budget} that one step of this search takes. */
+  private static final long BUDGET_STEPS = 16;
+
   private static final double TYPO_FACTOR = Math.exp(-2);
   private static final Comparator<Match> BEST_FIRST =
       Comparator.<Match>comparingDouble(match -> 0.0 - match.score())
@@ -31,10 +35,12 @@ final class SuggestionSearch {
   private final Suggestion query;
   private final int queryBytes;
   private final long max;
+  private final Budget budget;
   private final TreeSet<Match> best = new TreeSet<>(BEST_FIRST);
   private int steps;
 
-  SuggestionSearch(@Nullable SuggestionTree root, byte[] prefix, long max) {
+  SuggestionSearch(@Nullable SuggestionTree root, byte[] prefix, long max, Budget budget) {
+    this.budget = budget;
     this.root = root;
     this.max = max;
     queryBytes = prefix.length;
@@ -111,6 +117,7 @@ final class SuggestionSearch {
   }
 
   private void spend(int more) {
+    budget.spend(BUDGET_STEPS * more);
     steps += more;
     if (steps > STEPS_MAX) {
       throw new CommandError("ERR too much work for one command; use a longer prefix or lower MAX");

@@ -167,6 +167,7 @@ public final class CountMinCommands {
             "CMS: width/depth is not equal");
         sources.merge(source, weight, Math::addExact);
       }
+      request.memory().expectSteps(sum.width() * sum.depth() * sources.size());
       sum.setToSum(sources);
     } catch (ArithmeticException e) {
       throw new CommandError("CMS: MERGE overflow");

@@ -280,6 +280,7 @@ public final class CuckooCommands {
     if (filter == null) {
       throw new CommandError("Cuckoo filter was not found");
     }
+    request.memory().expectSteps(filter.compactionSteps());
     filter.compact(true);
     request.db().signals().changedObject(entry);
     out.ok();

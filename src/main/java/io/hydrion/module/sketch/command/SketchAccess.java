@@ -59,6 +59,7 @@ final class SketchAccess {
     }
     return new Quota(
         STEPS_FREE + STEPS_PER_BYTE * request.byteCount(),
+        request.memory()::expectSteps,
         (bytes, more) -> MemoryCheck.forGrowth(request, bytes + more, more));
   }
 

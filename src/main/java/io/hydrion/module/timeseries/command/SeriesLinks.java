@@ -32,6 +32,7 @@ final class SeriesLinks implements TimeSeries.Destinations {
   private static final long READS_FREE = 2_000_000;
 
   private static final long FULL_READS_MAX = 4;
+  private static final long STEPS_PER_READ = 4;
 
   private final ModuleContext context;
   private final Request request;
@@ -174,6 +175,7 @@ final class SeriesLinks implements TimeSeries.Destinations {
         samples.getSum() <= most || request.isCopying(),
         "the rules of the series would have to read too many samples again; use fewer rules or"
             + " shorter buckets");
+    request.memory().expectSteps(STEPS_PER_READ * samples.getSum());
     samplesRead += samples.getSum();
   }
 

@@ -75,10 +75,12 @@ final class VectorAddition {
     require(
         projection != null || reduced == 0,
         "ERR cannot add projection to existing set without projection");
+    request.memory().expectSteps(projection == null ? 0 : projection.steps());
     float[] stored = projection == null ? vector : VectorArguments.project(projection, vector);
     VectorSetCommands.requireMemory(request, set, existing == null ? set.bytes() : 0);
     byte[] newName = request.copy(name);
     VectorElement old = set.get(newName);
+    request.memory().expectSteps(set.stepsToPut(ef) + (old == null ? 0 : set.stepsToRemove()));
     VectorElement element =
         new VectorElement(
             newName, old == null ? null : old.attribute(), quantization.encode(stored));

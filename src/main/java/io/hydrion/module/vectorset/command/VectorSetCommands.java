@@ -163,6 +163,7 @@ final class VectorSetCommands {
     requireArity(request, request.argc() == 3);
     Entry entry = request.writeKey(1);
     VectorSetValue set = request.db().object(entry, VectorSetValue.class);
+    request.memory().expectSteps(set == null ? 0 : set.stepsToRemove());
     if (set == null || !set.remove(request.copy(2))) {
       out.bool(false);
       return;

@@ -2,6 +2,7 @@ package io.hydrion.util.algorithm.regex;
 
 import io.hydrion.util.Bytes;
 import java.util.Arrays;
+import java.util.function.LongConsumer;
 
 /**
  * A POSIX extended regular expression on bytes, with the additions of the TRE library that Redis
@@ -46,6 +47,8 @@ public final class Regex {
    */
   public static final long STEPS_MAX = 10_000_000;
 
+  private static final int STEPS_PER_REPORT = 4096;
+
   private final int size;
   private final byte[] operations;
   private final int[] first;
@@ -70,6 +73,7 @@ public final class Regex {
   private int start;
   private int end;
   private long steps;
+  private long reportedSteps;
 
   Regex(int size, byte[] operations, int[] first, int[] second, long[][] sets) {
     this.size = size;
@@ -134,6 +138,23 @@ public final class Regex {
 
   /** Whether a part of the text matches. */
   public boolean isIn(byte[] a, int off, int len) {
+    return isIn(a, off, len, more -> {});
+  }
+
+  /**
+   * Whether a part of the text matches.
+   *
+   * @param spend receives the {@link #steps} in portions as they are done, and may throw to end the
+   *     search
+   */
+  public boolean isIn(byte[] a, int off, int len, LongConsumer spend) {
+    reportedSteps = 0;
+    boolean matches = search(a, off, len, spend);
+    spend.accept(steps - reportedSteps);
+    return matches;
+  }
+
+  private boolean search(byte[] a, int off, int len, LongConsumer spend) {
     text = a;
     start = off;
     end = off + len;
@@ -153,6 +174,10 @@ public final class Regex {
       }
       if (advance(at)) {
         return true;
+      }
+      if (steps - reportedSteps >= STEPS_PER_REPORT) {
+        spend.accept(steps - reportedSteps);
+        reportedSteps = steps;
       }
     }
   }

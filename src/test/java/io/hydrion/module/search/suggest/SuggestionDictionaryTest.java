@@ -2,6 +2,7 @@ package io.hydrion.module.search.suggest;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.memory.Budget;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
@@ -26,7 +27,7 @@ class SuggestionDictionaryTest {
   }
 
   private List<String> complete(String prefix, boolean isFuzzy, int max) {
-    return dictionary.complete(Bytes.of(prefix), isFuzzy, max).stream()
+    return dictionary.complete(Bytes.of(prefix), isFuzzy, max, Budget.NONE).stream()
         .map(match -> Bytes.string(match.suggestion().text()))
         .toList();
   }
@@ -88,7 +89,7 @@ class SuggestionDictionaryTest {
     SuggestionDictionary copy = dictionary.copy();
     model.keySet().forEach(text -> dictionary.remove(Bytes.of(text)));
     assertThat(dictionary.bytes()).isEqualTo(new SuggestionDictionary().bytes());
-    assertThat(copy.complete(Bytes.EMPTY, false, 10_000)).hasSize(model.size());
+    assertThat(copy.complete(Bytes.EMPTY, false, 10_000, Budget.NONE)).hasSize(model.size());
   }
 
   @Test
@@ -97,7 +98,7 @@ class SuggestionDictionaryTest {
     for (int i = 10_000; i < 30_000; i++) {
       tree = SuggestionTree.put(tree, new Suggestion(Bytes.of("k" + i), 1, Bytes.EMPTY));
     }
-    SuggestionSearch search = new SuggestionSearch(tree, Bytes.of("k"), 5);
+    SuggestionSearch search = new SuggestionSearch(tree, Bytes.of("k"), 5, Budget.NONE);
     assertThat(search.run(false).getLast().suggestion().folded()).isEqualTo("k10004");
     assertThat(search.steps()).isLessThan(500);
   }
