@@ -201,7 +201,7 @@ public final class Exposure {
       risk(!settings.get(TLS_CLUSTER), "without tls-cluster, nodes talk unencrypted");
       risk(
           settings.get(SENTINEL_PORT) != 0 && !settings.get(SENTINEL_AUTH),
-          "with sentinel-auth no, anybody can list the nodes, and use up maxclients");
+          "with sentinel-auth no, anybody can list the nodes");
     }
     risk(
         !settings.get(REPLICAOF).isEmpty() && !settings.get(TLS_REPLICATION),

@@ -282,6 +282,40 @@ class ReplicationGroupTest {
     assertThat(Bytes.string(denied.getInputStream().readAllBytes())).startsWith("-DENIED");
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void relayedStrangers_makeRoomAtMaxclients_butRelayedUsersDoNot(boolean hasOwnPassword)
+      throws IOException {
+    form(
+        new Member("requirepass password"),
+        hasOwnPassword ? new Member("requirepass password") : new Member());
+    WireClient user = wire(replica.proxyPort).send("GET a\r\nAUTH password\r\nECHO \"\\n\"\r\n");
+    assertThat(user.line()).startsWith("-NOAUTH");
+    assertThat(user.bytes(12)).isEqualTo("+OK\r\n$1\r\n\n\r\n");
+    WireClient stranger = wire(replica.proxyPort);
+    assertThat(stranger.ask("RESET")).isEqualTo("+RESET");
+    assertThat(stranger.ask("UNKNOWN \"\\n\\n\"")).startsWith("-");
+    assertThat(stranger.ask("AUTH wrong")).startsWith("-WRONGPASS");
+
+    assertNewClientReplaces(stranger);
+    assertThat(user.ask("PING")).isEqualTo("+PONG");
+  }
+
+  @Test
+  void sentinelGuests_makeRoomAtMaxclients() throws IOException {
+    form("requirepass password", "sentinel-auth no");
+    WireClient guest = wire(replica.sentinelPort);
+    assertThat(guest.ask("PING")).isEqualTo("+PONG");
+    assertNewClientReplaces(guest);
+  }
+
+  /** Checks that the replica, when it is full, closes a connection to admit a new one. */
+  private void assertNewClientReplaces(WireClient stranger) throws IOException {
+    replica.run("CONFIG SET maxclients 1");
+    assertThat(wire(replica.port).ask("QUIT")).isEqualTo("+OK");
+    assertThat(stranger.isClosed()).isTrue();
+  }
+
   @Test
   @Integration
   void clientThatDoesNotRead_meetsThePrimarysLimit_andCostsTheRelayLittle() throws IOException {

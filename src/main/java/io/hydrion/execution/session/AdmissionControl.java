@@ -218,6 +218,7 @@ public final class AdmissionControl {
   public void begin(Session session) {
     if (users.needLogin() && session.isSentinel() && !settings.get(SENTINEL_AUTH)) {
       session.auth().login(users.sentinelGuest());
+      logins.beginGuest(session);
     } else if (users.needLogin()) {
       session.auth().logout(users.defaultUser());
       logins.begin(session, true);

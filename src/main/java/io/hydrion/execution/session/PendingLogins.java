@@ -72,15 +72,17 @@ public final class PendingLogins {
   public final class Login {
     private final Session session;
     private final boolean isAdmitted;
+    private final boolean hasDeadline;
 
     // Guarded by the enclosing instance.
     private long bytes;
     private long sinceMillis = clock.monotonicMillis();
     private boolean hasEnded;
 
-    private Login(Session session, boolean isAdmitted) {
+    private Login(Session session, boolean isAdmitted, boolean hasDeadline) {
       this.session = session;
       this.isAdmitted = isAdmitted;
+      this.hasDeadline = hasDeadline;
     }
 
     /**
@@ -107,14 +109,28 @@ public final class PendingLogins {
   }
 
   /**
-   * Registers a session as waiting for authentication.
+   * Registers a session as waiting for authentication. A session that is already waiting keeps its
+   * place and its deadline.
    *
    * @param isAdmitted whether it counts towards maxclients
    */
-  public synchronized void begin(Session session, boolean isAdmitted) {
-    Login login = new Login(session, isAdmitted);
-    open.add(login);
-    session.auth().setPendingLogin(login);
+  public void begin(Session session, boolean isAdmitted) {
+    add(new Login(session, isAdmitted, true));
+  }
+
+  /**
+   * Registers a guest, which may run a few commands without logging in. All limits apply to it
+   * except for the deadline.
+   */
+  void beginGuest(Session session) {
+    add(new Login(session, true, false));
+  }
+
+  private synchronized void add(Login login) {
+    if (login.session.auth().pendingLogin() == null) {
+      open.add(login);
+      login.session.auth().setPendingLogin(login);
+    }
   }
 
   /** Returns the bytes held by all unauthenticated connections. */
@@ -233,11 +249,16 @@ public final class PendingLogins {
 
   /** Closes connections that have not authenticated within the timeout. */
   public void closeOverdue(long timeoutMillis) {
-    List<Login> overdue = new ArrayList<>();
+    List<Login> overdue;
     synchronized (this) {
       long now = clock.monotonicMillis();
-      while (!open.isEmpty() && now - open.getFirst().sinceMillis >= timeoutMillis) {
-        overdue.add(evict(open.getFirst(), "auth-timeout has passed"));
+      overdue =
+          open.stream()
+              .takeWhile(login -> now - login.sinceMillis >= timeoutMillis)
+              .filter(login -> login.hasDeadline)
+              .toList();
+      for (Login login : overdue) {
+        evict(login, "auth-timeout has passed");
       }
     }
     overdue.forEach(Login::close);

@@ -16,9 +16,7 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.security.acl.User;
 import io.hydrion.security.tls.TlsPeer;
 import io.hydrion.server.Backend;
-import io.hydrion.util.Bytes;
 import io.netty.buffer.ByteBuf;
-import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
@@ -148,7 +146,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
     if (isEncrypted || !userNames.isEmpty()) {
       pipeline.fireUserEventTriggered(new TlsPeer(userNames));
     }
-    channel.writeAndFlush(Unpooled.wrappedBuffer(Bytes.of("+OK\r\n")), channel.voidPromise());
+    RelayedLogin.acceptHandover(channel);
   }
 
   @Override

@@ -36,8 +36,9 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
   /*
    * This node logs in at the primary, and hands the connection over to the client. The primary then
    * applies its logins, limits and timeouts as if the client had come directly. The client's
-   * session on this node only accounts for the connection and its buffers. The buffers are bounded
-   * by backpressure: one side is not read while the other cannot be written.
+   * session on this node only accounts for the connection and its buffers, and RelayedLogin tells
+   * it when the client has logged in. The buffers are bounded by backpressure: one side is not read
+   * while the other cannot be written.
    */
 
   /**
@@ -170,7 +171,7 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
         1,
         reply -> {
           if (reply != null && reply[0] == '+') {
-            connect(group, link.detach(new FromPrimary()));
+            connect(group, link.detach(new FromPrimary()), reply);
           } else {
             link.close();
             // Another thread may have closed the link.
@@ -189,10 +190,9 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
     }
   }
 
-  private void connect(ReplicationGroup group, Channel channel) {
+  private void connect(ReplicationGroup group, Channel channel, byte[] reply) {
     login = null;
     primary = channel;
-    session.auth().endPendingLogin();
     session.cluster().setRelayTarget(loginNode);
     // Check that the primary has not changed during the login. If it changes later, the replication
     // group closes this relayed connection.
@@ -201,6 +201,7 @@ final class ConnectionRelay extends ChannelInboundHandlerAdapter {
       channel.close();
       return;
     }
+    RelayedLogin.follow(channel, reply, session, backend.context().clientMemory().logins());
     channel.config().setOption(ChannelOption.SO_KEEPALIVE, true);
     takeEarly().forEach(bytes -> channel.write(bytes, channel.voidPromise()));
     channel.flush();

@@ -71,6 +71,30 @@ class PendingLoginsTest {
   }
 
   @Test
+  void beginningAgain_asResetDoes_leavesNothingBehindAfterTheLogin() {
+    Session session = connect(100);
+    logins.begin(session, true);
+    session.auth().endPendingLogin();
+    clock.advanceMillis(1000);
+    logins.closeOverdue(1000);
+    assertThat(session.isCutOff()).isFalse();
+    assertThat(logins.bytes()).isZero();
+  }
+
+  @Test
+  void guest_hasNoDeadline_andDoesNotShieldLaterConnections() {
+    Session guest =
+        new Session(
+            1, new NoOutput(), new SessionAddresses("127.0.0.1:1", "127.0.0.1:2", true, false), 0);
+    logins.beginGuest(guest);
+    Session silent = connect(0);
+    clock.advanceMillis(1000);
+    logins.closeOverdue(1000);
+    assertThat(guest.isCutOff()).isFalse();
+    assertThat(silent.isCutOff()).isTrue();
+  }
+
+  @Test
   void closeOldest_skipsThoseThatHaveNoPlaceToGive() {
     Session refused =
         new Session(
