@@ -43,6 +43,10 @@ final class Training {
       INFO
       HELLO 3
       CLIENT LIST
+      CLIENT TRACKING ON
+      GET t
+      SET t v
+      CLIENT TRACKING OFF
       HELLO 2
       SETEX t 100 v
       GET t

@@ -117,7 +117,7 @@ final class WarmUp implements AutoCloseable {
         try {
           CURRENT.set(this);
           isRunning = true;
-          for (int last : List.of(1, 4, rounds)) {
+          for (int last : List.of(0, 1, 4, rounds)) {
             if (awaitIdle()) {
               serve(Files.createTempDirectory(directory, null), Math.min(last, rounds));
             }
@@ -135,7 +135,8 @@ final class WarmUp implements AutoCloseable {
   /**
    * Runs the warm-up rounds up to {@code lastRound} on a new server. The first servers are
    * short-lived, so that the JIT profiles also cover branches that only new threads and empty
-   * shards take.
+   * shards take. The one without rounds runs before the JIT compiler collects profiles, so the
+   * features that it uses do not shape the code for common commands.
    */
   private void serve(Path directory, int lastRound) throws IOException {
     String password = UUID.randomUUID().toString();
@@ -150,6 +151,9 @@ final class WarmUp implements AutoCloseable {
             NativeMemory.open());
     try (server;
         WarmUpTraffic traffic = new WarmUpTraffic(server.port(), password)) {
+      if (lastRound == 0) {
+        traffic.sendFirstUse();
+      }
       for (int round = roundsDone + 1; round <= lastRound && rest(REST_MILLIS); round++) {
         for (int step = 0; step < traffic.steps(); step++) {
           if (!awaitIdle()) {

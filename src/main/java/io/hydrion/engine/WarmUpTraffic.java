@@ -73,6 +73,14 @@ final class WarmUpTraffic implements Closeable {
       PUBLISH channel xxx
       """;
 
+  /** A script that takes and releases a lock, as the libraries for distributed locks do. */
+  private static final String LOCK_SCRIPT =
+      """
+      local reply = redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2])
+      if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', KEYS[1]) end
+      return reply
+      """;
+
   private static final String VALUE = "v".repeat(64);
   private static final String LAST = "last-of-the-pipeline";
   private static final byte[] LAST_REPLY = Bytes.of(LAST + "\r\n");
@@ -120,12 +128,7 @@ final class WarmUpTraffic implements Closeable {
       sockets.removeFirst().close();
     }
     while (sockets.size() < CONNECTIONS) {
-      Socket socket = new Socket();
-      sockets.add(socket);
-      socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), TIMEOUT_MILLIS);
-      socket.setSoTimeout(TIMEOUT_MILLIS);
-      socket.setTcpNoDelay(true);
-      call(socket, "AUTH " + password);
+      connect();
     }
     for (Socket socket : sockets) {
       send(socket, commands.get(number % steps()));
@@ -141,6 +144,27 @@ final class WarmUpTraffic implements Closeable {
     for (Socket socket : sockets.subList(0, CONNECTIONS / 2)) {
       awaitLast(socket);
     }
+  }
+
+  /**
+   * Uses scripts and client-side caching once. Their first use initializes so many classes that it
+   * takes longer than some clients wait for a lock.
+   */
+  void sendFirstUse() throws IOException {
+    Socket socket = connect();
+    call(socket, "HELLO 3", "CLIENT TRACKING ON", "EVALSHA " + "0".repeat(40) + " 1 lock");
+    send(socket, RespWriter.command("EVAL", LOCK_SCRIPT, "1", "lock", "owner", "5000"));
+    call(socket, "PING");
+  }
+
+  private Socket connect() throws IOException {
+    Socket socket = new Socket();
+    sockets.add(socket);
+    socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), TIMEOUT_MILLIS);
+    socket.setSoTimeout(TIMEOUT_MILLIS);
+    socket.setTcpNoDelay(true);
+    call(socket, "AUTH " + password);
+    return socket;
   }
 
   /** Runs commands on an open connection. {@link #step} must have been called first. */

@@ -64,6 +64,20 @@ class WarmUpTest {
   }
 
   @Test
+  void firstUse_runsAScriptOfATrackingClient() throws IOException {
+    Settings real = new Settings(config().build());
+    try (Server server = start(WarmUp.config(real, directory, "secret"));
+        WarmUpTraffic traffic = new WarmUpTraffic(server.port(), "secret");
+        RawSocket client = new RawSocket(server.port())) {
+      traffic.sendFirstUse();
+      client.call("AUTH", "secret");
+      assertThat(client.call("INFO", "everything"))
+          .contains("total_error_replies:1\r\n", "errorstat_NOSCRIPT:count=1\r\n")
+          .contains("tracking_clients:1\r\n", "cmdstat_del:");
+    }
+  }
+
+  @Test
   void realServer_seesNothingOfIt() throws IOException {
     try (Server real = start(config().set("appendonly", "yes").build())) {
       List<Path> before = files(directory);
