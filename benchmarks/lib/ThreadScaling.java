@@ -24,6 +24,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.Semaphore;
 import java.util.regex.Pattern;
 
 /**
@@ -157,6 +158,7 @@ public final class ThreadScaling {
 
   /** A simulated client that runs commands as an event loop would, but without a socket. */
   private static final class Client implements ClientOutput, LogWaiter {
+    private final Semaphore resumed = new Semaphore(0);
     final Server server;
     private final Worker worker;
     private final Session session;
@@ -214,7 +216,11 @@ public final class ThreadScaling {
                 .backend()
                 .dispatcher()
                 .process(session, worker, bytes, at, bytes.length);
-        if (session.halt() != Session.Halt.NONE || out.bytes()[0] == '-') {
+        if (session.waiting().awaitsLock()) {
+          resumed.acquireUninterruptibly();
+          session.resume();
+        }
+        if (session.halt() != Session.Halt.NONE || (out.length() > 0 && out.bytes()[0] == '-')) {
           throw new IllegalStateException(
               session.halt() + ": " + new String(out.bytes(), 0, out.length(), ISO_8859_1));
         }
@@ -229,7 +235,9 @@ public final class ThreadScaling {
     public void close(boolean gently) {}
 
     @Override
-    public void resume() {}
+    public void resume() {
+      resumed.release();
+    }
 
     @Override
     public long pendingBytes() {

@@ -27,6 +27,11 @@ public final class TestServers {
     return new Hydrion(Server.start(config, clock, random, disk, null));
   }
 
+  public static Hydrion start(Config config, Clock clock, @Nullable MetadataQuorum quorum) {
+    return new Hydrion(
+        Server.start(config, clock, Server.randomGenerator(), new FileDisk(), quorum));
+  }
+
   public static Hydrion start(Config config, Disk disk) {
     return start(config, Clock.system(), Server.randomGenerator(), disk);
   }

@@ -685,8 +685,7 @@ public final class Cluster implements AutoCloseable {
   public void beginSwitchover(BitSet slots) {
     // First exclude scripts that may access undeclared keys: they could touch the migrating slots,
     // and cannot be paused midway.
-    boolean isAlone = context.keyspace().locks().beginUndeclaredAccess(Long.MAX_VALUE);
-    assert isAlone;
+    context.keyspace().locks().beginUndeclaredAccess();
     hold(slots);
     awaitRunning();
   }

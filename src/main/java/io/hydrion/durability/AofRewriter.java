@@ -4,12 +4,16 @@ import static io.hydrion.config.Directives.AUTO_AOF_REWRITE_MIN_SIZE;
 import static io.hydrion.config.Directives.AUTO_AOF_REWRITE_PERCENTAGE;
 
 import io.hydrion.config.Settings;
+import io.hydrion.execution.ServerContext;
 import io.hydrion.persistence.aof.AofDirectory;
 import io.hydrion.persistence.log.AppendLog;
 import io.hydrion.persistence.log.LogDirectory;
 import io.hydrion.persistence.log.LogFailure;
 import io.hydrion.persistence.log.LogRewrite;
 import io.hydrion.persistence.snapshot.Snapshot;
+import io.hydrion.store.DeferrableTask;
+import io.hydrion.store.Keyspace;
+import io.hydrion.store.ShardBusyException;
 import io.hydrion.util.Scheduler;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
@@ -43,6 +47,8 @@ public final class AofRewriter {
 
   private final Clock clock;
   private final Scheduler timers;
+  private final Keyspace keyspace;
+  private final Runnable check;
   private final RdbSaver rdbSaver;
   private final DatasetLoader loading;
   private final Settings settings;
@@ -102,16 +108,16 @@ public final class AofRewriter {
   }
 
   AofRewriter(
-      Settings settings,
-      Clock clock,
-      Scheduler timers,
+      ServerContext context,
       AppendLogService durability,
       SnapshotService snapshots,
       RdbSaver rdbSaver,
       DatasetLoader loading) {
-    this.settings = settings;
-    this.clock = clock;
-    this.timers = timers;
+    settings = context.settings();
+    clock = context.clock();
+    timers = context.timers();
+    keyspace = context.keyspace();
+    check = new DeferrableTask(timers, this::checkNow);
     this.durability = durability;
     this.snapshots = snapshots;
     this.rdbSaver = rdbSaver;
@@ -168,28 +174,43 @@ public final class AofRewriter {
    * Starts rewriting the log in the background (BGREWRITEAOF), even if appendonly is off.
    *
    * @return false when another snapshot is being made, or on failure
+   * @throws ShardBusyException on an event loop or timer, if a shard stays locked
    */
   public boolean rewriteInBackground() {
+    Snapshot snapshot;
+    // Lock the shards first, so that no rewrite counts as running while it waits for a script.
+    keyspace.locks().lockOrDefer(keyspace.allShards());
+    try {
+      snapshot = tryBegin();
+    } finally {
+      keyspace.locks().unlock(keyspace.allShards());
+    }
+    if (snapshot != null) {
+      LOG.info("Background append only file rewriting started");
+      snapshots.finishInBackground("hydrion-rewrite", () -> finish(snapshot, files -> {}));
+    }
+    return snapshot != null;
+  }
+
+  /** Acquires the snapshot permit and begins a rewrite. Returns null if either fails. */
+  private @Nullable Snapshot tryBegin() {
     if (durability.isClosed() || !snapshots.acquire()) {
-      return false;
+      return null;
     }
     scheduled = false;
     nextTryMillis = clock.millis() + RETRY_MILLIS;
-    boolean begun = false;
+    Snapshot snapshot = null;
     try {
-      Snapshot snapshot = begin();
-      LOG.info("Background append only file rewriting started");
-      snapshots.finishInBackground("hydrion-rewrite", () -> finish(snapshot, files -> {}));
-      begun = true;
+      snapshot = begin();
     } catch (IOException e) {
       LOG.error("Can't rewrite append only file in background: {}", e.toString());
     } finally {
-      if (!begun) {
+      if (snapshot == null) {
         stats = stats.ended(false, seconds(), 0);
         snapshots.release();
       }
     }
-    return begun;
+    return snapshot;
   }
 
   /**
@@ -325,7 +346,7 @@ public final class AofRewriter {
 
   /** Starts the periodic check of whether the append log needs a rewrite. */
   public void start() {
-    timers.every(CHECK_MILLIS, this::checkNow);
+    timers.every(CHECK_MILLIS, check);
   }
 
   /**
@@ -334,11 +355,11 @@ public final class AofRewriter {
    */
   void checkSoon() {
     nextTryMillis = 0;
-    timers.after(0, this::checkNow);
+    timers.after(0, check);
   }
 
   private void checkNow() {
-    if (!snapshots.isBusy() && !loading.isRunning() && isDue()) {
+    if (!rdbSaver.isSettled() && !snapshots.isBusy() && !loading.isRunning() && isDue()) {
       rewriteInBackground();
     }
   }

@@ -120,9 +120,7 @@ public final class AppendLogService implements AutoCloseable {
     backend = PersistenceBackends.named(settings.get(LOG_FORMAT), LOG_FORMAT::error);
     directoryLock = new DirectoryLock(settings, disk);
     report = new LogFailureReporter(context.clock());
-    aofRewriter =
-        new AofRewriter(
-            settings, context.clock(), context.timers(), this, snapshots, rdbSaver, loading);
+    aofRewriter = new AofRewriter(context, this, snapshots, rdbSaver, loading);
     context.flags().refuseWrites(ServerFlags.CANNOT_LOG, this::writeError);
   }
 
@@ -478,8 +476,7 @@ public final class AppendLogService implements AutoCloseable {
     Keyspace keyspace = context.keyspace();
     // Take the exclusive permit that scripts need for undeclared keys, so that no Lua function runs
     // during the reload.
-    boolean isAlone = keyspace.locks().beginUndeclaredAccess(Long.MAX_VALUE);
-    assert isAlone;
+    keyspace.locks().beginUndeclaredAccess();
     keyspace.locks().lock(keyspace.allShards());
     try {
       AppendLog current = log();

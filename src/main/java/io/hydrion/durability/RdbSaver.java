@@ -15,12 +15,15 @@ import io.hydrion.persistence.rdb.KeyspaceLoader;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.snapshot.Snapshot;
 import io.hydrion.protocol.Errors;
+import io.hydrion.store.DeferrableTask;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.NamedStore;
+import io.hydrion.store.ShardBusyException;
 import io.hydrion.util.Scheduler;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -171,17 +174,36 @@ public final class RdbSaver implements AutoCloseable {
 
   // ---- saving
 
-  /** Starts a background save (BGSAVE); false when one is already running. */
+  /**
+   * Starts a background save (BGSAVE); false when one is already running.
+   *
+   * @throws ShardBusyException on an event loop or timer, if a shard stays locked
+   */
   public boolean saveInBackground() {
-    if (!snapshots.acquire()) {
-      return false;
+    return saveInBackground(null);
+  }
+
+  private boolean saveInBackground(@Nullable SavePoint reason) {
+    Keyspace keyspace = context.keyspace();
+    Snapshot snapshot;
+    // Lock the shards first, so that no save counts as running while it waits for a script.
+    keyspace.locks().lockOrDefer(keyspace.allShards());
+    try {
+      if (!snapshots.acquire()) {
+        return false;
+      }
+      dropped = false;
+      triedSeconds = seconds();
+      stats = stats.began(triedSeconds);
+      // Cleared only after the save is marked as running, so that isPending stays true throughout.
+      scheduled = false;
+      snapshot = begin();
+    } finally {
+      keyspace.locks().unlock(keyspace.allShards());
     }
-    dropped = false;
-    triedSeconds = seconds();
-    stats = stats.began(triedSeconds);
-    // Cleared only after the save is marked as running, so that isPending stays true throughout.
-    scheduled = false;
-    Snapshot snapshot = begin();
+    if (reason != null) {
+      LOG.info("{} changes in {} seconds. Saving...", reason.changes(), reason.seconds());
+    }
     snapshots.finishInBackground("hydrion-snapshot", () -> finishInBackground(snapshot));
     LOG.info("Background saving started");
     return true;
@@ -342,31 +364,34 @@ public final class RdbSaver implements AutoCloseable {
 
   /** Starts checking for save points. */
   public void start() {
-    timers.every(CHECK_MILLIS, this::checkSavePoints);
+    timers.every(CHECK_MILLIS, new DeferrableTask(timers, this::checkSavePoints));
   }
 
   private void checkSavePoints() {
-    if (!snapshots.isBusy() && !loading.isRunning() && (scheduled || isDue())) {
-      saveInBackground();
+    if (settled || snapshots.isBusy() || loading.isRunning()) {
+      return;
+    }
+    SavePoint due = scheduled ? null : dueSavePoint();
+    if (scheduled || due != null) {
+      saveInBackground(due);
     }
   }
 
-  private boolean isDue() {
+  private @Nullable SavePoint dueSavePoint() {
     if (!isSavingWanted()) {
-      return false;
+      return null;
     }
     long now = seconds();
     if (!stats.lastWorked && now - triedSeconds <= RETRY_SECONDS) {
-      return false;
+      return null;
     }
     long changes = changes();
     for (SavePoint point : settings.get(SAVE)) {
       if (changes >= point.changes() && now - stats.lastSaveSeconds > point.seconds()) {
-        LOG.info("{} changes in {} seconds. Saving...", point.changes(), point.seconds());
-        return true;
+        return point;
       }
     }
-    return false;
+    return null;
   }
 
   // ---- loading
@@ -430,8 +455,7 @@ public final class RdbSaver implements AutoCloseable {
     Keyspace keyspace = context.keyspace();
     // Take the exclusive permit that scripts need for undeclared keys, so that no Lua function runs
     // during the reload.
-    boolean isAlone = keyspace.locks().beginUndeclaredAccess(Long.MAX_VALUE);
-    assert isAlone;
+    keyspace.locks().beginUndeclaredAccess();
     keyspace.locks().lock(keyspace.allShards());
     try {
       if (saves && !saveWithPermit()) {
@@ -460,7 +484,14 @@ public final class RdbSaver implements AutoCloseable {
     LOG.info("Saving the final RDB snapshot before exiting.");
     stopBackground();
     pause.holdWrites(); // writes accepted after the final snapshot would be lost
-    boolean worked = save();
+    // A save that was waiting for a script may have begun meanwhile, so keep stopping others.
+    boolean worked =
+        snapshots.await(
+                () -> {
+                  snapshots.stopBackground();
+                  return false;
+                })
+            && saveAndRelease();
     isSavedOnShutdown = worked;
     if (!worked) {
       pause.releaseWrites();
@@ -478,6 +509,14 @@ public final class RdbSaver implements AutoCloseable {
   /** Called when nothing is to be saved any more because the server is shutting down. */
   public void settle() {
     settled = true;
+  }
+
+  /**
+   * Whether the server is shutting down. No snapshot may begin by itself then, because it could
+   * contain half of the writes of a script that the shutdown has killed.
+   */
+  boolean isSettled() {
+    return settled;
   }
 
   /** Writes the final RDB snapshot if one is still needed, and stops any background snapshot. */

@@ -1,5 +1,6 @@
 package io.hydrion.engine;
 
+import io.hydrion.util.NonBlockingThreads;
 import io.hydrion.util.Scheduler;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
@@ -19,7 +20,7 @@ final class Cron implements Scheduler, AutoCloseable {
   private static final long CLOSE_MILLIS_MAX = 5000;
 
   private final ScheduledThreadPoolExecutor executor =
-      new ScheduledThreadPoolExecutor(1, this::newThread);
+      new ScheduledThreadPoolExecutor(1, NonBlockingThreads.factory(this::newThread));
   private final LongAdder busyNanos = new LongAdder();
   private final String name;
   private volatile @Nullable Thread thread;

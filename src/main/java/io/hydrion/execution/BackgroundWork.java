@@ -8,6 +8,8 @@ import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.memory.Reservation;
 import io.hydrion.security.audit.LogTags;
+import io.hydrion.store.LockWaiter;
+import io.hydrion.store.ShardBusyException;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -90,6 +92,7 @@ public final class BackgroundWork {
     Thread thread = Thread.ofVirtual().name("hydrion-background").unstarted(() -> run(job, work));
     session.setHalt(Session.Halt.BLOCKED);
     session.waiting().setBackgroundThread(thread);
+    session.waiting().lend();
     running.add(thread);
     thread.start();
     if (closed) {
@@ -117,6 +120,7 @@ public final class BackgroundWork {
       }
     } finally {
       job.memory.close();
+      job.session.waiting().giveBack();
       running.remove(Thread.currentThread());
     }
   }
@@ -134,12 +138,21 @@ public final class BackgroundWork {
             throw new IllegalStateException(e);
           };
     }
-    Worker worker = workers.take();
-    try {
-      return finish(worker, job, then, work.thenWrites());
+    try (LockWaiter waiter = new LockWaiter()) {
+      while (true) {
+        ShardBusyException miss;
+        Worker worker = workers.take();
+        try {
+          return finish(worker, job, then, work.thenWrites());
+        } catch (ShardBusyException busy) {
+          miss = busy;
+        } finally {
+          workers.release(worker); // a worker is too large for each waiting job to keep one
+        }
+        waiter.await(miss, () -> false);
+      }
     } finally {
       work.last().run();
-      workers.release(worker);
     }
   }
 

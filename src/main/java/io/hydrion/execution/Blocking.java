@@ -8,13 +8,15 @@ import io.hydrion.execution.session.PendingReplies;
 import io.hydrion.execution.session.Session;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.DeferrableTask;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
+import io.hydrion.store.ShardBusyException;
 import io.hydrion.util.Scheduler;
-import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
@@ -31,8 +33,9 @@ public final class Blocking {
    * The reply goes to the waiting client's own thread, which then resumes its queued commands.
    *
    * A wait is ended by a served command, the timer (or CLIENT UNBLOCK), and the end of the
-   * connection. The first to set `done` wins, and each sets it under the waiting command's locks:
-   * otherwise a command could be served after its client had given up.
+   * connection. The first to set `isDone` wins. A retry holds the waiter's monitor, so that a command
+   * is never served after its client has given up, and ending a wait needs no shard lock. If a retry
+   * finds a shard locked for long, the timer thread serves the key once the shard is free.
    *
    * One task handles all timeouts: it runs at the earliest deadline, but at least ten times a
    * second, since the clock may be set.
@@ -48,6 +51,9 @@ public final class Blocking {
 
   /** When to retry the commands that wait for a key although nobody has changed it. */
   private final Map<DatabaseKey, Long> attempts = new ConcurrentHashMap<>();
+
+  /** The ready keys that the timer thread is going to serve, because a shard was locked. */
+  private final Set<DatabaseKey> deferred = ConcurrentHashMap.newKeySet();
 
   /**
    * The worker for timed retries of blocked commands. The timer thread creates it on first use and
@@ -90,8 +96,10 @@ public final class Blocking {
             wait.timeoutReply(),
             order.getAndIncrement());
     session.setHalt(Session.Halt.BLOCKED);
-    session.waiting().setWaiter(waiter);
-    waiters.add(waiter);
+    synchronized (waiter) {
+      session.waiting().setWaiter(waiter);
+      waiters.add(waiter);
+    }
     if (waiter.memory() > BlockedClient.UNCOUNTED_MAX) {
       context.clientMemory().update(session);
     }
@@ -115,9 +123,24 @@ public final class Blocking {
       retrying = worker;
     }
     worker.readClock();
-    worker.changes().addReady(key);
-    executor.settle(worker);
-    worker.forgetValues();
+    deferred.remove(key);
+    try {
+      serveWaiters(worker, key);
+    } catch (ShardBusyException busy) {
+      if (deferred.add(key)) {
+        throw busy;
+      }
+    } finally {
+      executor.settle(worker);
+      worker.forgetValues();
+    }
+  }
+
+  /** Makes the timer thread retry the commands that wait for a key, once their shards are free. */
+  private void tryAgainSoon(DatabaseKey key) {
+    if (deferred.add(key)) {
+      timers.after(0, new DeferrableTask(timers, () -> tryAgain(key)));
+    }
   }
 
   /** Schedules the next check of the clock for the earliest deadline, or earlier. */
@@ -157,7 +180,7 @@ public final class Blocking {
       }
       for (Map.Entry<DatabaseKey, Long> attempt : attempts.entrySet()) {
         if (attempt.getValue() <= now && attempts.remove(attempt.getKey(), attempt.getValue())) {
-          tryAgain(attempt.getKey());
+          tryAgainSoon(attempt.getKey());
         }
       }
     } finally {
@@ -221,17 +244,15 @@ public final class Blocking {
     return true;
   }
 
-  /** Ends a wait unless it has already ended; takes its locks. */
-  private boolean finish(BlockedClient waiter) {
-    keyspace.locks().lock(waiter.shardSet);
-    try {
-      boolean first = waiter.done.compareAndSet(false, true);
-      if (first) {
-        waiters.remove(waiter);
+  /** Ends a wait unless it has already ended. */
+  boolean finish(BlockedClient waiter) {
+    synchronized (waiter) {
+      if (waiter.isDone) {
+        return false;
       }
-      return first;
-    } finally {
-      keyspace.locks().unlock(waiter.shardSet);
+      waiter.isDone = true;
+      waiters.remove(waiter);
+      return true;
     }
   }
 
@@ -282,41 +303,37 @@ public final class Blocking {
 
   /** Runs the commands that wait for a key, oldest first, until the key is used up. */
   void serve(Worker worker, DatabaseKey key) {
+    try {
+      serveWaiters(worker, key);
+    } catch (ShardBusyException busy) {
+      tryAgainSoon(key);
+    }
+  }
+
+  private void serveWaiters(Worker worker, DatabaseKey key) {
     byte[] bytes = key.key().bytes();
     Entry entry = new Entry().key(bytes, 0, bytes.length, keyspace.seed());
     Shard shard = keyspace.shardOfSlot(entry.slot());
-    List<BlockedClient> waiting;
-    boolean there;
-    shard.lock();
-    try {
-      waiting = waiters.of(key);
-      there = exists(shard, key, entry);
-    } finally {
-      shard.unlock();
-    }
-    for (BlockedClient waiter : waiting) {
+    boolean there = exists(shard, key, entry);
+    for (BlockedClient waiter : waiters.of(key)) {
       OwnedBytes reply = executor.serve(worker, waiter);
       if (reply != null) {
         waiter.session.waiting().setWaiter(null);
         release(
             waiter.session, reply, worker.appender().position(), worker.takeServedUnconfirmed());
-      } else if (there && !existsNow(shard, key, entry)) {
+      } else if (there && !exists(shard, key, entry)) {
         return;
       }
     }
   }
 
-  private static boolean existsNow(Shard shard, DatabaseKey key, Entry entry) {
-    shard.lock();
+  private boolean exists(Shard shard, DatabaseKey key, Entry entry) {
+    keyspace.locks().lockBriefly(1L << shard.index());
     try {
-      return exists(shard, key, entry);
+      Partition partition = shard.partition(key.database());
+      return partition != null && partition.find(entry);
     } finally {
       shard.unlock();
     }
-  }
-
-  private static boolean exists(Shard shard, DatabaseKey key, Entry entry) {
-    Partition partition = shard.partition(key.database());
-    return partition != null && partition.find(entry);
   }
 }

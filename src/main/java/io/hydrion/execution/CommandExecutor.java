@@ -11,12 +11,15 @@ import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTable;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.security.audit.LogTags;
+import io.hydrion.store.ShardBusyException;
+import io.hydrion.store.ShardLocks;
 import io.hydrion.store.Stores;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.util.Bytes;
@@ -34,16 +37,18 @@ public final class CommandExecutor {
   /*
    * Every command goes through these steps, in this order:
    *
-   *   1. Lock the shards of its keys (ShardLocks describes how deadlocks are avoided).
+   *   1. Lock the shards of its keys (ShardLocks describes how deadlocks are avoided). If a short
+   *      wait is not enough, ShardBusyException makes the caller suspend the command. After any
+   *      wait, the clock is read again.
    *   2. Check under the locks that it may still run: a pause may have begun or a slot moved.
    *   3. Run the handler; time and count it.
    *   4. Append its effects to the journal, which thus has them in the order of the changes.
-   *   5. Tell the KeyListeners what has changed, record what the client may cache, and unlock.
-   *   6. Publish events, and serve clients blocked on keys that have become ready.
-   *   7. Reply, but not before the append log has the effects: JournalAppender has the
-   *      log position that the reply has to wait for, and its sender waits. The sender also waits
-   *      for
-   *      replicas, if they have to confirm the changes (Worker.takeUnconfirmed).
+   *   5. Tell the KeyListeners what has changed, record what the client may cache, queue its events
+   *      and messages for their subscribers, and unlock.
+   *   6. Serve clients blocked on keys that have become ready.
+   *   7. Reply, but not before the append log has the effects: JournalAppender has the log position
+   *      that the sender of the reply waits for. The sender also waits for replicas, if they have
+   *      to confirm the changes (Worker.takePendingReplies).
    *
    * The methods differ as follows:
    *
@@ -73,10 +78,6 @@ public final class CommandExecutor {
      */
     CHECK_AGAIN,
     /**
-     * The command has not run, because another thread has held the locks of its keys for too long.
-     */
-    BUSY,
-    /**
      * The command has not run, because the keys from {@link StoreRules#takeWanted} must first be
      * loaded from the disk tier.
      */
@@ -86,9 +87,9 @@ public final class CommandExecutor {
   private final ServerContext context;
   private final ServerFlags serverFlags;
   private final HandlerRunner runner;
-  private final KeyspaceNotifier notifications;
   private final SlabAllocator slabs;
   private final Stores stores;
+  private final ShardLocks shardLocks;
   private final CommandHandler[] handlers;
   private final BiFunction<CommandSpec, CommandHandler, CommandHandler> decorator;
   private final Blocking blocking;
@@ -109,11 +110,11 @@ public final class CommandExecutor {
     this.decorator = decorator;
     slabs = context.keyspace().slabs();
     stores = context.keyspace().stores();
+    shardLocks = context.keyspace().locks();
     localExpiries = new LocalExpiries(context.keyspace());
     this.context = context;
     serverFlags = context.flags();
     runner = new HandlerRunner(context, this);
-    notifications = new KeyspaceNotifier(serverFlags, context.pubSub());
     handlers = new CommandHandler[CommandTable.CAPACITY];
     blocking = new Blocking(context, this);
     workers = new WorkerPool(context);
@@ -173,13 +174,14 @@ public final class CommandExecutor {
    * Asks the interceptor about a client's command before all other checks.
    *
    * @return the error to reply; null when it may run
+   * @throws ShardBusyException if the command's shards stay locked
    */
   public @Nullable String refusal(Worker worker, Request request) {
     CommandInterceptor current = interceptor;
     if (current == null || request.session().isPrimary()) {
       return null;
     }
-    worker.locks().awaitAll(shards(worker, request));
+    worker.locks().holdAll(shards(worker, request), false);
     try {
       return current.refuse(request);
     } finally {
@@ -213,6 +215,7 @@ public final class CommandExecutor {
    * Runs the request's command, which has passed the checks.
    *
    * @param restrictions the restrictions in force when it was checked
+   * @throws ShardBusyException if the command has not run, because it has to wait for a lock
    */
   public Outcome run(Worker worker, Request request, int restrictions) {
     CommandSpec command = request.command();
@@ -224,9 +227,10 @@ public final class CommandExecutor {
     } else if (!command.hasOneKey()) {
       return runUnderMany(worker, request, restrictions);
     }
-    if (!locks.hold(request.locks().shardOfKey(1))) {
-      return Outcome.BUSY;
-    } else if (command.has(CommandFlags.FOLLOWS_LINKS) && request.locks().mayFollowDistantLinks()) {
+    int shard = request.locks().shardOfKey(1);
+    yieldToWaiters(request, 1L << shard, false);
+    locks.hold(shard);
+    if (command.has(CommandFlags.FOLLOWS_LINKS) && request.locks().mayFollowDistantLinks()) {
       return runUnderMany(worker, request, restrictions);
     }
     if (serverFlags.restrictions() != restrictions) {
@@ -245,22 +249,18 @@ public final class CommandExecutor {
   }
 
   private Outcome runUnderMany(Worker worker, Request request, int restrictions) {
-    HeldLocks locks = worker.locks();
     if (request.hasFlag(CommandFlags.LONG) && request.suspension().mayOffload()) {
-      String refusal = refusal(worker, request);
-      if (refusal == null) {
-        LongCommands.Batch longBatch = longCommands.begin(request);
-        if (longBatch == null) {
-          worker.out().error(NoMemoryException.WORK_ERROR);
-        }
-        worker.setLongBatch(longBatch);
-      } else {
-        runner.refuse(request, refusal, worker.out());
-      }
-      return Outcome.DONE;
+      return beginLongBatch(worker, request);
     }
-    if (!locks.holdAll(shards(worker, request), request.hasFlag(CommandFlags.UNDECLARED_KEYS))) {
-      return Outcome.BUSY;
+    HeldLocks locks = worker.locks();
+    long shards = shards(worker, request);
+    boolean usesUndeclaredKeys = request.hasFlag(CommandFlags.UNDECLARED_KEYS);
+    yieldToWaiters(request, shards, usesUndeclaredKeys);
+    locks.holdAll(shards, usesUndeclaredKeys);
+    boolean excludesLongCommands = usesUndeclaredKeys && request.suspension().mayOffload();
+    if (excludesLongCommands && !longCommands.tryExclude()) {
+      locks.release();
+      return beginLongBatch(worker, request);
     }
     try {
       if (serverFlags.restrictions() != restrictions || hasBecomeLong(request)) {
@@ -270,9 +270,35 @@ public final class CommandExecutor {
       }
       runner.invoke(worker, request, handlers[request.command().id()], worker.out());
     } finally {
+      if (excludesLongCommands) {
+        longCommands.endExclusion();
+      }
       locks.release();
     }
     settle(worker);
+    return Outcome.DONE;
+  }
+
+  /** Makes a new command that may be slow wait for those that are already waiting for its locks. */
+  private void yieldToWaiters(Request request, long shards, boolean usesUndeclaredKeys) {
+    if (!request.command().isConstantTime()
+        && (request.session().restrictions() & Session.AWAITED_LOCK) == 0
+        && !request.isReplaying()) {
+      shardLocks.yieldToWaiters(shards, usesUndeclaredKeys);
+    }
+  }
+
+  private Outcome beginLongBatch(Worker worker, Request request) {
+    String refusal = refusal(worker, request);
+    if (refusal == null) {
+      LongCommands.Batch longBatch = longCommands.begin(request);
+      if (longBatch == null) {
+        worker.out().error(NoMemoryException.WORK_ERROR);
+      }
+      worker.setLongBatch(longBatch);
+    } else {
+      runner.refuse(request, refusal, worker.out());
+    }
     return Outcome.DONE;
   }
 
@@ -291,10 +317,14 @@ public final class CommandExecutor {
    */
   public boolean joinLongBatch(Worker worker, Request request) {
     LongCommands.Batch longBatch = worker.longBatch();
-    return longBatch != null
-        && request.hasFlag(CommandFlags.LONG)
-        && refusal(worker, request) == null
-        && longBatch.add(request);
+    try {
+      return longBatch != null
+          && request.hasFlag(CommandFlags.LONG)
+          && refusal(worker, request) == null
+          && longBatch.add(request);
+    } catch (ShardBusyException busy) {
+      return false;
+    }
   }
 
   /** The shards that a command needs; for EXEC those of the queued commands and watched keys. */
@@ -329,17 +359,20 @@ public final class CommandExecutor {
   }
 
   /**
-   * Publishes pending keyspace notifications and serves blocked clients. Called with no lock held.
+   * Does what remains after a command or another change: sends the client its own messages, runs
+   * the command's tasks, and serves blocked clients. Called with no lock held.
    */
   public void settle(Worker worker) {
     PostCommandTasks changes = worker.changes();
-    if (changes.isEmpty()) {
-      return;
-    }
-    notifications.publish(worker, changes.takeNotices());
-    for (DatabaseKey key; (key = changes.takeReady()) != null; ) {
+    worker.writeHeldMessages();
+    while (!changes.isEmpty()) {
+      changes.takeTasks().forEach(Runnable::run);
+      DatabaseKey key = changes.takeReady();
+      if (key == null) {
+        return;
+      }
       blocking.serve(worker, key);
-      notifications.publish(worker, changes.takeNotices());
+      worker.writeHeldMessages();
     }
   }
 
@@ -349,15 +382,23 @@ public final class CommandExecutor {
    * Runs the command of a blocked client again because one of its keys may be ready.
    *
    * @return the reply; null when the client keeps waiting, or no longer waits
+   * @throws ShardBusyException if the command's shards stay locked
    */
   @Nullable OwnedBytes serve(Worker worker, BlockedClient waiter) {
+    worker.locks().holdAll(waiter.shardSet, false);
+    try {
+      synchronized (waiter) {
+        return waiter.isDone ? null : retry(worker, waiter);
+      }
+    } finally {
+      worker.locks().release();
+    }
+  }
+
+  private @Nullable OwnedBytes retry(Worker worker, BlockedClient waiter) {
     RespWriter out = worker.servingOut();
     Request request = worker.servingRequest();
-    worker.locks().awaitAll(waiter.shardSet);
     try {
-      if (waiter.done.get()) {
-        return null;
-      }
       out.setResp3(waiter.session.isResp3());
       request.point(waiter.command, waiter.session);
       request.suspension().setRetry();
@@ -377,15 +418,12 @@ public final class CommandExecutor {
       } else {
         out.error(refusal);
       }
-      if (request.suspension().waits() || !waiter.done.compareAndSet(false, true)) {
-        return null;
-      }
-      context.waiters().remove(waiter);
-      return takeReply(request, out);
+      return request.suspension().waits() || !blocking.finish(waiter)
+          ? null
+          : takeReply(request, out);
     } finally {
       out.clear();
       request.clear();
-      worker.locks().release();
     }
   }
 
@@ -395,14 +433,16 @@ public final class CommandExecutor {
    * @param shards the shards of its keys
    * @param writes whether {@code then} needs writes to be allowed
    * @return the reply; null when more work has to be done first
+   * @throws ShardBusyException if the command has not been finished, because it has to wait for a
+   *     lock
    */
   @Nullable OwnedBytes finish(
       Worker worker, Request request, long shards, CommandHandler then, boolean writes) {
     try {
       if (writes) {
-        awaitAllowed(worker, request);
+        lockUnpaused(worker, request, shards(worker, request));
       } else {
-        worker.locks().awaitAll(shards);
+        worker.locks().holdAll(shards, false);
       }
       String error = writes ? serverFlags.writeError() : null;
       CommandHandler handler =
@@ -418,20 +458,53 @@ public final class CommandExecutor {
     }
   }
 
-  /** Runs a command on a thread of its own while only its client waits. */
-  OwnedBytes offload(Worker worker, Request request) {
+  /**
+   * Runs a command on a thread of its own while only its client waits, and returns its reply. The
+   * locks are still held afterwards.
+   *
+   * @param hasWaited whether the command has already had to wait for a lock
+   * @throws ShardBusyException if the command has not run, because it has to wait for a lock
+   */
+  OwnedBytes offload(Worker worker, Request request, boolean hasWaited) {
     LogTags.Source outer = LogTags.swap(request.session());
     try {
-      if (stores.isUsed()) {
-        worker.storeRules().prefetch(request);
+      String refusal = lockOffloaded(worker, request, hasWaited);
+      if (refusal != null) {
+        return refuseOffloaded(worker, request, refusal);
       }
-      awaitAllowed(worker, request);
+      worker.timer().restart();
       invoke(worker, request, worker.out());
+      worker.publishChanges();
       return takeReply(request, worker.out());
     } finally {
       LogTags.swap(outer);
-      worker.locks().release();
     }
+  }
+
+  /** Returns an error in place of an offloaded command's reply. An EXEC ends its transaction. */
+  OwnedBytes refuseOffloaded(Worker worker, Request request, String error) {
+    boolean isExec = request.command().has(CommandFlags.LOCKS_QUEUED);
+    worker.stats().rejected[request.command().id()]++;
+    runner.refuse(request, isExec ? Errors.execAborted(error) : error, worker.out());
+    return takeReply(request, worker.out());
+  }
+
+  /** Locks the shards of an offloaded command. Returns an error if it may no longer run. */
+  private @Nullable String lockOffloaded(Worker worker, Request request, boolean hasWaited) {
+    long shards = shards(worker, request);
+    try {
+      if (!hasWaited) {
+        shardLocks.yieldToWaiters(shards, request.hasFlag(CommandFlags.UNDECLARED_KEYS));
+      }
+      lockUnpaused(worker, request, shards);
+    } catch (ShardBusyException busy) {
+      if (serverFlags.isBusy()) {
+        return serverFlags.busyError();
+      }
+      throw busy;
+    }
+    worker.readClock();
+    return request.isWrite() ? serverFlags.writeError() : null;
   }
 
   /**
@@ -449,11 +522,9 @@ public final class CommandExecutor {
   }
 
   /** Locks the shards of a command at a moment when clients are not paused. */
-  private void awaitAllowed(Worker worker, Request request) {
+  private void lockUnpaused(Worker worker, Request request, long shards) {
     while (true) {
-      worker
-          .locks()
-          .awaitAll(shards(worker, request), request.hasFlag(CommandFlags.UNDECLARED_KEYS));
+      worker.locks().holdAll(shards, request.hasFlag(CommandFlags.UNDECLARED_KEYS));
       CommandInterceptor current = interceptor;
       boolean isHeld = current != null && current.isHeld(request);
       if (!isHeld && !pause.holdsBack(request.flags())) {
@@ -465,6 +536,7 @@ public final class CommandExecutor {
       } else {
         pause.awaitWrites();
       }
+      worker.readClock();
     }
   }
 
@@ -473,12 +545,10 @@ public final class CommandExecutor {
   /**
    * Runs commands of this server's primary as one atomic change.
    *
-   * @return false if another thread has held their keys for too long; none has run then
+   * @throws ShardBusyException if none has run, because their shards stay locked
    */
-  public boolean runBatch(Worker worker, long shards, Consumer<Worker> batch) {
-    if (!worker.locks().holdAll(shards, false)) {
-      return false;
-    }
+  public void runBatch(Worker worker, long shards, Consumer<Worker> batch) {
+    worker.locks().holdAll(shards, false);
     try {
       worker.effects().begin();
       worker.timer().restart();
@@ -491,7 +561,6 @@ public final class CommandExecutor {
     }
     stores.all().forEach(store -> worker.storeRules().demote(store, true));
     settle(worker);
-    return true;
   }
 
   /** Runs one command of a batch, whose locks are held. */
@@ -539,6 +608,8 @@ public final class CommandExecutor {
   /**
    * Locks a shard for changes that no command makes, such as expiry. The caller must then call
    * {@link #end}, and {@link #settle} once no lock is held.
+   *
+   * @throws ShardBusyException on an event loop or timer, if the shard stays locked
    */
   public void begin(Worker worker, int shard) {
     worker.locks().awaitAll(1L << shard);

@@ -19,8 +19,6 @@ import org.jspecify.annotations.Nullable;
 public final class EvictionPool {
   private static final int SIZE_MAX = 16;
 
-  private static final long LOCK_TIMEOUT_NANOS = 50_000_000;
-
   /** Keys are sampled for this many evictions at once, so that their CPU cache misses overlap. */
   public static final int EVICTIONS_PER_SAMPLE = 4;
 
@@ -61,8 +59,8 @@ public final class EvictionPool {
   private int drawn;
   private int evictions;
 
-  /** A bit mask of the shards whose lock this worker timed out on at its last attempt. */
-  private long stuck;
+  /** The shard whose lock kept the latest eviction from finding a key, or null. */
+  public @Nullable Shard lockedShard;
 
   public EvictionPool(Keyspace keyspace, long seed) {
     this.keyspace = keyspace;
@@ -121,17 +119,6 @@ public final class EvictionPool {
   /** Forces the partitions' key counts to be refreshed before the next random pick. */
   public void recount() {
     drawsLeft = 0;
-  }
-
-  /**
-   * Locks a shard, giving up only if it is held for long, e.g. by a script. Skipping a merely busy
-   * shard would evict more valuable keys elsewhere.
-   */
-  public boolean tryLock(Shard shard) {
-    long bit = 1L << shard.index();
-    boolean isLocked = shard.tryLock() || ((stuck & bit) == 0 && shard.tryLock(LOCK_TIMEOUT_NANOS));
-    stuck = isLocked ? stuck & ~bit : stuck | bit;
-    return isLocked;
   }
 
   private void count(boolean volatileOnly) {

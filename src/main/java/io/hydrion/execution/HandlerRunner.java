@@ -15,6 +15,8 @@ import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.store.LockWaiter;
+import io.hydrion.store.ShardBusyException;
 import io.hydrion.store.Stores;
 import io.hydrion.store.tier.TierException;
 import org.slf4j.Logger;
@@ -285,6 +287,10 @@ final class HandlerRunner {
         effects.failedHalfWay();
       }
       replaceReply(session, out, length, drained, Errors.of(e));
+    } catch (ShardBusyException busy) {
+      assert out.drained() == drained && request.suspension().mayOffload();
+      out.truncate(length);
+      runAgainInBackground(request, handler, busy);
     } catch (CommandError | BudgetException e) {
       replaceReply(session, out, length, drained, String.valueOf(e.getMessage()));
     } catch (TierException e) {
@@ -313,6 +319,27 @@ final class HandlerRunner {
       request.finish();
     }
     return true;
+  }
+
+  /**
+   * Starts a handler over on a thread that may block, because it has missed a lock that it takes by
+   * itself. Starting over on the event loop could repeat a long scan without end.
+   */
+  private void runAgainInBackground(
+      Request request, CommandHandler handler, ShardBusyException miss) {
+    LockWaiter waiter = new LockWaiter();
+    request.session().waiting().setDeferred();
+    request
+        .suspension()
+        .awaitToWrite(
+            () -> waiter.await(miss, serverFlags::isBusy),
+            (again, out) -> {
+              if (serverFlags.isBusy()) {
+                throw new CommandError(serverFlags.busyError());
+              }
+              handler.handle(again, out);
+            },
+            waiter::close);
   }
 
   private void call(Request request, CommandHandler handler, RespWriter out) {

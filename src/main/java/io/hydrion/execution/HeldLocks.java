@@ -1,12 +1,10 @@
 package io.hydrion.execution;
 
-import static io.hydrion.config.Directives.BUSY_REPLY_THRESHOLD;
-
-import io.hydrion.config.Settings;
-import io.hydrion.execution.change.PendingChanges;
 import io.hydrion.store.Keyspace;
+import io.hydrion.store.LockWaiter;
+import io.hydrion.store.ShardBusyException;
 import io.hydrion.store.ShardLocks;
-import java.util.concurrent.TimeUnit;
+import io.hydrion.util.NonBlockingThreads;
 
 /**
  * The shard locks that one thread holds for what it runs. A single shard's lock is kept from one
@@ -18,8 +16,7 @@ public final class HeldLocks {
 
   private final Keyspace keyspace;
   private final ShardLocks locks;
-  private final Settings settings;
-  private final PendingChanges changes;
+  private final Worker worker;
   private int single = NONE;
   private long set;
 
@@ -29,27 +26,27 @@ public final class HeldLocks {
    */
   private boolean hasUndeclaredPermit;
 
-  public HeldLocks(Keyspace keyspace, Settings settings, PendingChanges changes) {
-    this.changes = changes;
+  HeldLocks(Keyspace keyspace, Worker worker) {
     this.keyspace = keyspace;
-    this.settings = settings;
+    this.worker = worker;
     locks = keyspace.locks();
   }
 
   /**
-   * Locks this shard and releases all others. Returns false if another thread has held it for too
-   * long.
+   * Locks this shard and releases all others.
+   *
+   * @throws ShardBusyException if a short wait was not enough
    */
-  public boolean hold(int shard) {
+  public void hold(int shard) {
     if (single == shard) {
-      return true;
+      return;
     }
     release();
-    if (!keyspace.shard(shard).tryLock() && !locks.lock(1L << shard, timeoutNanos())) {
-      return false;
+    if (!keyspace.shard(shard).tryLock()) {
+      locks.lockBriefly(1L << shard);
+      worker.readClock();
     }
     single = shard;
-    return true;
   }
 
   /**
@@ -57,46 +54,50 @@ public final class HeldLocks {
    *
    * @param mayUseUndeclaredKeys whether the command may need further shards for undeclared keys
    *     ({@link #holdMore})
-   * @return false if the wait for a lock, or for the permit for undeclared keys, timed out
+   * @throws ShardBusyException if a short wait was not enough; no lock is held then
    */
-  public boolean holdAll(long shards, boolean mayUseUndeclaredKeys) {
-    return lock(shards, mayUseUndeclaredKeys, timeoutNanos());
+  public void holdAll(long shards, boolean mayUseUndeclaredKeys) {
+    release();
+    // The thread already has the permit for undeclared keys while it reloads the append log.
+    if (mayUseUndeclaredKeys && !locks.hasUndeclaredAccess()) {
+      if (!locks.tryBeginUndeclaredAccess()) {
+        locks.beginUndeclaredAccessBriefly();
+        worker.readClock();
+      }
+      hasUndeclaredPermit = true;
+    }
+    if (!locks.tryLock(shards)) {
+      try {
+        locks.lockBriefly(shards);
+      } catch (ShardBusyException busy) {
+        release();
+        throw busy;
+      }
+      worker.readClock();
+    }
+    set = shards;
   }
 
-  /** Locks these shards and releases all others, waiting without a timeout. */
+  /**
+   * Locks these shards and releases all others, and waits as long as the calling thread may.
+   *
+   * @throws ShardBusyException on an event loop or timer, if a short wait was not enough
+   */
   public void awaitAll(long shards) {
     awaitAll(shards, false);
   }
 
-  /** Locks shards like {@link #holdAll}, but waits without a timeout. */
+  /** Locks shards like {@link #holdAll}, but waits like {@link #awaitAll(long)}. */
   public void awaitAll(long shards, boolean mayUseUndeclaredKeys) {
-    lock(shards, mayUseUndeclaredKeys, Long.MAX_VALUE);
-  }
-
-  private boolean lock(long shards, boolean mayUseUndeclaredKeys, long timeoutNanos) {
-    release();
-    // Acquire the permit to access undeclared keys, unless this thread already holds it, as it does
-    // while reloading the append log.
-    if (mayUseUndeclaredKeys && !locks.hasUndeclaredAccess()) {
-      if (!locks.beginUndeclaredAccess(timeoutNanos)) {
-        return false;
+    try {
+      holdAll(shards, mayUseUndeclaredKeys);
+    } catch (ShardBusyException busy) {
+      if (NonBlockingThreads.isCurrent()) {
+        throw busy;
       }
-      hasUndeclaredPermit = true;
+      LockWaiter.retry(busy, () -> holdAll(shards, mayUseUndeclaredKeys));
+      worker.readClock();
     }
-    if (!locks.lock(shards, timeoutNanos)) {
-      release();
-      return false;
-    }
-    set = shards;
-    return true;
-  }
-
-  /**
-   * How long a command waits for a shard lock before its client is told that the server is busy.
-   */
-  private long timeoutNanos() {
-    long millis = settings.get(BUSY_REPLY_THRESHOLD);
-    return millis <= 0 ? Long.MAX_VALUE : TimeUnit.MILLISECONDS.toNanos(millis);
   }
 
   /**
@@ -125,9 +126,16 @@ public final class HeldLocks {
     return single == NONE ? set : set | 1L << single;
   }
 
-  /** Delivers pending key changes to the listeners, then releases all locks. */
+  /** {@linkplain Worker#publishChanges Publishes} the pending changes, then releases all locks. */
   public void release() {
-    changes.deliver();
+    try {
+      worker.publishChanges();
+    } finally {
+      unlock();
+    }
+  }
+
+  private void unlock() {
     int shard = single;
     if (shard != NONE) {
       single = NONE;

@@ -352,7 +352,7 @@ public final class KeySignals implements ChangeOrigin {
 
   @Override
   public void beforeReply(Supplier<? extends CompletionStage<?>> task) {
-    worker.changes().addFirst(() -> flushAfter(task.get()));
+    worker.changes().addTask(() -> flushAfter(task.get()));
   }
 
   private void flushAfter(CompletionStage<?> task) {

@@ -21,14 +21,13 @@ final class KeyspaceNotifier {
   }
 
   /**
-   * Publishes the keyspace events and messages that a command has queued, in order. No shard lock
-   * is held.
+   * Publishes the keyspace events and messages that a command has queued, in order. The command's
+   * locks are still held.
    */
   void publish(Worker worker, List<PostCommandTasks.Notice> notices) {
     for (PostCommandTasks.Notice notice : notices) {
       switch (notice) {
         case PostCommandTasks.Event event -> publish(worker, event);
-        case PostCommandTasks.AfterReplyTask sequel -> sequel.task().run();
         case PostCommandTasks.Message message -> {
           pubSub.publish(worker, message.kind(), message.channel(), message.payload());
           BufferPool.release(message.payload().array());

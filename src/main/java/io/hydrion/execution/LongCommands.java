@@ -6,7 +6,8 @@ import io.hydrion.execution.session.Session;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.protocol.spec.CommandFlags;
-import io.hydrion.util.Bytes;
+import io.hydrion.store.LockWaiter;
+import io.hydrion.store.ShardBusyException;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.List;
@@ -14,6 +15,8 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,7 +27,12 @@ public final class LongCommands {
   /*
    * Commands that may access undeclared keys run one at a time anyway (see ShardLocks), so they get
    * a single dedicated thread. Several threads would only wake each other up, which costs more than
-   * most scripts.
+   * most scripts. A batch that has to wait for a lock gives its thread back meanwhile.
+   *
+   * A short command with undeclared keys normally runs on its event loop. It cannot be suspended
+   * halfway, so it must not need a shard that a long command holds. It therefore excludes long
+   * commands while it runs, and is offloaded itself if one is already running. Each side first
+   * announces itself and then looks for the other, so at least one of them notices.
    */
   /**
    * The number of long commands that may run at once; the rest are queued. Each client runs at most
@@ -50,11 +58,18 @@ public final class LongCommands {
    */
   private static final int JOINED_MAX = 64 * 1024;
 
+  /** How often a long command checks whether an event loop still excludes it. */
+  private static final long EXCLUDED_NANOS = 20_000;
+
   private final ServerContext context;
   private final CommandExecutor executor;
   private final ExecutorService threads = threads("hydrion-long-", THREADS);
   private final ExecutorService undeclaredKeysThread = threads("hydrion-undeclared-", 1);
   private final WorkerPool workers;
+  private final AtomicInteger running = new AtomicInteger();
+
+  /** Written only by the thread that has the permit for undeclared keys. */
+  private volatile boolean isExcluded;
 
   LongCommands(ServerContext context, CommandExecutor executor, WorkerPool workers) {
     this.context = context;
@@ -87,6 +102,26 @@ public final class LongCommands {
     private final boolean usesUndeclaredKeys;
     private final List<QueuedCommand> commands = new ArrayList<>();
 
+    /** The server's count of BUSY periods when the batch was queued. */
+    private final long busyPeriods = context.flags().busyPeriods();
+
+    /**
+     * Whether the server became BUSY before the batch had begun. Redis would have refused its
+     * commands, and they may well be further calls of the runaway script.
+     */
+    private boolean isRefused;
+
+    /** The index of the next command to run. */
+    private int next;
+
+    /** The waiter of the next command, if that has missed a lock. */
+    private @Nullable LockWaiter waiter;
+
+    // The replies that have not been sent yet, and what they have to wait for.
+    private final ByteArrayOutputStream replies = new ByteArrayOutputStream();
+    private long position;
+    private @Nullable PendingReplies pending;
+
     private Batch(Session session, boolean usesUndeclaredKeys) {
       this.session = session;
       this.usesUndeclaredKeys = usesUndeclaredKeys;
@@ -107,8 +142,53 @@ public final class LongCommands {
       }
     }
 
+    /** Hands the commands, and with them the session, over to another thread. */
     public void start() {
+      session.waiting().lend();
+      submit();
+    }
+
+    private void submit() {
       (usesUndeclaredKeys ? undeclaredKeysThread : threads).execute(() -> run(this));
+    }
+
+    private void addReply(Worker worker, OwnedBytes reply) {
+      if (reply.length() > JOINED_MAX) {
+        sendReplies();
+        Blocking.reply(
+            session, reply, worker.appender().takePosition(), worker.takePendingReplies());
+        return;
+      }
+      position = Math.max(position, worker.appender().takePosition());
+      pending = PendingReplies.join(pending, worker.takePendingReplies(), replies.size());
+      replies.write(reply.array(), 0, reply.length());
+      reply.release();
+    }
+
+    private void sendReplies() {
+      Blocking.reply(session, OwnedBytes.wrap(replies.toByteArray()), position, pending);
+      replies.reset();
+      position = 0;
+      pending = null;
+    }
+
+    /** Submits the rest of the batch again when its next command may get its locks. */
+    private void suspend(ShardBusyException miss) {
+      sendReplies();
+      if (waiter == null) {
+        waiter = new LockWaiter();
+      }
+      waiter.whenFree(miss, this::submit);
+      if (context.flags().isBusy()) {
+        context.keyspace().locks().wakeWaiters(); // the server has become BUSY meanwhile
+      }
+    }
+
+    private void endLockWait() {
+      if (waiter != null) {
+        waiter.close();
+        waiter = null;
+      }
     }
   }
 
@@ -123,70 +203,106 @@ public final class LongCommands {
       return null;
     }
     request.session().setHalt(Session.Halt.BLOCKED);
+    request.session().waiting().setDeferred();
     return batch;
   }
 
+  /**
+   * Keeps long commands from starting, until {@link #endExclusion}. The caller has the permit for
+   * undeclared keys.
+   *
+   * @return false if a long command is already running
+   */
+  boolean tryExclude() {
+    isExcluded = true;
+    if (running.get() > 0) {
+      isExcluded = false;
+      return false;
+    }
+    return true;
+  }
+
+  void endExclusion() {
+    isExcluded = false;
+  }
+
   private void run(Batch batch) {
+    Worker worker = workers.take();
     try {
-      runAll(batch);
+      runAll(worker, batch);
+      batch.sendReplies();
+    } catch (ShardBusyException busy) {
+      workers.release(worker);
+      batch.suspend(busy);
+      return;
     } catch (RuntimeException e) {
       // Close the connection after an internal error, or the client would wait forever for its
       // reply.
       batch.session.output().close(true);
+      end(batch);
       throw e;
     }
+    workers.release(worker);
+    end(batch);
   }
 
-  private void runAll(Batch batch) {
-    Session session = batch.session;
-    Worker worker = workers.take();
-    ByteArrayOutputStream replies = new ByteArrayOutputStream();
-    long position = 0;
-    PendingReplies pending = null;
+  private static void end(Batch batch) {
+    batch.endLockWait();
+    batch.session.waiting().giveBack();
+    batch.session.output().resume();
+  }
+
+  private void runAll(Worker worker, Batch batch) {
     long began = context.clock().nanos();
-    for (QueuedCommand command : batch.commands) {
-      if (session.isClosing() || threads.isShutdown()) {
-        break;
-      }
-      OwnedBytes reply = run(worker, session, command);
-      if (reply.length() > JOINED_MAX) {
-        Blocking.reply(session, OwnedBytes.wrap(replies.toByteArray()), position, pending);
-        replies.reset();
-        pending = null;
-        Blocking.reply(
-            session, reply, worker.appender().takePosition(), worker.takePendingReplies());
-        reply = OwnedBytes.wrap(Bytes.EMPTY);
-      }
-      position = Math.max(position, worker.appender().takePosition());
-      pending = PendingReplies.join(pending, worker.takePendingReplies(), replies.size());
-      replies.write(reply.array(), 0, reply.length());
-      reply.release();
+    batch.isRefused = batch.next == 0 && batch.busyPeriods != context.flags().busyPeriods();
+    while (batch.next < batch.commands.size()
+        && !batch.session.isClosing()
+        && !threads.isShutdown()) {
+      runNext(worker, batch);
+      batch.next++;
+      batch.endLockWait();
       long now = context.clock().nanos();
-      // Send replies and notifications now, so that they are not delayed until the next command
-      // ends.
+      // Send the replies and serve blocked clients now, so that they are not delayed until the next
+      // command ends.
       if (now - began > REPLY_DELAY_NANOS || !worker.changes().isEmpty()) {
-        Blocking.reply(session, OwnedBytes.wrap(replies.toByteArray()), position, pending);
-        replies.reset();
-        position = 0;
-        pending = null;
+        batch.sendReplies();
         began = now;
         executor.settle(worker);
       }
     }
-    Blocking.release(session, replies.toByteArray(), position, pending);
-    workers.release(worker);
   }
 
-  private OwnedBytes run(Worker worker, Session session, QueuedCommand command) {
-    worker.begin(context.clock().nanos());
+  private void runNext(Worker worker, Batch batch) {
+    Session session = batch.session;
+    worker.beginOffloaded(session);
+    worker.out().setResp3(session.isResp3());
+    Request request = worker.request();
+    request.point(batch.commands.get(batch.next), session);
+    running.incrementAndGet();
     try {
-      worker.out().setResp3(session.isResp3());
-      Request request = worker.request();
-      request.point(command, session);
-      return executor.offload(worker, request);
+      if (context.keyspace().stores().isUsed()) {
+        worker.storeRules().prefetch(request);
+      }
+      while (isExcluded) {
+        LockSupport.parkNanos(EXCLUDED_NANOS);
+      }
+      batch.addReply(
+          worker,
+          batch.isRefused
+              ? executor.refuseOffloaded(worker, request, context.flags().busyError())
+              : executor.offload(worker, request, batch.waiter != null));
+      if (worker.hasHeldMessages()) {
+        // The client's own messages follow the reply. Both are queued while the locks are held.
+        batch.sendReplies();
+        worker.writeHeldMessages();
+      }
     } finally {
       session.activity().addCommands(worker.commandsInBatch());
-      worker.end();
+      try {
+        worker.end();
+      } finally {
+        running.decrementAndGet();
+      }
     }
   }
 

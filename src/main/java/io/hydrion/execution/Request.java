@@ -1,7 +1,6 @@
 package io.hydrion.execution;
 
 import io.hydrion.config.Settings;
-import io.hydrion.execution.change.PostCommandTasks;
 import io.hydrion.execution.session.InternalSession;
 import io.hydrion.execution.session.QueuedCommand;
 import io.hydrion.execution.session.Session;
@@ -302,7 +301,7 @@ public final class Request extends RequestArguments {
 
   /** Runs a task after the command: what it sends to the client follows the reply. */
   public void afterReply(Runnable task) {
-    worker.changes().add(new PostCommandTasks.AfterReplyTask(task));
+    worker.changes().addTask(task);
   }
 
   /** The key at an argument, not yet looked up. Valid until the next call. */

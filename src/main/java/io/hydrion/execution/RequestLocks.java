@@ -1,7 +1,6 @@
 package io.hydrion.execution;
 
 import io.hydrion.protocol.CommandError;
-import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
@@ -43,13 +42,12 @@ public final class RequestLocks {
   }
 
   /**
-   * Runs a task under the locks of all shards, for a command that has no keys and is not nested.
+   * Runs a task while no other command or script has a shard, for a command that has no keys and is
+   * not nested. It waits like {@link #beginStep}.
    */
   public @Nullable String underAllLocks(Supplier<@Nullable String> task) {
     assert !request.isNested();
-    if (!worker.locks().holdAll(request.keyspace().allShards(), false)) {
-      throw new CommandError(Errors.BUSY);
-    }
+    worker.locks().awaitAll(request.keyspace().allShards(), true);
     try {
       return task.get();
     } finally {
@@ -59,13 +57,15 @@ public final class RequestLocks {
 
   /**
    * Locks one shard for one step of a command that names no keys but scans many. {@link #endStep}
-   * must follow.
+   * must follow. If the shard stays locked, an event loop abandons the handler here, and runs it
+   * again from its start on another thread.
    */
   public void beginStep(int shard) {
     if (worker.isNested()) {
       worker.locks().holdMore(1L << shard);
-    } else {
-      request.keyspace().shard(shard).lock();
+    } else if (!request.keyspace().shard(shard).tryLock()) {
+      request.keyspace().locks().lockOrDefer(1L << shard);
+      worker.readClock();
     }
   }
 
@@ -77,8 +77,8 @@ public final class RequestLocks {
     if (!worker.isNested()) {
       try {
         worker.effects().appendEach();
+        worker.publishChanges();
       } finally {
-        worker.keyChanges().deliver();
         request.keyspace().shard(shard).unlock();
       }
     }

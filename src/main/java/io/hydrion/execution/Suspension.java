@@ -48,6 +48,7 @@ public final class Suspension {
    */
   public boolean mayBlock() {
     return !request.session().isInTransaction()
+        && !request.worker().isOffloaded()
         && !request.worker().isNested()
         && request.session() != InternalSession.SESSION
         && !request.isReplaying();

@@ -106,10 +106,7 @@ public final class Transactions {
     }
   }
 
-  /**
-   * Discards a client's queued commands and watches. The caller holds the locks of the shards of
-   * all watched keys, or no lock, and runs the client's commands.
-   */
+  /** Discards a client's queued commands and watches. The caller owns the session. */
   public void discard(Session session) {
     discard(context, session);
   }
@@ -122,7 +119,7 @@ public final class Transactions {
     }
   }
 
-  /** As {@link #discard}, for a client that is gone. Another thread may still run its commands. */
+  /** As {@link #discard}, but does not recycle the buffers of the queued commands. */
   public void forget(Session session) {
     forget(context, session);
   }
@@ -147,7 +144,7 @@ public final class Transactions {
     }
   }
 
-  /** Removes all watches of a client. The caller holds no lock. */
+  /** Removes all watches of a client. */
   public void unwatch(Session session) {
     watches.unwatchAll(session);
   }

@@ -50,6 +50,7 @@ public final class Worker implements MessageSender {
   private final PostCommandTasks changes;
   private final PendingChanges keyChanges;
   private final KeyspaceEventCollector events;
+  private final KeyspaceNotifier notifier;
   private final Effects effects;
   private final JournalAppender appender;
   private final boolean replaying;
@@ -73,7 +74,15 @@ public final class Worker implements MessageSender {
   private long nestedQueryNanos;
 
   private @Nullable Session current;
+
+  /** The client whose command runs here because it may take long, or null. */
+  private @Nullable Session offloaded;
+
+  /** Messages to the running command's own client, which must follow the command's reply. */
   private final List<OwnedBytes> ownMessages = new ArrayList<>();
+
+  /** Whether a message to the current client has been queued behind those of other threads. */
+  private boolean hasQueuedOwnMessage;
 
   /**
    * The replies in {@link #out} that must wait for replica acknowledgement, or null if there are
@@ -121,7 +130,8 @@ public final class Worker implements MessageSender {
     timer = new CommandTimer(context.clock(), context.flags(), stats);
     keyChanges = new PendingChanges(context.keyspace(), context.keyListeners());
     events = new KeyspaceEventCollector(context.flags(), changes, context.budget().work());
-    locks = new HeldLocks(context.keyspace(), context.settings(), keyChanges);
+    notifier = new KeyspaceNotifier(context.flags(), context.pubSub());
+    locks = new HeldLocks(context.keyspace(), this);
     appender = new JournalAppender(context.journal());
     effects =
         new Effects(context, appender, replaying ? Effects.Mode.DISCARD : Effects.Mode.APPEND);
@@ -277,6 +287,16 @@ public final class Worker implements MessageSender {
     timer.begin(sinceNanos);
   }
 
+  /** Starts running a client's long command on this thread; {@link #end} must follow. */
+  void beginOffloaded(Session session) {
+    begin(context.clock().nanos());
+    offloaded = session;
+  }
+
+  boolean isOffloaded() {
+    return offloaded != null;
+  }
+
   /** Returns the number of commands that have run in the current client's batch. */
   public long commandsInBatch() {
     return stats.commands - commandsBeforeBatch;
@@ -294,6 +314,7 @@ public final class Worker implements MessageSender {
     }
     depth = 0;
     holdsMessages = false;
+    offloaded = null;
     pendingReplies = null;
   }
 
@@ -311,6 +332,7 @@ public final class Worker implements MessageSender {
         forgetValues();
       }
       current = null;
+      offloaded = null;
       appender.endStaging();
     }
   }
@@ -498,6 +520,25 @@ public final class Worker implements MessageSender {
   // ---- messages
 
   /**
+   * Tells the key listeners of the pending changes, and gives the pending keyspace events and
+   * messages their places in the subscribers' queues. Call this before the keys are unlocked, so
+   * that subscribers learn of a key's changes in the order of the journal.
+   */
+  public void publishChanges() {
+    keyChanges.deliver();
+    // A parallel replay thread leaves its notices to the replication thread, which owns the locks.
+    if (changes.hasNotices() && !replaying && !effects.isCollecting()) {
+      boolean wasHolding = holdsMessages;
+      holdsMessages = true;
+      try {
+        notifier.publish(this, changes.takeNotices());
+      } finally {
+        holdsMessages = wasHolding;
+      }
+    }
+  }
+
+  /**
    * Runs a command that sends messages and then replies; messages to its own client follow the
    * reply.
    */
@@ -508,36 +549,57 @@ public final class Worker implements MessageSender {
     writeHeldMessages();
   }
 
-  private void writeHeldMessages() {
-    if (!isNested() && !ownMessages.isEmpty()) {
-      try {
-        ownMessages.forEach(this::writeMessage);
-      } finally {
-        // Clear the list even if writing failed, so that no message buffer is released twice.
-        ownMessages.clear();
+  /** Whether messages to the running command's own client are waiting for its reply. */
+  boolean hasHeldMessages() {
+    return !ownMessages.isEmpty() || hasQueuedOwnMessage;
+  }
+
+  /** Sends the messages that had to wait for the reply, which must be complete by now. */
+  void writeHeldMessages() {
+    if (isNested() || !hasHeldMessages()) {
+      return;
+    }
+    try {
+      ownMessages.forEach(this::writeMessage);
+      if (hasQueuedOwnMessage && current != null) {
+        current.output().writeQueuedMessages();
       }
+    } finally {
+      // Clear the list even if writing failed, so that no message buffer is released twice.
+      ownMessages.clear();
+      hasQueuedOwnMessage = false;
     }
   }
 
   /** Sends a message; one to the current client goes between its replies, never inside one. */
   @Override
   public void deliver(Session to, OwnedBytes bytes, BooleanSupplier wanted) {
-    if (to != current) {
+    if (to != current && to != offloaded) {
       to.output().send(bytes, wanted);
       if (bytes.isPooled() && current != null && to.output().pendingBytes() > BACKLOG_BYTES) {
         // Slow the publisher down: its reply waits until the subscriber's I/O thread has caught up,
         // but not until the subscriber has read the message.
         current.output().flushAfter(CompletableFuture.runAsync(() -> {}, to.output()::execute));
       }
-    } else if (isNested() || holdsMessages) {
-      ownMessages.add(bytes);
+      return;
+    }
+    if (to == current && to.output().hasQueuedMessages()) {
+      to.output().send(bytes, wanted);
+      hasQueuedOwnMessage = true;
     } else {
-      writeMessage(bytes);
+      ownMessages.add(bytes);
+    }
+    if (!holdsMessages && to == current) {
+      writeHeldMessages();
     }
   }
 
   /** Messages are sent even to a client that has turned replies off. */
   private void writeMessage(OwnedBytes bytes) {
+    if (offloaded != null) {
+      offloaded.output().send(bytes, () -> true);
+      return;
+    }
     boolean muted = out.isMuted();
     out.setMuted(false);
     out.raw(bytes.array(), 0, bytes.length());

@@ -45,9 +45,6 @@ public final class Errors {
   public static final String EXEC_ABORT =
       "EXECABORT Transaction discarded because of previous errors.";
 
-  public static final String BUSY =
-      "BUSY Another command has been using these keys for long. Try again later.";
-
   private Errors() {}
 
   /**
@@ -76,4 +73,10 @@ public final class Errors {
 
   public static final String CLUSTER_DISABLED = "ERR This instance has cluster support disabled";
   public static final String BAD_SLOT = "ERR Invalid or out of range slot";
+
+  /** Returns the reply to an EXEC that is refused with the given error. */
+  public static String execAborted(String error) {
+    return "EXECABORT Transaction discarded because of: "
+        + (error.startsWith("ERR ") ? error.substring(4) : error);
+  }
 }

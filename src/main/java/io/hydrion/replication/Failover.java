@@ -168,7 +168,7 @@ public final class Failover {
    */
   private void awaitRunningCommands() {
     Keyspace keyspace = replication.context().keyspace();
-    keyspace.locks().beginUndeclaredAccess(Long.MAX_VALUE);
+    keyspace.locks().beginUndeclaredAccess();
     keyspace.locks().lock(keyspace.allShards());
     keyspace.locks().unlock(keyspace.allShards());
     keyspace.locks().endUndeclaredAccess();

@@ -39,6 +39,10 @@ import org.slf4j.LoggerFactory;
  */
 public final class PrimaryLink implements Runnable {
   private static final Logger LOG = LoggerFactory.getLogger(PrimaryLink.class);
+
+  /** A replica that applies nothing for this long has caught up with its primary. */
+  private static final long QUIET_NANOS = 100_000_000;
+
   private static final int PIECE = 256 * 1024;
 
   /** The reconnect delay; it doubles while connections make no progress. */
@@ -516,6 +520,30 @@ public final class PrimaryLink implements Runnable {
         throw new SocketTimeoutException("MASTER timeout: no data nor PING received...");
       }
     }
+  }
+
+  /**
+   * Waits until the changes that a local script has held up are applied, so that they survive a
+   * change of role.
+   *
+   * @return false if the script makes the server BUSY first
+   */
+  boolean awaitDelayedChanges() {
+    long offset = -1;
+    for (ReplicationApplier applier; !isClosed && (applier = applying) != null; ) {
+      if (applier.isWaitingForLock()) {
+        if (replication.context().flags().isBusy()) {
+          return false;
+        }
+        offset = -1;
+      } else if (applier.isCatchingUp() && replication.history().offset() != offset) {
+        offset = replication.history().offset();
+      } else {
+        break;
+      }
+      LockSupport.parkNanos(QUIET_NANOS);
+    }
+    return true;
   }
 
   private void awaitUnpaused(ReplicationHandshake to) throws IOException {

@@ -436,6 +436,12 @@ public final class Replication implements AutoCloseable {
       "UNBLOCKED force unblock from blocking operation, instance state changed (master ->"
           + " replica?)";
 
+  /** See {@link PrimaryLink#awaitDelayedChanges}. The caller must hold no lock. */
+  public boolean awaitDelayedChanges() {
+    PrimaryLink current = link;
+    return current == null || current.awaitDelayedChanges();
+  }
+
   /** Becomes a primary with the current dataset; does nothing if this server is one. */
   public synchronized void lead() {
     PrimaryLink old = link;

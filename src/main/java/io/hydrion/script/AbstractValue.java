@@ -17,6 +17,8 @@ sealed interface AbstractValue {
     NEW_TABLE,
     /** A Lua value that is known to be the length of a string or table. */
     LENGTH,
+    /** The length of KEYS or ARGV. */
+    ARGUMENT_COUNT,
     /** The iterator that {@code string.gmatch} returns. */
     MATCHES,
     /** The global KEYS. */

@@ -137,6 +137,7 @@ final class CommandCaller {
     Request running = request;
     ScriptRun current = run;
     assert w != null && running != null && current != null;
+    current.watchIfSlow(w.timeSliceEndedNanos());
     CommandSpec command = resolve(running, args.length);
     String refusal = refuse(current, running, command, args.length);
     if (refusal != null) {

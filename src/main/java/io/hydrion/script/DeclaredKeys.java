@@ -44,10 +44,15 @@ final class DeclaredKeys {
     return true;
   }
 
-  /** Whether the arguments name a command that may compute for long. */
-  static boolean isQuery(CommandTable commands, List<AbstractValue> arguments) {
+  /** Returns the cost of the command that the arguments name; see {@link FunctionCost}. */
+  static long steps(CommandTable commands, List<AbstractValue> arguments) {
     CommandSpec command = command(commands, arguments);
-    return command != null && command.has(CommandTrait.QUERY);
+    if (command != null && command.has(CommandTrait.QUERY)) {
+      return FunctionCost.STEPS_MAX + 1;
+    }
+    return command != null && command.isConstantTime()
+        ? FunctionCost.FAST_COMMAND_STEPS
+        : FunctionCost.COMMAND_STEPS;
   }
 
   /**

@@ -20,10 +20,13 @@ final class FunctionCost {
 
   /**
    * The cost, in execution steps, that static script analysis assumes for a loop over data of
-   * unknown size, or for a function that reads all its input. A script that nests two such
-   * operations is no longer classified as bounded (short-running).
+   * unknown size. A script that nests two such loops is no longer classified as bounded
+   * (short-running).
    */
   static final long DATA_STEPS = 1000;
+
+  /** The cost of an operation that reads or copies all of its input, which may be megabytes. */
+  static final long LINEAR_STEPS = STEPS_MAX / 50;
 
   /**
    * The cost that static script analysis assigns to concatenating two strings that the script may
@@ -31,6 +34,21 @@ final class FunctionCost {
    * exponentially.
    */
   static final long DOUBLING_STEPS = STEPS_MAX / 10;
+
+  /**
+   * The number of iterations assumed for a loop over KEYS or ARGV. A call with more keys and
+   * arguments than this is not bounded.
+   */
+  static final long ARGUMENTS_MAX = 64;
+
+  /**
+   * The cost of a command that takes constant time. It is too high for a loop over data, because
+   * even such a command may copy a large value.
+   */
+  static final long FAST_COMMAND_STEPS = STEPS_MAX / 300;
+
+  /** The cost of any other command, which may take time in proportion to the size of its keys. */
+  static final long COMMAND_STEPS = STEPS_MAX / 10;
 
   final @Nullable FunctionCost parent;
 

@@ -293,17 +293,7 @@ public final class Functions {
     scripts.checkRunnable(request, function.flags(), isReadOnly);
     ScriptRun run = scripts.newRun(function.name(), true, request, function.flags(), isReadOnly);
     host.lua().setOwner(function.owner());
-    if (function.isBounded()) {
-      // A function with a bounded running time needs no slow-script tracking.
-      host.call(run, function.callback(), keys, out);
-      return;
-    }
-    scripts.running().begin(run);
-    try {
-      host.call(run, function.callback(), keys, out);
-    } finally {
-      scripts.running().end(run);
-    }
+    run.run(function.isBounded(), () -> host.call(run, function.callback(), keys, out));
   }
 
   // ---- what is running

@@ -83,7 +83,7 @@ final class LibraryFacts {
         "string.byte string.char string.format string.len",
         "table.getn table.insert table.remove");
     put(
-        FunctionCost.DATA_STEPS,
+        FunctionCost.LINEAR_STEPS,
         "unpack redis.sha1hex",
         "cjson.decode cmsgpack.unpack struct.unpack",
         "string.find string.gmatch string.lower string.match string.rep",

@@ -25,7 +25,7 @@ final class LuaHost {
    * The number of EVAL or FCALL arguments before the keys: the command name, the script or
    * function, and numkeys.
    */
-  private static final int HEAD = 3;
+  static final int HEAD = 3;
 
   /**
    * If a script has received at most this many reply bytes from its commands, its result is written

@@ -13,7 +13,9 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,6 +44,9 @@ final class RunningScripts {
   private final AtomicBoolean isWatched = new AtomicBoolean();
   private volatile @Nullable ScriptRun slow;
   private volatile boolean isClosed;
+
+  /** The number of shutdowns that are being prepared. */
+  private final AtomicInteger shutdowns = new AtomicInteger();
 
   RunningScripts(ServerContext context) {
     timers = context.timers();
@@ -79,6 +84,10 @@ final class RunningScripts {
     // schedules the watchdog again.
     isWatched.set(false);
     findSlow();
+    ScriptRun found = slow;
+    if (found != null && !found.hasWritten && shutdowns.get() > 0) {
+      found.kill(KILLED);
+    }
     stopIfHeapIsExhausted();
     if (!running.isEmpty()) {
       scheduleWatchdog();
@@ -127,6 +136,9 @@ final class RunningScripts {
           found.name);
     }
     context.flags().setBusy(busyError());
+    if (found != null) {
+      context.keyspace().locks().wakeWaiters(); // the suspended commands are now refused
+    }
   }
 
   /** The error for commands that are refused because of a slow script; null when none is slow. */
@@ -145,7 +157,8 @@ final class RunningScripts {
   }
 
   /**
-   * Kills the longest-running script, unless it has performed a write.
+   * Kills the longest-running script, unless it has performed a write. If the server is BUSY, the
+   * others that have not written are killed too, because Redis would have refused them.
    *
    * @param isFunction whether it must be a function rather than a script
    * @return the error reply, or null if the script will stop soon
@@ -162,8 +175,21 @@ final class RunningScripts {
       return run.isFunction ? BUSY_FUNCTION : BUSY_SCRIPT;
     }
     LOG.info("Lua script killed by user with SCRIPT KILL.");
-    run.kill(KILLED);
+    List<ScriptRun> victims = slow == null ? List.of(run) : List.copyOf(running);
+    victims.stream()
+        .filter(each -> each == run || !each.hasWritten)
+        .forEach(each -> each.kill(KILLED));
     return null;
+  }
+
+  /** See {@link Scripts#duringShutdown}. */
+  boolean duringShutdown(BooleanSupplier preparation) {
+    shutdowns.incrementAndGet();
+    try {
+      return preparation.getAsBoolean();
+    } finally {
+      shutdowns.decrementAndGet();
+    }
   }
 
   /** Waits for the currently running scripts to end, for at most about {@code millis} ms. */

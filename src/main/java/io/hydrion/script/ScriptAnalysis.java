@@ -30,7 +30,7 @@ final class ScriptAnalysis {
    *
    * To bound the running time, script and library functions may only be called by name, which also
    * exposes all recursion. Steps are multiplied by the iteration counts of the enclosing loops; a
-   * loop or function that iterates over data counts as DATA_STEPS. A loop over a table must not add
+   * loop over data counts as DATA_STEPS iterations. A loop over a table must not add
    * to it, or it might never end.
    */
 
@@ -50,6 +50,7 @@ final class ScriptAnalysis {
   private boolean keepsToKeys = true;
   private boolean isBounded = true;
   private boolean followsLinks;
+  private boolean loopsOverArguments;
   private int depth;
   private FunctionCost current;
 
@@ -63,7 +64,8 @@ final class ScriptAnalysis {
     return new ScriptTraits(
         keepsToKeys,
         isBounded && current.steps() <= FunctionCost.STEPS_MAX,
-        keepsToKeys && !followsLinks);
+        keepsToKeys && !followsLinks,
+        loopsOverArguments);
   }
 
   private void abandon() {
@@ -123,6 +125,7 @@ final class ScriptAnalysis {
         AbstractValue step = s.step() == null ? new Literal(1.0) : value(s.step());
         List.of(start, limit, step).forEach(this::release);
         bind(s.variable(), Kind.PLAIN);
+        loopsOverArguments |= List.of(start, limit).contains(Kind.ARGUMENT_COUNT);
         readLoop(iterations(start, limit, step), s.body());
       }
       case Syntax.GenericFor s -> genericFor(s);
@@ -205,24 +208,29 @@ final class ScriptAnalysis {
   }
 
   /**
-   * Returns the value assumed for a loop bound: a numeric literal's value, {@link
-   * FunctionCost#DATA_STEPS} for a length, or NaN if unknown.
+   * Returns the value assumed for a loop bound: a numeric literal's value, an assumed size for a
+   * length, or NaN if unknown.
    */
   private static double bound(AbstractValue value) {
     if (value == Kind.LENGTH) {
       return FunctionCost.DATA_STEPS;
+    } else if (value == Kind.ARGUMENT_COUNT) {
+      return FunctionCost.ARGUMENTS_MAX;
     }
     return value instanceof Literal l && l.value() instanceof Double d ? d : Double.NaN;
   }
 
   private void genericFor(Syntax.GenericFor s) {
     Call call = tableLoop(s.values());
+    long iterations = FunctionCost.DATA_STEPS;
     if (call != null) {
       Expression table = call.arguments().getFirst();
       AbstractValue value = value(table);
       if (value != Kind.KEYS && value != Kind.ARGV) {
         release(value);
       } else {
+        loopsOverArguments = true;
+        iterations = FunctionCost.ARGUMENTS_MAX;
         bind(s.variables().getFirst(), Kind.PLAIN);
         if (s.variables().size() > 1) {
           bind(s.variables().get(1), value == Kind.KEYS ? Kind.KEY : Kind.PLAIN);
@@ -234,7 +242,7 @@ final class ScriptAnalysis {
       given.forEach(this::release);
       isBounded &= given.equals(List.of(Kind.MATCHES));
     }
-    readLoop(FunctionCost.DATA_STEPS, s.body());
+    readLoop(iterations, s.body());
     if (call != null) {
       current.iterated.removeLast();
     }
@@ -367,11 +375,15 @@ final class ScriptAnalysis {
   private void join(List<AbstractValue> parts) {
     long made = 0;
     for (AbstractValue part : parts) {
-      boolean isGiven = part == Kind.PLAIN || part == Kind.KEY || part == Kind.LENGTH;
+      boolean isGiven =
+          part == Kind.PLAIN
+              || part == Kind.KEY
+              || part == Kind.LENGTH
+              || part == Kind.ARGUMENT_COUNT;
       made += isGiven || part instanceof Literal ? 0 : 1;
     }
     if (made > 0) {
-      current.add(FunctionCost.DATA_STEPS + (made - 1) * FunctionCost.DOUBLING_STEPS);
+      current.add(FunctionCost.LINEAR_STEPS + (made - 1) * FunctionCost.DOUBLING_STEPS);
     }
   }
 
@@ -380,9 +392,10 @@ final class ScriptAnalysis {
     if (u.operator() != Operator.LENGTH) {
       release(operand);
       return Kind.PLAIN;
-    } else if (operand != Kind.KEYS && operand != Kind.ARGV) {
-      release(operand);
+    } else if (operand == Kind.KEYS || operand == Kind.ARGV) {
+      return Kind.ARGUMENT_COUNT;
     }
+    release(operand);
     return Kind.LENGTH;
   }
 
@@ -496,7 +509,7 @@ final class ScriptAnalysis {
       case Kind k when k == Kind.COMMAND_CALL -> {
         given.forEach(this::release);
         keepsToKeys = keepsToKeys && DeclaredKeys.areAllOf(commands, given, isOpen(arguments));
-        isBounded = isBounded && !DeclaredKeys.isQuery(commands, given);
+        current.add(DeclaredKeys.steps(commands, given));
         followsLinks |= DeclaredKeys.followsLinks(commands, given);
         return Kind.NEW_TABLE;
       }

@@ -11,6 +11,9 @@ import org.jspecify.annotations.Nullable;
  * and whether it has performed a write.
  */
 final class ScriptRun {
+  /** A bounded script is watched like any other once it has run for this long. */
+  private static final long UNWATCHED_NANOS_MAX = 1_000_000;
+
   /** The name used in messages: a script's SHA-1 or a function's name. */
   final String name;
 
@@ -51,13 +54,18 @@ final class ScriptRun {
   /** The host that runs the script, once it has been created. */
   private volatile @Nullable LuaHost host;
 
+  private final RunningScripts running;
+  private boolean isWatched;
+
   ScriptRun(
+      RunningScripts running,
       String name,
       boolean isFunction,
       Request caller,
       @Nullable Set<ScriptFlag> flags,
       boolean isReadOnlyCall,
       boolean isMemoryLeft) {
+    this.running = running;
     this.name = name;
     this.isFunction = isFunction;
     this.caller = caller;
@@ -80,6 +88,35 @@ final class ScriptRun {
     int[] slot = {ClusterState.NEXT_SLOT};
     caller.keys((i, keyFlags) -> slot[0] = caller.slot(i));
     return slot[0];
+  }
+
+  /**
+   * Runs the script's program, during which it can be killed and can make the server BUSY. Most
+   * bounded scripts end before that matters, so they are watched only if they turn out to be slow.
+   */
+  void run(boolean isBounded, Runnable program) {
+    if (!isBounded) {
+      watch();
+    }
+    try {
+      program.run();
+    } finally {
+      if (isWatched) {
+        running.end(this);
+      }
+    }
+  }
+
+  /** Called between the script's commands, with a recent reading of the nanosecond clock. */
+  void watchIfSlow(long nowNanos) {
+    if (!isWatched && nowNanos - beganNanos > UNWATCHED_NANOS_MAX) {
+      watch();
+    }
+  }
+
+  private void watch() {
+    isWatched = true;
+    running.begin(this);
   }
 
   /** Sets the host that runs the script. The script may already have been killed. */

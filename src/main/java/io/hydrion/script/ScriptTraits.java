@@ -10,11 +10,14 @@ import io.hydrion.script.lua.parser.Chunk;
  *
  * @param keepsToKeys whether the commands that the script runs touch only keys in KEYS, in any
  *     database
- * @param isBounded whether the script itself, without its commands, ends after a number of steps
- *     that is roughly proportional to the size of its source and data
+ * @param isBounded whether the script calls only a few commands, and itself ends after a number of
+ *     steps that is roughly proportional to the size of its source and data
  * @param avoidsLinks whether none of its commands follows the links of a value to other keys
+ * @param loopsOverArguments whether the script is bounded only for calls with few keys and
+ *     arguments
  */
-public record ScriptTraits(boolean keepsToKeys, boolean isBounded, boolean avoidsLinks) {
+public record ScriptTraits(
+    boolean keepsToKeys, boolean isBounded, boolean avoidsLinks, boolean loopsOverArguments) {
   /**
    * Analyses a script, in time proportional to its length.
    *

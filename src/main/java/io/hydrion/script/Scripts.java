@@ -18,6 +18,7 @@ import io.hydrion.script.lua.LuaMemory;
 import io.hydrion.script.lua.stdlib.Rand48;
 import io.hydrion.util.Bytes;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** Stores and runs EVAL scripts. Thread-safe. */
@@ -95,8 +96,15 @@ public final class Scripts {
     }
     int flags = script.traits.keepsToKeys() ? base & ~CommandFlags.UNDECLARED_KEYS : base;
     flags &= script.traits.avoidsLinks() ? ~CommandFlags.FOLLOWS_LINKS : ~0;
-    flags |= script.traits.isBounded() ? 0 : CommandFlags.LONG;
+    flags |= isLong(script, arguments) ? CommandFlags.LONG : 0;
     return flags(flags, script.flags);
+  }
+
+  /** Whether a call of a script may take too long for an event loop. */
+  private static boolean isLong(Script script, Arguments call) {
+    return !script.traits.isBounded()
+        || (script.traits.loopsOverArguments()
+            && call.argc() - LuaHost.HEAD > FunctionCost.ARGUMENTS_MAX);
   }
 
   /** Derives a call's flags from those that the script or function declares (null if none). */
@@ -143,17 +151,7 @@ public final class Scripts {
     int keys = keys(request, Errors.NOT_INTEGER);
     checkRunnable(request, script.flags, isReadOnly);
     ScriptRun run = newRun(script.sha, false, request, script.flags, isReadOnly);
-    if (script.traits.isBounded()) {
-      // A script with a bounded running time needs no slow-script tracking.
-      eval(run, script, keys, out);
-    } else {
-      running.begin(run);
-      try {
-        eval(run, script, keys, out);
-      } finally {
-        running.end(run);
-      }
-    }
+    run.run(!isLong(script, request), () -> eval(run, script, keys, out));
   }
 
   private void eval(ScriptRun run, Script script, int keys, RespWriter out) {
@@ -236,7 +234,13 @@ public final class Scripts {
       @Nullable Set<ScriptFlag> flags,
       boolean isReadOnly) {
     return new ScriptRun(
-        name, isFunction, request, flags, isReadOnly, eviction.admitsWrites(request.db().index()));
+        running,
+        name,
+        isFunction,
+        request,
+        flags,
+        isReadOnly,
+        eviction.admitsWrites(request.db().index()));
   }
 
   // ---- SCRIPT
@@ -274,6 +278,14 @@ public final class Scripts {
   /** The error for commands that are refused because of a slow script; null when none is slow. */
   public @Nullable String busyError() {
     return running.busyError();
+  }
+
+  /**
+   * Prepares a shutdown, and meanwhile kills each script that makes the server BUSY and has not
+   * written. An endless script would otherwise prevent the final snapshot.
+   */
+  public boolean duringShutdown(BooleanSupplier preparation) {
+    return running.duringShutdown(preparation);
   }
 
   /** Waits until the scripts that are running now have ended. */

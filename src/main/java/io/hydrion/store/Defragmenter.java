@@ -19,8 +19,6 @@ public final class Defragmenter {
    */
   public static final int STEP_WORK = 4096;
 
-  private static final long LOCK_TIMEOUT_NANOS = 200_000;
-
   /** The outcome of a defragmentation step. */
   public enum Progress {
     /** More defragmentation work remains. */
@@ -83,7 +81,7 @@ public final class Defragmenter {
    */
   public synchronized Progress step(int work) {
     Shard shard = keyspace.shard(shardIndex);
-    if (!shard.tryLock(LOCK_TIMEOUT_NANOS)) {
+    if (!shard.tryLockBriefly()) {
       return Progress.BLOCKED;
     }
     try {

@@ -1,5 +1,6 @@
 package io.hydrion.store;
 
+import com.google.errorprone.annotations.CheckReturnValue;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.catalog.Catalog;
@@ -177,9 +178,12 @@ public final class Keyspace {
     return imaging;
   }
 
-  /** The number of a database's keys in a shard; takes the shard's lock. */
+  /**
+   * The number of a database's keys in a shard. Takes the shard's lock with {@link
+   * ShardLocks#lockOrDefer}.
+   */
   public int size(int shard, int database) {
-    shards[shard].lock();
+    locks.lockOrDefer(1L << shard);
     try {
       Partition partition = shards[shard].partition(database);
       return partition == null ? 0 : partition.size();
@@ -188,46 +192,39 @@ public final class Keyspace {
     }
   }
 
-  /** Runs a short read-only task under the lock of a slot's shard. */
+  /** Runs a short read-only task under the lock of a slot's shard; see {@link #underLocks}. */
   public void underLock(int slot, Runnable task) {
-    Shard shard = shardOfSlot(slot);
-    shard.lock();
-    try {
-      task.run();
-    } finally {
-      shard.unlock();
-    }
+    underLocks(1L << shardIndexOfSlot(slot), task);
   }
 
   /**
    * Runs a short read-only task under the locks of a set of shards. The caller must hold all of
    * these locks, or no lock at all.
    *
-   * @return false if the task did not run because waiting for a lock timed out
+   * @return false if the task did not run, because a short wait for a lock was not enough
    */
-  public boolean tryUnderLocks(long set, long waitNanos, Runnable task) {
-    long held = 0;
+  @CheckReturnValue
+  public boolean tryUnderLocks(long set, Runnable task) {
     try {
-      for (long rest = set; rest != 0; rest &= rest - 1) {
-        Shard shard = shards[Long.numberOfTrailingZeros(rest)];
-        if (!shard.tryLock() && !shard.tryLock(waitNanos)) {
-          return false;
-        }
-        held |= Long.lowestOneBit(rest);
-      }
+      locks.lockBriefly(set);
+    } catch (ShardBusyException busy) {
+      return false;
+    }
+    try {
       task.run();
       return true;
     } finally {
-      locks.unlock(held);
+      locks.unlock(set);
     }
   }
 
   /**
-   * Runs a short read-only task under the locks of a set of shards, waiting for them without a
-   * timeout.
+   * Runs a short read-only task under the locks of a set of shards.
+   *
+   * @throws ShardBusyException on an event loop or timer; see {@link ShardLocks#lockOrDefer}
    */
   public void underLocks(long set, Runnable task) {
-    locks.lock(set);
+    locks.lockOrDefer(set);
     try {
       task.run();
     } finally {

@@ -1,12 +1,15 @@
 package io.hydrion.store;
 
+import com.google.errorprone.annotations.CheckReturnValue;
 import io.hydrion.memory.CreditAccount;
 import io.hydrion.memory.SlabAllocator;
+import io.hydrion.util.NonBlockingThreads;
 import java.lang.invoke.VarHandle;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -89,8 +92,16 @@ public final class Shard {
     partitions = new Partition[2 * databases];
   }
 
-  /** Locks the shard, waiting while another thread holds its lock; reentrant. */
+  /**
+   * Locks the shard, waiting while another thread holds its lock; reentrant. Event loops and timers
+   * must use {@link ShardLocks#lockOrDefer} instead.
+   */
   public void lock() {
+    assert isHeld() || !NonBlockingThreads.isCurrent() : "this thread must not wait for a shard";
+    awaitLock();
+  }
+
+  void awaitLock() {
     ShardLock taken;
     do {
       taken = lock;
@@ -104,15 +115,24 @@ public final class Shard {
   }
 
   /** Locks the shard if no other thread holds its lock. */
+  @CheckReturnValue
   public boolean tryLock() {
     ShardLock taken = lock;
     return taken.tryLock() && keep(taken);
   }
 
-  /** Waits for the lock for at most this many nanoseconds; interrupts do not end the wait. */
-  public boolean tryLock(long nanos) {
+  /**
+   * Locks the shard unless another thread holds it for long, as a slow script does. Waits for about
+   * a millisecond at most.
+   */
+  @CheckReturnValue
+  public boolean tryLockBriefly() {
+    return tryLock() || tryLockBriefly(() -> false);
+  }
+
+  boolean tryLockBriefly(BooleanSupplier givesUp) {
     ShardLock taken = lock;
-    return taken.tryLock(nanos) && keep(taken);
+    return taken.tryLockBriefly(givesUp) && keep(taken);
   }
 
   /**
@@ -159,6 +179,7 @@ public final class Shard {
    *
    * @return false, and nothing has changed, if the stamp is no longer valid
    */
+  @CheckReturnValue
   public boolean trySetAccess(long stamp, Entry entry, int bits) {
     ShardLock current = lock;
     if (!current.tryLockAt(stamp)) {

@@ -1,9 +1,15 @@
 package io.hydrion.store;
 
+import com.google.errorprone.annotations.CheckReturnValue;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.util.AdaptiveSpin;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
 import java.util.concurrent.locks.AbstractQueuedSynchronizer;
+import java.util.function.BooleanSupplier;
 
 /**
  * The reentrant lock shared by a stripe of adjacent shards. It is also a sequence lock: its {@link
@@ -28,11 +34,33 @@ public final class ShardLock extends AbstractQueuedSynchronizer {
   private static final int HOLD_BITS = 20;
   private static final long HOLDS = (1 << HOLD_BITS) - 1;
 
+  /**
+   * The longest time for which a thread waits before it leaves the waiting to a {@link LockWaiter}.
+   */
+  private static final long SHORT_WAIT_NANOS = 1_000_000;
+
+  /** How often a thread checks during a short wait whether it must give up. */
+  private static final long CHECK_INTERVAL_NANOS = 50_000;
+
   /** A bit mask of the shards that share this lock. */
   final long shards;
 
   private final long[] words = new long[VERSION + 8];
   private final AdaptiveSpin spin = new AdaptiveSpin();
+
+  /** The callbacks of the waiters that have missed this lock. */
+  @GuardedBy("this")
+  private final Set<Runnable> awaitingRelease = new LinkedHashSet<>();
+
+  /** The callbacks of the waiters that let those with a reservation go first. */
+  @GuardedBy("this")
+  private final Set<Runnable> awaitingTurn = new LinkedHashSet<>();
+
+  private volatile boolean hasCallbacks;
+  private volatile int reservations;
+
+  /** The version of the latest hold that has outlasted a whole short wait. */
+  private volatile long longHold = -1;
 
   /**
    * @param version the initial sequence lock version; must be even (unlocked), and higher than the
@@ -67,6 +95,7 @@ public final class ShardLock extends AbstractQueuedSynchronizer {
   }
 
   /** Acquires the lock if no other thread holds it. */
+  @CheckReturnValue
   public boolean tryLock() {
     return tryAcquire(1);
   }
@@ -76,6 +105,7 @@ public final class ShardLock extends AbstractQueuedSynchronizer {
   }
 
   /** Waits for the lock for about this many nanoseconds at most; interrupts do not end the wait. */
+  @CheckReturnValue
   public boolean tryLock(long nanos) {
     if (trySpinning()) {
       return true;
@@ -97,10 +127,112 @@ public final class ShardLock extends AbstractQueuedSynchronizer {
     }
   }
 
+  /**
+   * Waits for the lock for a short time. Does not wait at all if the current holder has already
+   * outlasted another thread's wait, so one long hold costs all threads together a single wait.
+   *
+   * @param givesUp ends the wait early
+   */
+  @CheckReturnValue
+  boolean tryLockBriefly(BooleanSupplier givesUp) {
+    long hold = version();
+    if (hold == longHold) {
+      return tryLock();
+    }
+    long since = System.nanoTime();
+    while (!tryLock(CHECK_INTERVAL_NANOS)) {
+      if (givesUp.getAsBoolean()) {
+        return false;
+      } else if (System.nanoTime() - since >= SHORT_WAIT_NANOS) {
+        if (hold % 2 != 0) {
+          longHold = hold;
+        }
+        return false;
+      }
+    }
+    return true;
+  }
+
   /** Releases the lock; must be called as often as it was acquired. */
   public void unlock() {
-    release(1);
+    unlock(1);
   }
+
+  void unlock(int holds) {
+    if (release(holds) && hasCallbacks) {
+      takeAwaitingRelease().forEach(Runnable::run);
+    }
+  }
+
+  // ---- waiters without a thread; see LockWaiter
+
+  /** Runs a callback when the lock is next released, or at once if it is free. */
+  void whenReleased(Runnable callback) {
+    synchronized (this) {
+      awaitingRelease.add(callback);
+      hasCallbacks = true;
+    }
+    // The holder frees the lock and then reads hasCallbacks, so one of the two threads sees the
+    // other's write.
+    if (owner() == 0) {
+      takeAwaitingRelease().forEach(Runnable::run);
+    }
+  }
+
+  /** Runs a callback when the lock has no reservation, which may be at once. */
+  void whenUnreserved(Runnable callback) {
+    synchronized (this) {
+      awaitingTurn.add(callback);
+    }
+    if (reservations == 0) {
+      takeAwaitingTurn().forEach(Runnable::run);
+    }
+  }
+
+  synchronized void cancel(Runnable callback) {
+    awaitingRelease.remove(callback);
+    awaitingTurn.remove(callback);
+  }
+
+  /** Runs all callbacks, although the lock may still be held. */
+  void wakeWaiters() {
+    takeAwaitingRelease().forEach(Runnable::run);
+    takeAwaitingTurn().forEach(Runnable::run);
+  }
+
+  private synchronized List<Runnable> takeAwaitingRelease() {
+    hasCallbacks = false;
+    return drain(awaitingRelease);
+  }
+
+  private synchronized List<Runnable> takeAwaitingTurn() {
+    return drain(awaitingTurn);
+  }
+
+  private static List<Runnable> drain(Set<Runnable> callbacks) {
+    List<Runnable> all = List.copyOf(callbacks);
+    callbacks.clear();
+    return all;
+  }
+
+  boolean isReserved() {
+    return reservations > 0;
+  }
+
+  synchronized void reserve() {
+    reservations++;
+  }
+
+  void unreserve() {
+    synchronized (this) {
+      reservations--;
+    }
+    if (reservations == 0) {
+      takeAwaitingTurn().forEach(Runnable::run);
+    }
+  }
+
+  // ---- the lock's state
 
   /** Makes the calling thread the owner of this held lock. See {@link ShardLocks#takeOver}. */
   void takeOver() {
@@ -133,6 +265,7 @@ public final class ShardLock extends AbstractQueuedSynchronizer {
    *
    * @return false if the lock is not free soon, or no longer has this version
    */
+  @CheckReturnValue
   boolean tryLockAt(long version) {
     if (!tryOwn() && !spin.until(this, lock -> lock.owner() == 0 && lock.tryOwn())) {
       return false;

@@ -1,10 +1,8 @@
 package io.hydrion.store;
 
-import io.hydrion.util.AdaptiveLock;
+import com.google.errorprone.annotations.CheckReturnValue;
+import io.hydrion.util.NonBlockingThreads;
 import java.util.Arrays;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.LockSupport;
 
 /** Locks sets of shards (one bit each) without deadlocks. Thread-safe. */
 public final class ShardLocks {
@@ -22,29 +20,23 @@ public final class ShardLocks {
    * - a thread that waits for the permit holds no lock.
    * Nothing that has changed data is ever undone or run twice.
    *
+   * No thread waits long while it holds some of its locks. After a short wait it releases them, and
+   * gets a ShardBusyException. A LockWaiter then reports when to start over: an event loop serves
+   * its other clients until then, and a thread of one client or task blocks. The locks are unfair,
+   * so a series of slow commands could starve a waiter. Each waiter therefore reserves the locks
+   * that it has missed, and a new command that may be slow waits until they have no reservation.
+   *
    * Adjacent shards form a stripe and share its lock, so shard order is also lock order. Stripes
    * change only while one thread holds all locks, so a thread that holds a shard sees no change. A
    * thread that waited for a replaced lock notices after acquiring it, and retries with the new
    * one.
    */
 
-  /**
-   * How often a thread that waits for one lock while holding others checks whether it must release
-   * them to avoid a deadlock.
-   */
-  private static final long CHECK_INTERVAL_NANOS = 50_000;
-
-  /** The shortened lock timeout for a shard on which an earlier wait has timed out. */
-  private static final long STUCK_TIMEOUT_NANOS = 1_000_000;
-
   private final Shard[] shards;
-  private final AdaptiveLock undeclaredPermit = new AdaptiveLock();
+  private final ShardLock undeclaredPermit = new ShardLock(0, 0);
 
   /** The shards whose lock the holder of the permit for undeclared keys is waiting for. */
   private volatile long wanted;
-
-  /** Shards for which a wait has timed out. */
-  private final AtomicLong stuck = new AtomicLong();
 
   private volatile int stripes;
 
@@ -92,27 +84,71 @@ public final class ShardLocks {
     for (int i = 0; i < shards.length; i++) {
       ShardLock old = shards[i].lock;
       shards[i].lock = next[stripeOf(i, count)];
-      old.release(holds);
+      old.unlock(holds);
     }
     stripes = count;
-    stuck.set(0);
     unlock(all);
-  }
-
-  /** Returns the given shards plus all shards that share a lock with them. */
-  private long withNeighbors(long set) {
-    long all = 0;
-    for (long rest = set; rest != 0; rest &= ~all) {
-      all |= shards[Long.numberOfTrailingZeros(rest)].lock.shards;
-    }
-    return all;
   }
 
   // ---- locking
 
-  /** Locks a set of shards, some or all of which the caller may already hold. */
+  /** Locks a set of shards if all of them are free, and otherwise none. */
+  @CheckReturnValue
+  public boolean tryLock(long set) {
+    for (long rest = set; rest != 0; rest &= rest - 1) {
+      if (!shards[Long.numberOfTrailingZeros(rest)].tryLock()) {
+        unlock(set ^ rest);
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /**
+   * Locks a set of shards, with only a short wait for each.
+   *
+   * @throws ShardBusyException if another thread holds one of them for longer
+   */
+  public void lockBriefly(long set) {
+    for (long rest = set; rest != 0; rest &= rest - 1) {
+      Shard shard = shards[Long.numberOfTrailingZeros(rest)];
+      long held = set ^ rest;
+      if (!shard.tryLock() && !shard.tryLockBriefly(() -> (wanted & held) != 0)) {
+        unlock(held);
+        throw new ShardBusyException(shard.lock, false);
+      }
+    }
+  }
+
+  /**
+   * Locks a set of shards, some or all of which the caller may already hold, and waits as long as
+   * that takes. Event loops and timers must use {@link #lockOrDefer} instead.
+   */
   public void lock(long set) {
-    lock(set, Long.MAX_VALUE);
+    assert isHeld(set) || !NonBlockingThreads.isCurrent() : "this thread must not wait for shards";
+    try {
+      lockBriefly(set);
+    } catch (ShardBusyException busy) {
+      LockWaiter.retry(busy, () -> lockBriefly(set));
+    }
+  }
+
+  /**
+   * Locks a set of shards, and waits as long as the calling thread may. The caller must be able to
+   * start its work over.
+   *
+   * @throws ShardBusyException on an event loop or timer, if a short wait was not enough
+   */
+  public void lockOrDefer(long set) {
+    if (tryLock(set)) {
+      return;
+    } else if (hasUndeclaredAccess()) {
+      lockUndeclared(set);
+    } else if (NonBlockingThreads.isCurrent()) {
+      lockBriefly(set);
+    } else {
+      lock(set);
+    }
   }
 
   /** Unlocks what {@link #lock} has locked. */
@@ -133,106 +169,73 @@ public final class ShardLocks {
     }
   }
 
+  // ---- fairness
+
   /**
-   * Locks a set of shards, with a timeout.
+   * Lets those go first who are already waiting for one of these shards. Call this before locking
+   * for a new command that may be slow.
    *
-   * @param timeoutNanos how long to wait; greatly shortened for a shard on which other waits have
-   *     timed out
-   * @return false on timeout, in which case no shard is locked
+   * @param needsPermit whether the command also needs the permit for undeclared keys
+   * @throws ShardBusyException if there is such a waiter
    */
-  public boolean lock(long set, long timeoutNanos) {
-    long waitNanos =
-        (stuck.get() & set) != 0 ? Math.min(timeoutNanos, STUCK_TIMEOUT_NANOS) : timeoutNanos;
-    long rest = set;
-    while (rest != 0 && shards[Long.numberOfTrailingZeros(rest)].tryLock()) {
-      rest &= rest - 1;
+  public void yieldToWaiters(long set, boolean needsPermit) {
+    if (needsPermit && undeclaredPermit.isReserved()) {
+      throw new ShardBusyException(undeclaredPermit, true);
     }
-    long since = rest == 0 || waitNanos == Long.MAX_VALUE ? 0 : System.nanoTime();
-    for (; ; rest = set) {
-      while (rest != 0 && lockNext(set ^ rest, rest, waitNanos, since)) {
-        rest &= rest - 1;
-      }
-      if (rest == 0) {
-        if (stuck.get() != 0) {
-          stuck.getAndUpdate(bits -> bits & ~withNeighbors(set));
-        }
-        return true;
-      }
-      unlock(set ^ rest);
-      if (isOver(waitNanos, since)) {
-        addStuck(Long.lowestOneBit(rest));
-        return false;
-      }
-      while ((wanted & set) != 0 && !isOver(waitNanos, since)) {
-        LockSupport.parkNanos(CHECK_INTERVAL_NANOS);
+    for (long rest = set; rest != 0; rest &= rest - 1) {
+      ShardLock lock = shards[Long.numberOfTrailingZeros(rest)].lock;
+      if (lock.isReserved()) {
+        throw new ShardBusyException(lock, true);
       }
     }
   }
 
-  private void addStuck(long shard) {
-    stuck.getAndUpdate(bits -> bits | withNeighbors(shard));
-  }
-
-  private static boolean isOver(long timeoutNanos, long sinceNanos) {
-    return timeoutNanos != Long.MAX_VALUE && System.nanoTime() - sinceNanos >= timeoutNanos;
-  }
-
-  /**
-   * Locks the first shard of a set. Returns false on timeout, or if the caller must release its
-   * locks to avoid a deadlock.
-   */
-  private boolean lockNext(long held, long set, long timeoutNanos, long sinceNanos) {
-    Shard shard = shards[Long.numberOfTrailingZeros(set)];
-    if (shard.tryLock()) {
-      return true;
+  /** Makes all waiters try again, so that they notice a new reason to give up, such as BUSY. */
+  public void wakeWaiters() {
+    undeclaredPermit.wakeWaiters();
+    for (Shard shard : shards) {
+      shard.lock.wakeWaiters();
     }
-    if (held == 0 && timeoutNanos == Long.MAX_VALUE) {
-      shard.lock();
-      return true;
-    }
-    while (!isOver(timeoutNanos, sinceNanos) && (wanted & held) == 0) {
-      if (shard.tryLock(CHECK_INTERVAL_NANOS)) {
-        return true;
-      }
-    }
-    return false;
   }
 
   // ---- locks for undeclared keys
 
   /**
-   * Acquires the exclusive permit for undeclared keys, which allows {@linkplain #undeclaredPermit
-   * locking more shards} later. Waits while another thread has it. The caller must hold no lock.
+   * Acquires the exclusive permit for undeclared keys, which allows {@linkplain #lockUndeclared
+   * locking more shards} later, and waits while another thread has it. The caller must hold no
+   * lock, and must not be an event loop or timer.
    */
-  public boolean beginUndeclaredAccess(long timeoutNanos) {
-    assert noneIsHeld();
-    if (timeoutNanos == Long.MAX_VALUE) {
-      undeclaredPermit.lock();
-      return true;
-    }
-    if (undeclaredPermit.trySpinning()) {
-      return true;
-    }
-    long until = System.nanoTime() + timeoutNanos;
-    boolean isInterrupted = false;
+  public void beginUndeclaredAccess() {
+    assert !NonBlockingThreads.isCurrent();
     try {
-      while (true) {
-        try {
-          return undeclaredPermit.tryLock(until - System.nanoTime(), TimeUnit.NANOSECONDS);
-        } catch (InterruptedException e) {
-          isInterrupted = true;
-        }
-      }
-    } finally {
-      if (isInterrupted) {
-        Thread.currentThread().interrupt();
-      }
+      beginUndeclaredAccessBriefly();
+    } catch (ShardBusyException busy) {
+      LockWaiter.retry(busy, this::beginUndeclaredAccessBriefly);
+    }
+  }
+
+  /** Acquires the permit for undeclared keys if it is free. The caller must hold no lock. */
+  @CheckReturnValue
+  public boolean tryBeginUndeclaredAccess() {
+    assert noneIsHeld();
+    return undeclaredPermit.tryLock();
+  }
+
+  /**
+   * Acquires the permit for undeclared keys, with only a short wait. The caller must hold no lock.
+   *
+   * @throws ShardBusyException if another thread has it for longer
+   */
+  public void beginUndeclaredAccessBriefly() {
+    assert noneIsHeld();
+    if (!undeclaredPermit.tryLockBriefly(() -> false)) {
+      throw new ShardBusyException(undeclaredPermit, false);
     }
   }
 
   /** Whether the caller holds the permit to lock more shards for undeclared keys. */
   public boolean hasUndeclaredAccess() {
-    return undeclaredPermit.isHeldByCurrentThread();
+    return undeclaredPermit.isHeld();
   }
 
   /** Releases the permit for undeclared keys. The shard locks must be released first. */
@@ -250,10 +253,19 @@ public final class ShardLocks {
       Shard shard = shards[Long.numberOfTrailingZeros(rest)];
       if (!shard.tryLock()) {
         wanted = shard.lock.shards;
-        shard.lock();
+        shard.awaitLock();
         wanted = 0;
       }
     }
+  }
+
+  private boolean isHeld(long set) {
+    for (long rest = set; rest != 0; rest &= rest - 1) {
+      if (!shards[Long.numberOfTrailingZeros(rest)].isHeld()) {
+        return false;
+      }
+    }
+    return true;
   }
 
   private boolean noneIsHeld() {

@@ -405,4 +405,17 @@ class ClusterProxyTest extends TwoNodes {
       }
     }
   }
+
+  @Test
+  void scriptKill_reachesTheNodeThatIsBusy() throws IOException {
+    call(second, "CONFIG SET busy-reply-threshold 1");
+    assertThat(call(first, "SCRIPT KILL")).startsWith("NOTBUSY");
+    try (TestSocket caller = new TestSocket(TestServers.proxyPort(first))) {
+      caller.send(new String[] {"EVAL", "while true do end", "1", "a"});
+      awaitReply(first, "GET a", "BUSY", "SCRIPT KILL");
+      assertThat(call(first, "FUNCTION KILL")).startsWith("BUSY");
+      assertThat(call(first, "SCRIPT KILL")).isEqualTo("OK");
+      assertThat(String.valueOf(caller.read())).contains("Script killed by user");
+    }
+  }
 }

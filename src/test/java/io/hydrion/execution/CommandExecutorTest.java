@@ -14,7 +14,6 @@ import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.persistence.log.Journal;
-import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
@@ -23,6 +22,7 @@ import io.hydrion.store.Keyspace;
 import io.hydrion.testing.TestClient;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.Slots;
 import io.hydrion.util.time.Clock;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
@@ -260,21 +260,20 @@ class CommandExecutorTest {
   }
 
   @Test
-  void keysThatAreHeldForLong_areBusy_andOtherCommandsRun() throws Exception {
-    assertThat(settings.set("busy-reply-threshold", "20")).isNull();
+  void keysThatAreHeldForLong_areAwaited_andOtherCommandsRun() throws Exception {
     TestClient holder = new TestClient(engine);
     CompletableFuture<Object> holding =
         CompletableFuture.supplyAsync(() -> holder.call("THOLD", "a"));
     assertThat(held.await(10, TimeUnit.SECONDS)).isTrue();
-    assertThat(client.call("GET", "a")).isEqualTo("-" + Errors.BUSY);
-    assertThat(client.call("MGET", "b", "a")).isEqualTo("-" + Errors.BUSY);
-    assertThat(client.call("PING")).isEqualTo("PONG");
-    client.call("MULTI");
-    client.call("SET", "a", "2");
-    assertThat((String) client.call("EXEC")).startsWith("-EXECABORT").contains("BUSY");
+    TestClient waiter = new TestClient(engine);
+    CompletableFuture<Object> waiting =
+        CompletableFuture.supplyAsync(
+            () -> waiter.call("MSET", "b", "1", "a", "1"), Thread::startVirtualThread);
+    await().until(() -> waiter.session.waiting().isDeferred());
+    assertThat(client.call("GET", "b")).isNull();
     letGo.countDown();
     assertThat(holding.get()).isEqualTo("OK");
-    assertThat(client.call("SET", "a", "1")).isEqualTo("OK");
+    assertThat(waiting.get()).isEqualTo("OK");
     assertThat(client.call("GET", "a")).isEqualTo("1");
   }
 
@@ -336,11 +335,9 @@ class CommandExecutorTest {
     assertThat(sent.toByteArray()).isEqualTo(Bytes.of("-TRYAGAIN\r\n"));
   }
 
-  /**
-   * On each message, the test's subscriber checks whether the publishing thread holds shard locks.
-   */
+  /** On each message, the test's subscriber checks that the changed key is still locked. */
   @Test
-  void transaction_publishesWhatItHasDone_withoutLocks_andInOrder() {
+  void transaction_publishesWhatItHasDone_underItsLocks_andInOrder() {
     assertThat(settings.set("notify-keyspace-events", "KA")).isNull();
     List<String> messages = new ArrayList<>();
     Keyspace keyspace = engine.context().keyspace();
@@ -348,9 +345,7 @@ class CommandExecutorTest {
         new ClientOutput() {
           @Override
           public void send(byte[] bytes) {
-            for (int i = 0; i < keyspace.shardCount(); i++) {
-              assertThat(keyspace.shard(i).isHeld()).isFalse();
-            }
+            assertThat(keyspace.shardOfSlot(Slots.of(Bytes.of("a"), 0, 1)).isHeld()).isTrue();
             messages.add(words(bytes));
           }
 

@@ -111,18 +111,25 @@ class StripesTest {
   }
 
   @Test
-  void shardThatIsHeldForLong_hasTheChangeRefused() throws IOException {
-    start("busy-reply-threshold", "1");
+  void shardThatIsHeldForLong_delaysTheChange() throws IOException {
+    start();
     Shard held = keyspace().shard(9);
     try (TestSocket socket = new TestSocket(server.port())) {
       held.lock();
       try {
-        assertThat(socket.call("CONFIG", "SET", "shards", "2").toString()).contains("BUSY ");
+        socket.send(new String[] {"CONFIG", "SET", "shards", "2"});
+        await()
+            .until(
+                () ->
+                    TestServers.engine(server).context().sessions().all().stream()
+                        .anyMatch(session -> session.waiting().isDeferred()));
+        assertThat(keyspace().stripeCount()).isEqualTo(32);
       } finally {
         held.unlock();
       }
+      assertThat(socket.read()).isEqualTo("OK");
     }
-    assertThat(countLocks()).isEqualTo(32);
+    assertThat(countLocks()).isEqualTo(2);
   }
 
   @Test
@@ -151,7 +158,7 @@ class StripesTest {
     ShardLocks locks = keyspace().locks();
     long others = 1L << 1 | 1L << 13;
     Thread other = new Thread(() -> lockAndUnlock(others));
-    assertThat(locks.beginUndeclaredAccess(Long.MAX_VALUE)).isTrue();
+    locks.beginUndeclaredAccess();
     locks.lock(1L << 12);
     other.start();
     // The thread now waits for shard 13.

@@ -201,8 +201,9 @@ class ScriptTraitsTest {
           "for i = 1, #ARGV, 2 do redis.call('set', ARGV[i], ARGV[i + 1]) end",
           "local n = #ARGV for i = n, 1, -1 do local x = ARGV[i] end",
           "for k, v in pairs(ARGV) do local x = k .. v end",
-          "for w in string.gmatch(ARGV[1], '[^,]+') do redis.call('del', w) end",
-          "for w in ARGV[1]:gmatch('%w+') do redis.call('del', w) end",
+          "for w in string.gmatch(ARGV[1], '[^,]+') do local x = w end",
+          "for w in ARGV[1]:gmatch('%w+') do local x = w end",
+          "for _, a in ipairs(ARGV) do for _, b in ipairs(ARGV) do end end",
           "local t = redis.call('keys', '*') local r = {} for i, k in ipairs(t) do r[i] = k end",
           "local r = {} for _, k in ipairs(ARGV) do table.insert(r, k) end return r",
           "local t = cjson.decode(ARGV[1]) t.x = 1 return cjson.encode(t)",
@@ -233,9 +234,13 @@ class ScriptTraitsTest {
           "for i = 1, 2, 1e-9 do end",
           "for i = 9007199254740992, 9007199254740993 do end",
           "for i = -1e9, #ARGV do end",
-          "for i = 1, #ARGV do for j = 1, #ARGV do end end",
+          "for i = 1, #ARGV[1] do for j = 1, #ARGV[1] do end end",
+          "for w in ARGV[1]:gmatch('%w+') do redis.call('get', w) end",
+          "for _, v in ipairs(redis.call('lrange', KEYS[1], 0, -1)) do redis.call('get', v) end",
+          "for _, v in ipairs(ARGV) do redis.call('lpos', KEYS[1], v) end",
+          "for i = 1, 20 do redis.call('smembers', KEYS[1]) end",
+          "for i = 1, 1000 do redis.call('get', KEYS[1]) end",
           "for i = 1, #ARGV do local s = table.concat(ARGV) end",
-          "for _, a in ipairs(ARGV) do for _, b in ipairs(ARGV) do end end",
           "local t = {1} for i in ipairs(t) do t[i + 1] = 1 end",
           "local t = {1} local u = t for i in ipairs(t) do u[i + 1] = 1 end",
           "local t = {1} local u = {t} for i in ipairs(u[1]) do t[i + 1] = 1 end",
@@ -269,7 +274,8 @@ class ScriptTraitsTest {
           "local s = 'x' for i = 1, 27 do s = s .. s end return s",
           "local s = 'x' " + "s = s .. s ".repeat(27) + "return s",
           "local s = 'x' " + "s = string.format('%s%s', s, s) ".repeat(27) + "return s",
-          "local s = '' for _, v in ipairs(ARGV) do s = s .. v end return s",
+          "local s = '' for v in ARGV[1]:gmatch('%w') do s = s .. v end return s",
+          "local s = 'x' for _ in ipairs(ARGV) do s = s .. s end return s",
           "ARGV[1] = ARGV[1] .. ARGV[1] return ARGV[1]",
           "local s = ARGV[1] s = s:gsub('.', s) return s",
           "local s = 'x' " + "s = table.concat({s, s, s, s}) ".repeat(9) + "return s",
@@ -291,7 +297,8 @@ class ScriptTraitsTest {
   @ParameterizedTest
   @FieldSource("BOTH")
   void boundedScriptOnDeclaredKeys_isRecognized(String script) {
-    assertThat(traits(script)).isEqualTo(new ScriptTraits(true, true, true));
+    assertThat(traits(script))
+        .isEqualTo(new ScriptTraits(true, true, true, script.contains("ipairs(KEYS)")));
   }
 
   @ParameterizedTest
@@ -321,13 +328,13 @@ class ScriptTraitsTest {
   @Test
   void deepAndLongScripts_areRead() {
     assertThat(traits("return 1" + " + 1".repeat(200_000)))
-        .isEqualTo(new ScriptTraits(false, false, false));
+        .isEqualTo(new ScriptTraits(false, false, false, false));
     assertThat(traits("return ARGV" + "[1]".repeat(200_000)))
-        .isEqualTo(new ScriptTraits(false, false, false));
+        .isEqualTo(new ScriptTraits(false, false, false, false));
     String nested = "(".repeat(90) + "1" + " + 1)".repeat(90);
-    assertThat(traits("return " + nested)).isEqualTo(new ScriptTraits(true, true, true));
+    assertThat(traits("return " + nested)).isEqualTo(new ScriptTraits(true, true, true, false));
     assertThat(traits("redis.call('get', KEYS[1])\n".repeat(40_000)))
-        .isEqualTo(new ScriptTraits(true, true, true));
+        .isEqualTo(new ScriptTraits(true, false, true, false));
   }
 
   /** Runs the scripts and asks the server for the keys of each command they send. */

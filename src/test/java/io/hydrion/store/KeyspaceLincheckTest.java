@@ -132,8 +132,7 @@ public class KeyspaceLincheckTest {
     @Operation
     public void moveFurther(int from, int to) {
       ShardLocks locks = keyspace.locks();
-      boolean reaches = locks.beginUndeclaredAccess(Long.MAX_VALUE);
-      assert reaches;
+      locks.beginUndeclaredAccess();
       long set = shardSet(from);
       locks.lock(set);
       try {

@@ -136,7 +136,11 @@ public final class TestClient implements ClientOutput {
     out.clear();
     int consumed = engine.backend().dispatcher().process(session, worker, bytes, 0, bytes.length);
     rest = Arrays.copyOfRange(bytes, consumed, bytes.length);
-    return replies(out.toBytes());
+    List<@Nullable Object> replies = replies(out.toBytes());
+    if (session.waiting().awaitsLock()) {
+      replies.addAll(awaitReplies()); // a command is only waiting for its shard
+    }
+    return replies;
   }
 
   private static List<@Nullable Object> replies(byte[] bytes) {

@@ -99,7 +99,7 @@ public final class FailoverWait {
      * unexpectedly later.
      */
     boolean isAbandoned() {
-      return session.isClosing() || session.cluster().hasEndedInput();
+      return session.hasLeft();
     }
 
     /** Records a failed attempt to run the held command, and returns whether to retry. */

@@ -22,6 +22,8 @@ import io.hydrion.util.Slots;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -375,6 +377,11 @@ public final class ScatterGather {
    */
   private static OwnedBytes merge(Merge merge, List<OwnedBytes> replies, int[] partOfKey) {
     return switch (merge) {
+      case ONE_SUCCEEDED ->
+          Collections.min(
+              replies,
+              Comparator.comparing((OwnedBytes reply) -> reply.array()[0] == '-')
+                  .thenComparing(reply -> Forwarder.errorOf(reply).startsWith("NOTBUSY")));
       case FIRST -> replies.getFirst();
       case RANDOM -> any(replies);
       case SUM -> sum(replies);
@@ -539,7 +546,7 @@ public final class ScatterGather {
 
     private OwnedBytes result() {
       for (OwnedBytes reply : replies) {
-        if (reply.array()[0] == '-') {
+        if (reply.array()[0] == '-' && merge != Merge.ONE_SUCCEEDED) {
           return isWrite && isRefusal(reply) ? outcomeOfRefusedWrite(reply) : reply;
         }
       }

@@ -25,7 +25,9 @@ import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /** CLIENT: manages connections. */
 public final class ClientCommands {
@@ -414,8 +416,14 @@ public final class ClientCommands {
     } else if (request.longAt(2) > Long.MAX_VALUE - request.now()) {
       out.error(Errors.TIMEOUT_TOO_LARGE);
     } else {
-      pause.begin(writes ? Pause.Mode.WRITES : Pause.Mode.ALL, request.now() + request.longAt(2));
-      out.ok();
+      Supplier<@Nullable String> begin =
+          () -> {
+            Pause.Mode mode = writes ? Pause.Mode.WRITES : Pause.Mode.ALL;
+            pause.begin(mode, request.now() + request.longAt(2));
+            return null;
+          };
+      // Wait for running scripts, because operators rely on no write following the reply.
+      out.okOr(request.isNested() ? begin.get() : request.locks().underAllLocks(begin));
     }
   }
 

@@ -206,7 +206,7 @@ public final class PubSubCommands {
   }
 
   /**
-   * Publishes a {@link #message}, at once or when the transaction's locks are released.
+   * Publishes a {@link #message}, at once or when the transaction or script has ended.
    *
    * @return how many clients get it
    */

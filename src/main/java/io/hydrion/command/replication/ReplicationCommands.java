@@ -17,6 +17,7 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.session.ClusterState;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.SessionAddresses;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -34,6 +35,7 @@ import io.hydrion.util.io.Addresses;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -166,10 +168,22 @@ public final class ReplicationCommands {
 
   /**
    * Changes the replication role in the background, because it may have to wait for replicated
-   * commands that are still running.
+   * commands that are still running, or that a script has held up.
    */
-  private static void changeRole(Request request, RespWriter out, Supplier<String> change) {
-    Offload.run(request, out, change, (reply, to) -> to.simple(reply));
+  private void changeRole(Request request, RespWriter out, Supplier<String> change) {
+    boolean mayWait = request.suspension().mayBlock();
+    ServerFlags flags = request.worker().context().flags();
+    Offload.<Consumer<RespWriter>>run(
+        request,
+        out,
+        () -> {
+          if (mayWait && !replication.awaitDelayedChanges()) {
+            return to -> to.error(flags.busyError());
+          }
+          String reply = change.get();
+          return to -> to.simple(reply);
+        },
+        Consumer::accept);
   }
 
   /** Implements REPLCONF, whose option-value pairs a replica sends before PSYNC. */

@@ -91,6 +91,7 @@ public final class FunctionCommands {
     command.help("7.0.0").run(Help::subcommands);
     command
         .sub("KILL", 2, "7.0.0", NOSCRIPT | ALLOW_BUSY)
+        .scatter(Target.SCRIPT_NODES, Merge.ONE_SUCCEEDED)
         .tips("request_policy:all_shards", "response_policy:one_succeeded")
         .complexity("O(1)")
         .summary("Stops the running function.")

@@ -166,11 +166,13 @@ public final class DebugCommands {
   }
 
   private void loadLog(Request request, RespWriter out) {
-    if (persistence.durability().reload()) {
-      out.ok();
-    } else {
-      out.error("ERR Error trying to load the AOF files, check server logs.");
-    }
+    Offload.replyOk(
+        request,
+        out,
+        () ->
+            persistence.durability().reload()
+                ? null
+                : "ERR Error trying to load the AOF files, check server logs.");
   }
 
   private void rewriteConfig(Request request, RespWriter out) {

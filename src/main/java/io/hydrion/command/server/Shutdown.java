@@ -78,8 +78,12 @@ public final class Shutdown {
     if (moves == null) {
       return prepare(options);
     }
-    moves.prepareStop();
-    boolean can = prepare(options);
+    boolean can =
+        scripts.duringShutdown(
+            () -> {
+              moves.prepareStop();
+              return prepare(options);
+            });
     if (!can) {
       moves.cancelStop();
     }
@@ -94,6 +98,10 @@ public final class Shutdown {
    *     accepted
    */
   public boolean prepare(Set<ShutdownOption> options) {
+    return scripts.duringShutdown(() -> awaitAndSave(options));
+  }
+
+  private boolean awaitAndSave(Set<ShutdownOption> options) {
     if (options.contains(ShutdownOption.SAFE) && !isSafe(options.contains(ShutdownOption.FORCE))) {
       return false;
     }

@@ -12,11 +12,12 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What to do about changes once the locks of their keys are released: events and messages to
- * publish, and ready keys that blocked clients wait for. Belongs to a worker.
+ * What remains to be done after a command. Its events and messages are published before its locks
+ * are released. Its tasks run afterwards, and then the clients that are blocked on its keys are
+ * served. Belongs to a worker.
  */
 public final class PostCommandTasks {
-  /** A keyspace event, message or task that is handled after the command's locks are released. */
+  /** A keyspace event or message that is published when the command has ended. */
   public sealed interface Notice {}
 
   /**
@@ -27,9 +28,6 @@ public final class PostCommandTasks {
   public record Event(int eventClass, String name, int database, byte[] key, List<byte[]> fields)
       implements Notice {}
 
-  /** A task to run after the command's reply has been written. */
-  public record AfterReplyTask(Runnable task) implements Notice {}
-
   /** A message that was published under locks, in a pooled array. */
   public record Message(PubSub.Kind kind, byte[] channel, ByteBuffer payload) implements Notice {}
 
@@ -38,13 +36,11 @@ public final class PostCommandTasks {
 
   private final WorkMemory work;
   private final List<Notice> notices = new ArrayList<>();
+  private final List<Runnable> tasks = new ArrayList<>();
   private final Deque<DatabaseKey> ready = new ArrayDeque<>();
 
   private long bytes;
   private boolean hasDropped;
-
-  /** The number of tasks that {@link #addFirst} has placed at the front of the queue. */
-  private int leading;
 
   public PostCommandTasks(WorkMemory work) {
     this.work = work;
@@ -57,14 +53,12 @@ public final class PostCommandTasks {
             + switch (notice) {
               case Event event -> event.key.length + length(event.fields);
               case Message message -> (long) message.channel.length + message.payload.capacity();
-              case AfterReplyTask unused -> 0;
             };
   }
 
-  /** Queues a task ahead of all notices, but after tasks added earlier by this method. */
-  public void addFirst(Runnable task) {
-    notices.add(leading++, new AfterReplyTask(task));
-    bytes += NOTICE_BYTES;
+  /** Adds a task that runs when the command's reply has been written and its locks are released. */
+  public void addTask(Runnable task) {
+    tasks.add(task);
   }
 
   static long length(List<byte[]> names) {
@@ -100,7 +94,19 @@ public final class PostCommandTasks {
   }
 
   public boolean isEmpty() {
-    return notices.isEmpty() && ready.isEmpty() && !hasDropped;
+    return !hasNotices() && tasks.isEmpty() && ready.isEmpty();
+  }
+
+  /** Whether {@link #takeNotices} has anything to do. */
+  public boolean hasNotices() {
+    return !notices.isEmpty() || hasDropped;
+  }
+
+  /** Removes and returns all tasks, in order. */
+  public List<Runnable> takeTasks() {
+    List<Runnable> taken = List.copyOf(tasks);
+    tasks.clear();
+    return taken;
   }
 
   /** Removes and returns all notices, in order. */
@@ -111,7 +117,6 @@ public final class PostCommandTasks {
     }
     List<Notice> taken = List.copyOf(notices);
     notices.clear();
-    leading = 0;
     bytes = 0;
     return taken;
   }
@@ -121,9 +126,10 @@ public final class PostCommandTasks {
     return ready.poll();
   }
 
-  /** Moves another worker's pending notices and ready keys to this one. */
+  /** Moves another worker's pending notices, tasks and ready keys to this one. */
   public void takeOver(PostCommandTasks other) {
     notices.addAll(other.notices);
+    tasks.addAll(other.tasks);
     bytes += other.bytes;
     other.ready.forEach(this::addReady);
     other.clear();
@@ -131,7 +137,7 @@ public final class PostCommandTasks {
 
   public void clear() {
     notices.clear();
-    leading = 0;
+    tasks.clear();
     bytes = 0;
     hasDropped = false;
     ready.clear();

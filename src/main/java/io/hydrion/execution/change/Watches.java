@@ -7,7 +7,6 @@ import io.hydrion.execution.session.WatchState.Watch;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
-import io.hydrion.store.Shard;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.util.ByteKey;
 import java.util.ArrayList;
@@ -17,15 +16,16 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which clients watch which keys. The watches of a shard's keys are guarded by that shard's lock,
- * so a client learns of a change before EXEC can run.
+ * Which clients watch which keys. A watch is added, and notified of a change, under the lock of its
+ * key's shard, so a client learns of a change before EXEC can run. Removing a watch needs no shard
+ * lock. Thread-safe.
  */
 public final class Watches implements KeyListener {
   /*
    * This listener is registered only while some key is watched. The first WATCH registers it under
    * the lock of its key's shard, so the next thread to change the key sees it. The watch count has
    * its own monitor, so that unregistering after the last watch cannot race with a new
-   * registration.
+   * registration. The watches of each shard are guarded by the monitor of their map.
    */
   private final Keyspace keyspace;
   private final KeyListeners listeners;
@@ -64,15 +64,19 @@ public final class Watches implements KeyListener {
   /** Makes a client watch a key; the lock of its shard is held. */
   public void watch(Session session, int database, Entry entry, long nowMillis) {
     DatabaseKey key = new DatabaseKey(database, new ByteKey(entry.copyKey()));
-    List<Watch> watches = map(entry).computeIfAbsent(key, k -> new ArrayList<>(1));
-    for (Watch other : watches) {
-      if (other.session == session) {
-        return;
-      }
-    }
     Watch watch = new Watch(session, key, isExpired(partition(entry, database), entry, nowMillis));
-    watches.add(watch);
-    filter(entry).add(entry);
+    Map<DatabaseKey, List<Watch>> map = map(entry);
+    synchronized (map) {
+      List<Watch> watches = map.computeIfAbsent(key, k -> new ArrayList<>(1));
+      for (Watch other : watches) {
+        if (other.session == session) {
+          return;
+        }
+      }
+      watches.add(watch);
+      filter(entry).add(entry);
+    }
+
     session.watched().watches.add(watch);
     session.memory().countName(key.key(), true);
     session.watched().watchedCount = session.watched().watches.size();
@@ -142,10 +146,7 @@ public final class Watches implements KeyListener {
     return false;
   }
 
-  /**
-   * Removes all watches of a client. Takes the shards' locks one by one: the caller holds all of
-   * them or none.
-   */
+  /** Removes all watches of a client. The caller owns the session. */
   public void unwatchAll(Session session) {
     ClusterState.Forwarding forwarding = session.cluster().forwarding();
     if (forwarding != null) {
@@ -157,18 +158,16 @@ public final class Watches implements KeyListener {
       for (Watch watch : session.watched().watches) {
         session.memory().countName(watch.key.key(), false);
         point(entry, watch.key);
-        Shard shard = keyspace.shardOfSlot(entry.slot());
-        shard.lock();
-        try {
+        Map<DatabaseKey, List<Watch>> map = map(entry);
+        synchronized (map) {
           filter(entry).remove(entry);
-          List<Watch> watches = map(entry).get(watch.key);
+          List<Watch> watches = map.get(watch.key);
           if (watches != null && watches.remove(watch) && watches.isEmpty()) {
-            map(entry).remove(watch.key);
+            map.remove(watch.key);
           }
-        } finally {
-          shard.unlock();
         }
       }
+
       session.watched().watches.clear();
       session.watched().watchedCount = 0;
       count(-count);
@@ -178,7 +177,15 @@ public final class Watches implements KeyListener {
 
   @Override
   public boolean wants(int database, Entry key, String event) {
-    return filter(key).mayContain(key);
+    Map<DatabaseKey, List<Watch>> map = map(key);
+    // Watches are added only under the shard's lock, which the caller holds, so this check misses
+    // none.
+    if (map.isEmpty()) {
+      return false;
+    }
+    synchronized (map) {
+      return filter(key).mayContain(key);
+    }
   }
 
   @Override
@@ -187,13 +194,15 @@ public final class Watches implements KeyListener {
     if (map.isEmpty() || change.reason() == KeyChange.Reason.METADATA) {
       return;
     }
-    for (Watch watch :
-        map.getOrDefault(new DatabaseKey(change.database(), change.key()), List.of())) {
-      if (change.reason() == KeyChange.Reason.EXPIRY && watch.expired) {
-        // Deleting a key that had already expired at WATCH time does not abort the transaction.
-        watch.expired = false;
-      } else {
-        watch.session.watched().setDirty(true);
+    synchronized (map) {
+      for (Watch watch :
+          map.getOrDefault(new DatabaseKey(change.database(), change.key()), List.of())) {
+        if (change.reason() == KeyChange.Reason.EXPIRY && watch.expired) {
+          // Deleting a key that had already expired at WATCH time does not abort the transaction.
+          watch.expired = false;
+        } else {
+          watch.session.watched().setDirty(true);
+        }
       }
     }
   }
@@ -207,15 +216,16 @@ public final class Watches implements KeyListener {
       @Nullable Partition after,
       ChangeOrigin origin) {
     Entry entry = new Entry();
-    byShard
-        .get(shard)
-        .forEach(
-            (watched, watches) -> {
-              if (watched.database() == database) {
-                point(entry, watched);
-                replaced(watches, before, after, entry, origin.nowMillis());
-              }
-            });
+    Map<DatabaseKey, List<Watch>> map = byShard.get(shard);
+    synchronized (map) {
+      map.forEach(
+          (watched, watches) -> {
+            if (watched.database() == database) {
+              point(entry, watched);
+              replaced(watches, before, after, entry, origin.nowMillis());
+            }
+          });
+    }
   }
 
   private static void replaced(

@@ -31,11 +31,18 @@ public final class ClientLifecycle {
     this.forgetReplica = forgetReplica;
   }
 
-  /** Removes a client whose connection has ended. */
+  /**
+   * Removes a client whose connection has ended. If another thread is still running a command for
+   * it, that thread cleans up the session afterwards.
+   */
   public void disconnected(Session session) {
     context.sessions().remove(session);
     context.clientMemory().forget(session);
     endDeliveries(session);
+    if (session.waiting().deferCleanup(() -> disconnected(session))) {
+      return;
+    }
+    session.waiting().endLockWait();
     context.tracking().forget(session);
     transactions.forget(session);
     forgetReplica.accept(session);

@@ -19,6 +19,7 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTrait;
+import io.hydrion.store.Shard;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import io.hydrion.util.time.LogThrottle;
@@ -136,6 +137,13 @@ final class CommandPreconditions {
       if (postpones(session, request)) { // nothing is evicted during a pause
         return null;
       } else if (serverFlags.restrictions() != restrictions) {
+        return pass(session, worker, request, row);
+      }
+      Shard locked = worker.evictionPool().lockedShard;
+      if (locked != null) {
+        // The keys that could be evicted are in a locked shard, so the command waits for that.
+        worker.evictionPool().lockedShard = null;
+        worker.locks().hold(locked.index());
         return pass(session, worker, request, row);
       }
       return reject(
@@ -354,8 +362,7 @@ final class CommandPreconditions {
   private void abortTransaction(Session session, Worker worker, String error) {
     worker.locks().release();
     transactions.discard(session);
-    String reason = error.startsWith("ERR ") ? error.substring(4) : error;
-    worker.out().error("EXECABORT Transaction discarded because of: " + reason);
+    worker.out().error(Errors.execAborted(error));
     Monitors monitors = context.telemetry().monitors();
     if (!monitors.isEmpty()) {
       monitors.feed(worker, worker.request(), session, worker.request().db().index());

@@ -58,10 +58,7 @@ public final class DirectAccess {
   private final Keyspace keyspace;
   private final AtomicReferenceArray<@Nullable Caller> callers;
 
-  /**
-   * The worker that publishes events and serves blocked clients after a call. Guarded by its own
-   * monitor.
-   */
+  /** The worker that serves blocked clients after a call. Guarded by its own monitor. */
   private final Worker settler;
 
   /**
@@ -189,6 +186,7 @@ public final class DirectAccess {
       if (keyspace.stores().isUsed()) {
         worker.storeRules().demote(worker.request());
       }
+      worker.publishChanges();
       position = worker.appender().takePosition();
       ServerFlags flags = context.flags();
       if (flags.mayHold(isChange) && flags.holds(InternalSession.SESSION, isChange)) {

@@ -15,12 +15,12 @@ import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.execution.tier.Tiering;
 import io.hydrion.execution.tracking.Tracker;
 import io.hydrion.protocol.CommandBatch;
-import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespDecoder;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.security.audit.LogTags;
+import io.hydrion.store.ShardBusyException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -148,6 +148,10 @@ public final class Dispatcher {
       }
       session.activity().commands += worker.commandsInBatch();
       worker.end();
+      // A client that has waited for a lock keeps its reservations for its whole time slice.
+      if ((session.restrictions() & Session.AWAITED_LOCK) != 0 && !session.waiting().awaitsLock()) {
+        session.waiting().endLockWait();
+      }
       if (end - from > COUNTED_FROM) {
         // Update the client's memory usage after a large read, because the client may still hold
         // part of that input.
@@ -164,7 +168,7 @@ public final class Dispatcher {
     CommandSpec command = worker.prefetch().command(i);
     Request request = point(session, worker, a, i, command);
     if (command != null && isUnrestricted(session, command, request)) {
-      CommandExecutor.Outcome outcome = executor.run(worker, request, 0);
+      CommandExecutor.Outcome outcome = runUnchecked(worker, request);
       if (outcome == CommandExecutor.Outcome.DONE) {
         return;
       } else if (outcome == CommandExecutor.Outcome.NEEDS_DISK) {
@@ -179,7 +183,11 @@ public final class Dispatcher {
     }
     out.setMuted(session.replies().beginReply());
     boolean asks = session.isAsking();
-    runChecked(session, worker, a, i, command);
+    try {
+      runChecked(session, worker, a, i, command);
+    } catch (ShardBusyException busy) {
+      awaitLock(session, worker, busy);
+    }
     Throttle.end(session);
     if (asks && !session.isInTransaction() && session.halt() != Session.Halt.POSTPONED) {
       session.setAsking(false); // ASKING lasts for one command or transaction
@@ -189,6 +197,29 @@ public final class Dispatcher {
     Tracker tracker = Tracker.of(session);
     if (tracker != null) {
       tracker.endCommand(worker, command);
+    }
+  }
+
+  private CommandExecutor.Outcome runUnchecked(Worker worker, Request request) {
+    try {
+      return executor.run(worker, request, 0);
+    } catch (ShardBusyException busy) {
+      return CommandExecutor.Outcome.CHECK_AGAIN;
+    }
+  }
+
+  /**
+   * Suspends a command that has missed a lock, so that its thread can serve other clients. As in
+   * Redis, the command is refused instead once a script has run for too long.
+   */
+  private void awaitLock(Session session, Worker worker, ShardBusyException miss) {
+    if (serverFlags.isBusy()) {
+      preconditions.reject(session, worker, worker.request().command(), serverFlags.busyError());
+      return;
+    }
+    session.waiting().awaitLock(miss);
+    if (serverFlags.isBusy()) {
+      context.keyspace().locks().wakeWaiters(); // the server has become BUSY meanwhile
     }
   }
 
@@ -280,10 +311,6 @@ public final class Dispatcher {
       }
       switch (executor.run(worker, request, restrictions)) {
         case DONE -> {
-          return;
-        }
-        case BUSY -> {
-          preconditions.reject(session, worker, passed, Errors.BUSY);
           return;
         }
 

@@ -4,6 +4,7 @@ import static io.hydrion.config.Directives.MAXMEMORY;
 import static io.hydrion.config.Directives.MAXMEMORY_EVICTION_TENACITY;
 import static io.hydrion.config.Directives.MAXMEMORY_SAMPLES;
 
+import com.google.errorprone.annotations.CheckReturnValue;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
@@ -25,6 +26,7 @@ import io.hydrion.store.Shard;
 import io.hydrion.store.Stores;
 import io.hydrion.store.policy.EvictionPolicy;
 import io.hydrion.store.policy.EvictionPolicy.Scope;
+import io.hydrion.util.NonBlockingThreads;
 import io.hydrion.util.Scheduler;
 import it.unimi.dsi.fastutil.ints.IntOpenHashSet;
 import it.unimi.dsi.fastutil.ints.IntSet;
@@ -49,8 +51,8 @@ public final class Eviction {
   private static final int EVICTIONS_PER_CLOCK_CHECK = 16;
 
   /**
-   * After this many eviction attempts that found their shard locked, a worker waits for the lock
-   * instead of trying another shard.
+   * After this many eviction attempts that found their shard locked, a thread that may block waits
+   * for the lock instead of trying another shard.
    */
   private static final int ATTEMPTS_WITHOUT_WAITING = 16;
 
@@ -424,11 +426,14 @@ public final class Eviction {
       Worker worker, EvictionPolicy policy, BooleanSupplier isNeeded, @Nullable Worker outer) {
     EvictionPool pool = worker.evictionPool();
     pool.select(policy);
+    pool.lockedShard = null;
     for (int attempt = 0; ; attempt++) {
-      if ((outer != null || pool.isSparing()) && attempt == ATTEMPTS_MAX) {
+      boolean waits =
+          outer == null && attempt >= ATTEMPTS_WITHOUT_WAITING && !NonBlockingThreads.isCurrent();
+      if (attempt >= ATTEMPTS_MAX
+          && (outer != null || pool.isSparing() || (!waits && pool.lockedShard != null))) {
         return NOTHING_LEFT;
       }
-      boolean waits = outer == null && attempt >= ATTEMPTS_WITHOUT_WAITING;
       boolean spares = attempt < SPARING_ATTEMPTS;
       boolean samples = pool.isSampleDue();
       for (int draws = 1; samples; draws++) {
@@ -454,11 +459,15 @@ public final class Eviction {
     return policy.samples(settings.get(MAXMEMORY_SAMPLES));
   }
 
+  @CheckReturnValue
   private static boolean lock(Worker worker, Shard shard, boolean waits) {
     if (waits) {
       shard.lock();
+    } else if (!shard.tryLockBriefly()) {
+      worker.evictionPool().lockedShard = shard;
+      return false;
     }
-    return waits || worker.evictionPool().tryLock(shard);
+    return true;
   }
 
   /** Samples keys from the randomly chosen partition into the worker's eviction pool. */

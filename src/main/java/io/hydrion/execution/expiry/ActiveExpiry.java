@@ -10,18 +10,22 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.session.DatabaseKey;
 import io.hydrion.execution.state.ServerFlags;
+import io.hydrion.store.DeferrableTask;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
+import io.hydrion.store.ShardBusyException;
 import io.hydrion.util.Scheduler;
+import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 
 /**
  * Removes expired keys and hash fields that no command touches. Runs on the timers' thread, in
- * steps that hold a shard's lock for a few dozen keys or a few hundred fields.
+ * steps that hold a shard's lock for a few dozen keys or a few hundred fields. A shard that stays
+ * locked is passed over, and visited as soon as it is free.
  */
 public final class ActiveExpiry {
   private static final int KEYS_PER_STEP = 64;
@@ -29,12 +33,18 @@ public final class ActiveExpiry {
   private static final long CYCLE_NANOS_MAX = 25_000_000;
   private static final long NS_PER_EFFORT = 2_000_000;
   private static final long LOCAL_NANOS_MAX = 1_000_000;
+  private static final long VISIT_NANOS_MAX = 5_000_000;
+  private static final long LOCKED_MILLIS = 20;
 
   private final ServerContext context;
   private final CommandExecutor executor;
   private final ServerFlags flags;
   private final Worker worker;
   private int nextShard;
+
+  /** For each shard, the task that visits it after a cycle has found it locked. */
+  private final DeferrableTask[] visits;
+
   private final AtomicInteger suspensions = new AtomicInteger();
 
   /** The monitor held during one expiry step. It is acquired after the shard's lock. */
@@ -50,6 +60,11 @@ public final class ActiveExpiry {
     this.executor = executor;
     flags = context.flags();
     worker = new Worker(context);
+    visits = new DeferrableTask[context.keyspace().shardCount()];
+    for (int i = 0; i < visits.length; i++) {
+      Shard shard = context.keyspace().shard(i);
+      visits[i] = new DeferrableTask(context.timers(), () -> visit(shard));
+    }
   }
 
   /** Turns active expiry on or off (DEBUG SET-ACTIVE-EXPIRE), after the step that is running. */
@@ -116,32 +131,51 @@ public final class ActiveExpiry {
       for (int db = 0; db < keyspace.databases(); db++) {
         boolean hasMore = true;
         while (hasMore) {
-          hasMore = expireFields(keyspace.shard(i), db, entry);
+          try {
+            hasMore = expireFields(keyspace.shard(i), db, entry);
+          } catch (ShardBusyException busy) {
+            Thread.yield(); // no command runs yet, so only brief background work holds shards
+          }
         }
       }
     }
   }
 
   /**
-   * Runs one expiry cycle on the timer thread.
+   * Runs one expiry cycle on the timer thread. If it finds a shard locked, the result is delayed,
+   * so that a caller who repeats the call does not spin.
    *
    * @return whether the cycle removed all expired keys and fields that this server may remove now
    */
   public CompletableFuture<Boolean> catchUp(Scheduler timers) {
-    return CompletableFuture.supplyAsync(
+    CompletableFuture<Boolean> isDone = new CompletableFuture<>();
+    timers.after(
+        0,
         () -> {
           long capped = timeCapReached;
-          run(CYCLE_NANOS_MAX);
-          return timeCapReached == capped;
-        },
-        task -> timers.after(0, task));
+          try {
+            run(CYCLE_NANOS_MAX);
+          } catch (RuntimeException | Error e) {
+            isDone.completeExceptionally(e);
+          }
+          if (Arrays.stream(visits).anyMatch(DeferrableTask::isDeferred)) {
+            timers.after(LOCKED_MILLIS, () -> isDone.complete(false));
+          } else {
+            isDone.complete(timeCapReached == capped);
+          }
+        });
+    return isDone;
   }
 
   /** Removes expired keys and fields, for at most this many nanoseconds. */
   // Only the cron thread updates the counters.
   public void run(long budgetNanos) {
     if (isOn() && flags.expiresLocalKeys()) {
-      expireLocalKeys();
+      try {
+        expireLocalKeys();
+      } catch (ShardBusyException busy) {
+        // The next cycle continues with the next key.
+      }
     }
     if (!isActive()) {
       return;
@@ -202,21 +236,38 @@ public final class ActiveExpiry {
     Keyspace keyspace = context.keyspace();
     Entry entry = new Entry();
     for (int i = 0; i < keyspace.shardCount(); i++) {
-      Shard shard = keyspace.shard(nextShard);
-      for (int db = 0, databases = keyspace.databases(); db < databases; db++) {
-        boolean hasMore = shard.partition(db) != null;
-        while (hasMore) {
-          boolean hasMoreKeys = expireKeys(shard, db, entry);
-          hasMore = expireFields(shard, db, entry) || hasMoreKeys;
-          if (hasMore && context.clock().nanos() > deadline) {
-            return false;
-          }
-          if (hasMore) {
-            Thread.yield(); // let clients run on a single-core machine
-          }
+      try {
+        if (!removeUntil(deadline, keyspace.shard(nextShard), entry)) {
+          return false;
         }
+      } catch (ShardBusyException busy) {
+        visits[nextShard].run();
       }
       nextShard = (nextShard + 1) & (keyspace.shardCount() - 1);
+    }
+    return true;
+  }
+
+  private void visit(Shard shard) {
+    worker.readClock();
+    removeUntil(context.clock().nanos() + VISIT_NANOS_MAX, shard, new Entry());
+    worker.forgetValues();
+  }
+
+  /** Removes a shard's expired keys and fields. Returns false if time ran out first. */
+  private boolean removeUntil(long deadline, Shard shard, Entry entry) {
+    for (int db = 0, databases = context.keyspace().databases(); db < databases; db++) {
+      boolean hasMore = shard.partition(db) != null;
+      while (hasMore) {
+        boolean hasMoreKeys = expireKeys(shard, db, entry);
+        hasMore = expireFields(shard, db, entry) || hasMoreKeys;
+        if (hasMore && context.clock().nanos() > deadline) {
+          return false;
+        }
+        if (hasMore) {
+          Thread.yield(); // let clients run on a single-core machine
+        }
+      }
     }
     return true;
   }

@@ -237,7 +237,7 @@ public final class QueryRunner implements AutoCloseable {
     Session session = request.session();
     budget.setSupervisor(
         () -> {
-          if (session.isClosing()) {
+          if (session.hasLeft()) {
             budget.cancel();
           } else {
             limit.check();

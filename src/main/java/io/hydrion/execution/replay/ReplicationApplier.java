@@ -20,6 +20,8 @@ import io.hydrion.protocol.LargeArgument;
 import io.hydrion.protocol.RespDecoder;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.store.Keyspace;
+import io.hydrion.store.LockWaiter;
+import io.hydrion.store.ShardBusyException;
 import io.hydrion.store.Stores;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.util.Buffers;
@@ -79,6 +81,11 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   private volatile boolean hasFailed;
   private final AtomicReference<@Nullable String> divergence = new AtomicReference<>();
   private volatile boolean isStopped;
+  private volatile boolean isWaitingForLock;
+
+  /** When the changes that arrived during the latest wait for a lock should have been applied. */
+  private volatile long caughtUpNanos;
+
   private byte[] buffer = Bytes.EMPTY;
   private int start;
 
@@ -108,6 +115,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       Session session,
       boolean forwardsStream) {
     this.forwardsStream = forwardsStream;
+    caughtUpNanos = context.clock().nanos();
     this.context = context;
     context.flags().enableCommandHooks();
     this.executor = executor;
@@ -284,9 +292,8 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     if (batch != null && batch.length() > 0) {
       int length = batch.length();
       worker.appender().setSource(buffer, start, length, Inserts.NONE);
-      while (!executor.runBatch(worker, batch.shards(), batch::run)) {
-        checkNotStopped();
-      }
+      ParallelBatch ready = batch;
+      whenUnlocked(() -> executor.runBatch(worker, ready.shards(), ready::run));
       start += length;
       batchedBytes += length;
     }
@@ -400,10 +407,57 @@ public final class ReplicationApplier implements RecordedCommands.Target {
 
   /** Runs a command, once it has its locks. */
   private void execute(Request request) throws IOException {
-    while (executor.run(worker, request, context.flags().restrictions())
-        != CommandExecutor.Outcome.DONE) {
-      checkNotStopped();
+    try {
+      runChecked(request);
+    } catch (ShardBusyException busy) {
+      whenUnlocked(() -> runChecked(request));
     }
+  }
+
+  private void runChecked(Request request) {
+    CommandExecutor.Outcome outcome;
+    do {
+      outcome = executor.run(worker, request, context.flags().restrictions());
+    } while (outcome != CommandExecutor.Outcome.DONE);
+  }
+
+  /**
+   * Repeats an attempt until it gets its locks.
+   *
+   * @throws IOException if the applier is stopped while it waits
+   */
+  private void whenUnlocked(Runnable attempt) throws IOException {
+    try (LockWaiter waiter = new LockWaiter()) {
+      while (true) {
+        try {
+          attempt.run();
+          return;
+        } catch (ShardBusyException busy) {
+          awaitLock(waiter, busy);
+          checkNotStopped();
+          worker.readClock();
+        }
+      }
+    }
+  }
+
+  private void awaitLock(LockWaiter waiter, ShardBusyException miss) {
+    long began = context.clock().nanos();
+    isWaitingForLock = true;
+    waiter.await(miss, () -> isStopped);
+    long now = context.clock().nanos();
+    caughtUpNanos = now + Math.max(0, caughtUpNanos - began) + (now - began);
+    isWaitingForLock = false;
+  }
+
+  /** Whether a change is waiting for a lock, for example behind a client's script. */
+  public boolean isWaitingForLock() {
+    return isWaitingForLock;
+  }
+
+  /** Whether a wait for a lock has ended so recently that changes may still be queued behind it. */
+  public boolean isCatchingUp() {
+    return context.clock().nanos() - caughtUpNanos < 0;
   }
 
   /** Whether a command could not run as it did at the primary. */
@@ -464,9 +518,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
    * @throws IOException if the applier is stopped while waiting for them to end
    */
   public void runAlone(Runnable task) throws IOException {
-    while (!worker.locks().holdAll(context.keyspace().allShards(), true)) {
-      checkNotStopped();
-    }
+    whenUnlocked(() -> worker.locks().holdAll(context.keyspace().allShards(), true));
     try {
       worker.readClock();
       task.run();
@@ -482,6 +534,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
    */
   public void stop() {
     isStopped = true;
+    context.keyspace().locks().wakeWaiters();
   }
 
   private void checkNotStopped() throws IOException {

@@ -2,7 +2,6 @@ package io.hydrion.execution.session;
 
 import io.hydrion.protocol.RespWriter;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
 /** A blocked client: its command, the keys it waits for, and its deadline. */
@@ -33,8 +32,9 @@ public final class BlockedClient {
 
   /**
    * Set when the client is served, times out or disconnects. Only the first of these takes effect.
+   * Guarded by this object's monitor, which is also held while the command is tried again.
    */
-  public final AtomicBoolean done = new AtomicBoolean();
+  public boolean isDone;
 
   /** A unique number that orders waiters with the same deadline. */
   public final long order;

@@ -8,22 +8,25 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Deque;
-import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which clients are blocked on which keys, first come, first served. Thread-safe; the waiters of a
- * key are guarded by the lock of the key's shard.
+ * Which clients are blocked on which keys, first come, first served. Thread-safe. A waiter is added
+ * under the locks of its keys, so that it misses no change, but can be removed without them.
  */
 public final class BlockedClients {
   private final Keyspace keyspace;
+
+  /** The queue of each key, which is accessed only within its map's atomic compute methods. */
   private final List<Map<DatabaseKey, Deque<BlockedClient>>> byShard = new ArrayList<>();
+
   private final AtomicInteger count = new AtomicInteger();
   private final NavigableSet<BlockedClient> timed =
       new ConcurrentSkipListSet<>(
@@ -33,7 +36,7 @@ public final class BlockedClients {
   public BlockedClients(Keyspace keyspace) {
     this.keyspace = keyspace;
     for (int i = 0; i < keyspace.shardCount(); i++) {
-      byShard.add(new HashMap<>());
+      byShard.add(new ConcurrentHashMap<>());
     }
   }
 
@@ -60,7 +63,14 @@ public final class BlockedClients {
   /** Adds a waiter to the queues of its keys, whose locks are held. */
   public void add(BlockedClient waiter) {
     for (DatabaseKey key : waiter.keys) {
-      map(key).computeIfAbsent(key, k -> new ArrayDeque<>(2)).addLast(waiter);
+      map(key)
+          .compute(
+              key,
+              (k, old) -> {
+                Deque<BlockedClient> waiters = old == null ? new ArrayDeque<>(2) : old;
+                waiters.addLast(waiter);
+                return waiters;
+              });
     }
     count.incrementAndGet();
     if (waiter.deadlineMillis != Long.MAX_VALUE) {
@@ -68,15 +78,14 @@ public final class BlockedClients {
     }
   }
 
-  /** Removes a waiter from the queues of its keys, whose locks are held. */
+  /** Removes a waiter from the queues of its keys. */
   public void remove(BlockedClient waiter) {
     count.decrementAndGet();
     timed.remove(waiter);
     for (DatabaseKey key : waiter.keys) {
-      Deque<BlockedClient> waiters = map(key).get(key);
-      if (waiters != null && waiters.remove(waiter) && waiters.isEmpty()) {
-        map(key).remove(key);
-      }
+      map(key)
+          .computeIfPresent(
+              key, (k, waiters) -> waiters.remove(waiter) && waiters.isEmpty() ? null : waiters);
     }
   }
 
@@ -85,10 +94,17 @@ public final class BlockedClients {
     return byShard.get(keyspace.shardIndexOfSlot(Slots.of(bytes, 0, bytes.length)));
   }
 
-  /** Returns a copy of the queue of clients blocked on a key. The key's shard lock must be held. */
+  /** Returns a copy of the queue of clients blocked on a key. */
   public List<BlockedClient> of(DatabaseKey key) {
-    Deque<BlockedClient> waiters = map(key).get(key);
-    return waiters == null ? List.of() : List.copyOf(waiters);
+    List<BlockedClient> copy = new ArrayList<>();
+    map(key)
+        .computeIfPresent(
+            key,
+            (k, waiters) -> {
+              copy.addAll(waiters);
+              return waiters;
+            });
+    return copy;
   }
 
   /** The key that an entry points at if a client is blocked on it, else null; its lock is held. */

@@ -56,6 +56,17 @@ public interface ClientOutput {
     send(bytes);
   }
 
+  /** Whether messages from other threads are waiting for the client's thread to write them. */
+  default boolean hasQueuedMessages() {
+    return false;
+  }
+
+  /**
+   * Writes the waiting messages after the replies so far. Call this only on the client's thread,
+   * between two replies.
+   */
+  default void writeQueuedMessages() {}
+
   /**
    * Delays flushing the latest replies until a short task on another thread completes. Ignored if a
    * succession of such tasks could delay them indefinitely. Called by the thread that runs the

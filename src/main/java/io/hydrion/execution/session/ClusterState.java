@@ -64,7 +64,6 @@ public final class ClusterState {
 
   private volatile boolean followsRedirects;
 
-  private volatile boolean hasEndedInput;
   private volatile boolean isRelayed;
   private volatile @Nullable String relayTarget;
 
@@ -137,15 +136,6 @@ public final class ClusterState {
 
   public void setHearsAllNodes() {
     hearsAllNodes = true;
-  }
-
-  /** Whether the client has closed its side of the connection, and so has probably gone. */
-  public boolean hasEndedInput() {
-    return hasEndedInput;
-  }
-
-  public void setEndedInput() {
-    hasEndedInput = true;
   }
 
   /** Returns which replicas must have a write before it is acknowledged to this client. */

@@ -38,6 +38,9 @@ public final class Session implements LogTags.Source {
   /** The client is connected to {@code sentinel-port}, which supports only a few commands. */
   public static final int SENTINEL = 1 << 8;
 
+  /** The client has had to wait for a shard; see {@link WaitState#awaitLock}. */
+  public static final int AWAITED_LOCK = 1 << 9;
+
   /** What is at the other end of the connection. */
   public enum Peer {
     CLIENT,
@@ -55,7 +58,7 @@ public final class Session implements LogTags.Source {
     NONE,
     /** A blocking command is waiting. */
     BLOCKED,
-    /** CLIENT PAUSE has postponed the next command. */
+    /** The next command has not run yet, for example because of CLIENT PAUSE or a locked shard. */
     POSTPONED,
     /** The connection closes once its replies have been sent. */
     CLOSING
@@ -92,6 +95,7 @@ public final class Session implements LogTags.Source {
   public volatile @Nullable RequestIds requestIds;
 
   private volatile boolean cutOff;
+  private volatile boolean hasEndedInput;
 
   private volatile @Nullable Transaction transaction;
   private volatile @Nullable TrackingState tracking;
@@ -264,12 +268,22 @@ public final class Session implements LogTags.Source {
     return halt == Halt.CLOSING;
   }
 
+  /** Whether the connection is closing, or the client has closed its side and has probably gone. */
+  public boolean hasLeft() {
+    return hasEndedInput || isClosing();
+  }
+
+  public void setEndedInput() {
+    hasEndedInput = true;
+  }
+
   /** Lets commands run again; false when the connection is closing. */
   public boolean resume() {
     if (halt == Halt.CLOSING) {
       return false;
     }
     halt = Halt.NONE;
+    waiting.resume();
     replies.resume();
     TrackingState state = tracking;
     if (state != null) {

@@ -8,6 +8,12 @@ public interface TrackingState {
    */
   void resume();
 
+  /**
+   * Called on any thread before a message is queued for the client, so that earlier invalidations
+   * are queued ahead of it.
+   */
+  void beforeMessage();
+
   /** Returns the memory used by the client's BCAST prefixes, in bytes. */
   long prefixBytes();
 }

@@ -89,6 +89,7 @@ public final class ServerFlags {
   private volatile boolean hasCommandHooks;
   private volatile int notifiedClasses;
   private volatile String busyError = "";
+  private volatile long busyPeriods;
   private volatile boolean holdsReplies;
   private volatile long lagDeadlineNanos = NO_DEADLINE;
   private volatile boolean holdsChanges;
@@ -164,6 +165,16 @@ public final class ServerFlags {
     writeErrors.put(bit, error);
   }
 
+  /** Whether a script has been running for too long, so that other commands are refused. */
+  public boolean isBusy() {
+    return (restrictions & BUSY) != 0;
+  }
+
+  /** Returns a count that grows whenever a script makes the server BUSY. */
+  public long busyPeriods() {
+    return busyPeriods;
+  }
+
   /** The error reply to other commands while a script has been running for too long. */
   public String busyError() {
     return busyError;
@@ -173,6 +184,7 @@ public final class ServerFlags {
   public void setBusy(@Nullable String error) {
     if (error != null) {
       busyError = error;
+      busyPeriods++;
     }
     restrict(BUSY, error != null);
   }

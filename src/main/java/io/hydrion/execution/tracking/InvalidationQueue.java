@@ -2,6 +2,7 @@ package io.hydrion.execution.tracking;
 
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -20,10 +21,12 @@ import org.jspecify.annotations.Nullable;
 final class InvalidationQueue {
   /*
    * A client would cache a stale value forever if an invalidation overtook the reply carrying that
-   * value. So only the connection's own thread drains the queue, between commands, and
-   * invalidations go out after all earlier replies, including those waiting for the append log,
-   * replicas or other nodes. The queue is held while another thread is still producing a reply for
-   * the client.
+   * value. So only the connection's own thread writes invalidations, between commands, and they go
+   * out after all earlier replies, including those waiting for the append log, replicas or other
+   * nodes. The queue is held while another thread is still producing a reply for the client.
+   *
+   * A pub/sub message must not overtake an invalidation either, because it may tell the client to
+   * read the key. So the queue is moved to the connection's messages before each new one.
    */
   private static final int ENTRY_BYTES = 96;
 
@@ -170,12 +173,13 @@ final class InvalidationQueue {
     waker = null;
     dueTick = 0;
     endBatches();
-    if (!queued.isEmpty() && scheduled == null) {
+    // Schedule this even if the queue is empty, because what was moved may not have been sent yet.
+    if (scheduled == null) {
       CompletableFuture<?> sent = new CompletableFuture<>();
       scheduled = sent;
       session.output().execute(() -> send(sent));
     }
-    return scheduled == null || isForNode ? DONE : scheduled;
+    return isForNode ? DONE : scheduled;
   }
 
   /** Flushes the queue if the command that should have done so is taking too long or has failed. */
@@ -192,7 +196,8 @@ final class InvalidationQueue {
       scheduled = null;
     }
     try {
-      drainTo(session.output()::sendNow);
+      moveToOutput();
+      session.output().sendNow(Bytes.EMPTY);
     } finally {
       sent.complete(null);
     }
@@ -203,21 +208,35 @@ final class InvalidationQueue {
   }
 
   /**
+   * Moves the queued invalidations to the end of the connection's messages, unless they are held.
+   * Any thread may call this. The monitor keeps the message of another caller behind them.
+   */
+  synchronized void moveToOutput() {
+    encode(takeUnlessHeld(), bytes -> session.output().send(bytes, this::expectsPushes));
+  }
+
+  /**
    * Passes the queued invalidations to a consumer, encoded as RESP. Call this on the connection's
    * thread, between commands.
    */
   void drainTo(Consumer<byte[]> to) {
-    List<Invalidation> taken;
-    synchronized (this) {
-      if (isHeld || queued.isEmpty()) {
-        return;
-      }
-      taken = takeAll();
+    List<Invalidation> taken = takeUnlessHeld();
+    if (expectsPushes()) {
+      encode(taken, to);
     }
-    // Send only to connections that expect pushes. Others would mistake a push for a reply or for
-    // part of the replication stream.
-    if ((session.peer() == Session.Peer.CLIENT || isForNode)
-        && (session.isResp3() || session.subscriptions().isSubscribed())) {
+  }
+
+  /**
+   * Whether the connection may get invalidations. Others would mistake one for a reply or for part
+   * of the replication stream.
+   */
+  private boolean expectsPushes() {
+    return (session.peer() == Session.Peer.CLIENT || isForNode)
+        && (session.isResp3() || session.subscriptions().isSubscribed());
+  }
+
+  private void encode(List<Invalidation> taken, Consumer<byte[]> to) {
+    if (!taken.isEmpty()) {
       RespWriter out = new RespWriter();
       out.setResp3(session.isResp3());
       for (int i = 0; i < taken.size(); i++) {
@@ -228,6 +247,10 @@ final class InvalidationQueue {
         }
       }
     }
+  }
+
+  private synchronized List<Invalidation> takeUnlessHeld() {
+    return isHeld || queued.isEmpty() ? List.of() : takeAll();
   }
 
   private List<Invalidation> takeAll() {

@@ -218,6 +218,11 @@ public final class Tracker implements TrackingState {
   }
 
   @Override
+  public void beforeMessage() {
+    queue.moveToOutput();
+  }
+
+  @Override
   public void resume() {
     release();
     queue.wake();

@@ -39,10 +39,15 @@ public record ScatterPolicy(Target target, Merge merge) {
     CURSOR_OWNER
   }
 
-  /** How the nodes' replies are merged, if none of them is an error. */
+  /**
+   * How the nodes' replies are merged. Unless stated otherwise, any error stands for all replies.
+   */
   public enum Merge {
     /** The first node's reply stands for all replies. */
     FIRST,
+
+    /** A single success is enough. Without one, an error other than NOTBUSY is preferred. */
+    ONE_SUCCEEDED,
 
     /** One of the non-null replies is picked at random. */
     RANDOM,

@@ -35,6 +35,7 @@ public abstract class LuaFunction {
     return new LuaFunction() {
       @Override
       public @Nullable Object call(LuaState state, @Nullable Object[] args) {
+        state.checkInterrupt(); // a program without loops may still make many slow calls
         return body.call(state, args);
       }
     };

@@ -385,7 +385,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   }
 
   /** Like {@link #execute}, but always queues the task instead of running it inline. */
-  void executeLater(Runnable step) {
+  public void executeLater(Runnable step) {
     try {
       requireNonNull(channel).eventLoop().execute(step);
     } catch (RejectedExecutionException e) {

@@ -2,6 +2,7 @@ package io.hydrion.server.http;
 
 import io.hydrion.execution.Worker;
 import io.hydrion.server.Backend;
+import io.hydrion.util.NonBlockingThreads;
 import io.netty.channel.EventLoop;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -23,6 +24,7 @@ final class LoopWorkers {
     return workers.computeIfAbsent(
         loop,
         any -> {
+          loop.execute(NonBlockingThreads::markCurrent);
           Worker worker = backend.newWorker();
           worker.setTimeSliceNanos(TIME_SLICE_NANOS);
           return worker;

@@ -64,6 +64,9 @@ final class Connection extends ChannelInboundHandlerAdapter {
   /** The client has closed its sending side. */
   private boolean ended;
 
+  /** Whether the socket has been closed, but the session still has received commands to run. */
+  private boolean isDraining;
+
   /** Whether reading and command execution are suspended until pending replies have been sent. */
   private boolean stalled;
 
@@ -151,6 +154,16 @@ final class Connection extends ChannelInboundHandlerAdapter {
 
   @Override
   public void channelInactive(ChannelHandlerContext ctx) {
+    isDraining = true;
+    session.setEndedInput();
+    endIfInactive();
+  }
+
+  /** Ends the session of a closed socket, unless one of its commands is still deferred. */
+  void endIfInactive() {
+    if (!isDraining) {
+      return;
+    }
     // Run the commands received before the disconnect. For commands forwarded by another node, stop
     // once the replies get large: that node disconnects precisely to cancel them when its own
     // client is gone.
@@ -158,7 +171,10 @@ final class Connection extends ChannelInboundHandlerAdapter {
     while (unfinished && session.halt() == Session.Halt.NONE && !(isNode && output.isBatchFull())) {
       runBatch(); // process the input received before the disconnect
     }
-    end();
+    if (isNode || !session.waiting().isDeferred()) {
+      isDraining = false;
+      end();
+    }
   }
 
   /** Releases all that the session holds. It may be called twice. */
@@ -173,7 +189,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
   public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
     if (event == ChannelInputShutdownEvent.INSTANCE) {
       ended = true;
-      session.cluster().setEndedInput();
+      session.setEndedInput();
       closeIfEnded();
     } else if (event instanceof TlsPeer peer && !isEncrypted) {
       isEncrypted = true;
@@ -216,7 +232,8 @@ final class Connection extends ChannelInboundHandlerAdapter {
       if (!output.isHeld()
           && !output.isExpecting()
           && !awaitsOtherNode()
-          && !session.waiting().awaitsDisk()) {
+          && !session.waiting().awaitsDisk()
+          && !session.waiting().isDeferred()) {
         channel.close();
       }
     }
@@ -466,6 +483,9 @@ final class Connection extends ChannelInboundHandlerAdapter {
   void closeNow() {
     session.closeAfterReply();
     channel.close();
+    if (isDraining) {
+      output.execute(this::endIfInactive); // later, because the client's command may be running
+    }
   }
 
   Session session() {
@@ -474,6 +494,11 @@ final class Connection extends ChannelInboundHandlerAdapter {
 
   /** Runs the buffered commands of a client that is no longer blocked or paused. */
   void resume() {
+    if (isDraining) {
+      runBatch();
+      endIfInactive();
+      return;
+    }
     runPending();
     output.flush();
     if (session.halt() == Session.Halt.NONE) {

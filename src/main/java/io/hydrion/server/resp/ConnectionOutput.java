@@ -6,6 +6,7 @@ import io.hydrion.execution.session.OutputBufferLimiter;
 import io.hydrion.execution.session.PendingReplies;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.SessionAddresses;
+import io.hydrion.execution.session.TrackingState;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.memory.Span;
 import io.hydrion.protocol.ReplySink;
@@ -523,6 +524,17 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   }
 
   @Override
+  public boolean hasQueuedMessages() {
+    return messages.peek() != null;
+  }
+
+  @Override
+  public void writeQueuedMessages() {
+    loop.worker.out().drain();
+    writeMessages();
+  }
+
+  @Override
   public void sendCopy(byte[] bytes, int length) {
     if (!channel.eventLoop().inEventLoop()) {
       ClientOutput.super.sendCopy(bytes, length);
@@ -543,6 +555,10 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   @Override
   public void send(OwnedBytes bytes, BooleanSupplier wanted) {
+    TrackingState tracking = session.tracking();
+    if (tracking != null) {
+      tracking.beforeMessage();
+    }
     send(new Message(bytes, wanted, 0, null, null));
   }
 
@@ -670,6 +686,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
             writeMessages();
             session.closeAfterReply();
             finish();
+            connection.endIfInactive();
           });
     } else if (channel.eventLoop().inEventLoop()) {
       connection.closeNow();
@@ -702,6 +719,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
             // A command on another thread has decided to close this client.
             writeMessages();
             finish();
+            connection.endIfInactive();
           }
         });
   }

@@ -1,5 +1,6 @@
 package io.hydrion.server.resp;
 
+import io.hydrion.util.NonBlockingThreads;
 import io.hydrion.util.io.Addresses;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
@@ -26,7 +27,7 @@ final class EventLoops extends MultiThreadIoEventLoopGroup {
    * @param localThreads how many of the threads serve clients on this machine
    */
   EventLoops(int threads, int localThreads, String name, IoHandlerFactory handlers) {
-    super(threads, new DefaultThreadFactory(name), handlers);
+    super(threads, NonBlockingThreads.factory(new DefaultThreadFactory(name)), handlers);
     forEach(
         loop -> {
           if (localLoops.size() < localThreads) {

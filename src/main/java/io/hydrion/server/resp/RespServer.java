@@ -25,6 +25,7 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.security.tls.Tls;
 import io.hydrion.server.Backend;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.NonBlockingThreads;
 import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.ListenAddress;
 import io.hydrion.util.io.NameResolver;
@@ -188,7 +189,8 @@ public final class RespServer implements AutoCloseable {
     boolean made = false;
     try {
       EventLoopGroup group =
-          new MultiThreadIoEventLoopGroup(1, new DefaultThreadFactory(name), transport.handlers());
+          new MultiThreadIoEventLoopGroup(
+              1, NonBlockingThreads.factory(new DefaultThreadFactory(name)), transport.handlers());
       made = true;
       return group;
     } finally {
@@ -528,6 +530,7 @@ public final class RespServer implements AutoCloseable {
           && !session.cluster().isRelayed()
           && !session.waiting().isBlocked()
           && !session.waiting().isServedInBackground()
+          && !session.waiting().isDeferred()
           && !session.subscriptions().isSubscribed()
           && !session.modes().isMonitor
           && session.peer() == Session.Peer.CLIENT) {

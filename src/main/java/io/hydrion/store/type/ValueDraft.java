@@ -34,7 +34,8 @@ public final class ValueDraft implements AggregateValue.Owner, AutoCloseable {
     this.limits = limits;
     // Build the value in a private single-slot shard outside the keyspace.
     alone = new Shard(0, Slots.COUNT, 1, seed, keyspace.types(), keyspace.slabs());
-    alone.lock();
+    boolean isLocked = alone.tryLock();
+    assert isLocked;
     partition = alone.partitionForWrite(0);
     partition.find(entry.key(Bytes.EMPTY, 0, 0, seed));
   }

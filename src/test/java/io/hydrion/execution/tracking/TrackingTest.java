@@ -30,6 +30,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -263,6 +264,39 @@ class TrackingTest {
     }
     assertThat(writer.read()).isEqualTo("OK");
     client.awaitInvalidation("k");
+  }
+
+  /** An application that a message tells of a change must not find the old value in its cache. */
+  @ParameterizedTest
+  @ValueSource(strings = {"", "BCAST"})
+  void invalidationsAndMessages_arriveInCommitOrder(String mode) throws IOException {
+    CachingClient client = client(mode);
+    client.call("MGET a b c");
+    client.call("SUBSCRIBE news");
+    Session reader = TestServers.engine(server).context().sessions().sorted().getLast();
+    TestSocket writer = keep(new TestSocket(server.port()));
+    Session writing =
+        TestServers.engine(server).context().sessions().find((Long) writer.call("CLIENT", "ID"));
+    assertThat(writing.output().ioThread()).isNotEqualTo(reader.output().ioThread());
+    String commands = "SET a 1; PUBLISH news a; SET b 1; PUBLISH news b; SET c 1";
+    CompletableFuture<Void> busyLoop = new CompletableFuture<>();
+    reader.output().execute(busyLoop::join);
+    try {
+      writer.send(
+          Stream.of(commands.split("; "))
+              .map(command -> command.split(" "))
+              .toArray(String[][]::new));
+      await()
+          .atMost(AWAIT_TIMEOUT)
+          .until(() -> CommandTest.run(server.client(), "GET", "c") != null);
+      CompletableFuture.runAsync(() -> {}, writing.output()::execute).join();
+    } finally {
+      busyLoop.complete(null);
+    }
+    assertThat(client.socket.read(5))
+        .hasToString(
+            "[[invalidate, [a]], [message, news, a], [invalidate, [b]], [message, news, b],"
+                + " [invalidate, [c]]]");
   }
 
   @Test

@@ -191,8 +191,9 @@ final class IndexUpkeep {
     try {
       Runnable step = () -> scan.step(shard, environment.clock().millis());
       // Wait for the shard's lock with a timeout, because a script may hold it for a long time.
-      if (data.keyspace().tryUnderLocks(1L << shard.index(), TIME_SLICE_NANOS, step)
-          && shard.isContended()) {
+      if (!data.keyspace().tryUnderLocks(1L << shard.index(), step)) {
+        LockSupport.parkNanos(BUSY_PAUSE_NANOS);
+      } else if (shard.isContended()) {
         LockSupport.parkNanos(HANDOVER_NANOS); // let waiting clients take the unfair lock
       }
     } finally {

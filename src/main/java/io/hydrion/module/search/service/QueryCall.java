@@ -43,7 +43,6 @@ final class QueryCall {
   private static final long GRACE_MILLIS_MIN = 1000;
 
   private static final int MATCHES_PER_CLOCK_READ = 64;
-  private static final long EVENT_LOOP_LOCK_NANOS = 50_000;
   private static final long WAIT_NANOS = 2_000_000;
   private static final int EXPIRED_PER_ROUND = 256;
 
@@ -375,8 +374,7 @@ final class QueryCall {
       if (nested != null && nested.isNested()) {
         nested.worker().locks().holdMore(shards);
       }
-      long waitNanos = place() == Place.EVENT_LOOP ? EVENT_LOOP_LOCK_NANOS : WAIT_NANOS;
-      if (data.keyspace().tryUnderLocks(shards, waitNanos, take)) {
+      if (data.keyspace().tryUnderLocks(shards, take)) {
         if (locksAll || live.compoundWrites() == writes) {
           return requireNonNull(taken[0]);
         }
@@ -412,8 +410,7 @@ final class QueryCall {
     }
     if (place() != Place.EVENT_LOOP) {
       data.keyspace().underLock(slot, () -> task.accept(shard));
-    } else if (!data.keyspace()
-        .tryUnderLocks(1L << shard.index(), EVENT_LOOP_LOCK_NANOS, () -> task.accept(shard))) {
+    } else if (!data.keyspace().tryUnderLocks(1L << shard.index(), () -> task.accept(shard))) {
       throw wouldWait();
     }
   }

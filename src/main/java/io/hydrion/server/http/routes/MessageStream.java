@@ -98,7 +98,7 @@ final class MessageStream implements LocalConnection.User {
   public void send(byte[] messages) {
     if (!session.session().isCutOff()) {
       unsentBytes.addAndGet(messages.length);
-      connection.execute(() -> write(messages));
+      connection.executeLater(() -> write(messages));
     }
   }
 
