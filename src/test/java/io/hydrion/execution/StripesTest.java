@@ -153,7 +153,7 @@ class StripesTest {
   }
 
   @Test
-  void threadThatHoldsAnotherShardOfTheStripe_givesWayToAScript() throws Exception {
+  void threadThatWaitsForAStripe_holdsNoOtherThatAScriptNeeds() throws Exception {
     start("shards", "2", "shards-max", "16");
     ShardLocks locks = keyspace().locks();
     long others = 1L << 1 | 1L << 13;
@@ -161,8 +161,8 @@ class StripesTest {
     locks.beginUndeclaredAccess();
     locks.lock(1L << 12);
     other.start();
-    // The thread now waits for shard 13.
-    await().until(() -> other.getState() == Thread.State.TIMED_WAITING);
+    // The thread has locked shard 1, missed shard 13, and now waits until that is released.
+    await().until(() -> other.getState() == Thread.State.WAITING);
     locks.lockUndeclared(1L << 0);
     assertThat(keyspace().shard(1).isHeld()).isTrue();
     locks.unlock(1L << 0 | 1L << 12);
