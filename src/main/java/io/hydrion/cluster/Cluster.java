@@ -148,7 +148,7 @@ public final class Cluster implements AutoCloseable {
   /**
    * Whether this node had a lease at the previous periodic check. Only the timer thread uses it.
    */
-  private boolean hadMajority;
+  private boolean hadLease;
 
   /**
    * Joins a cluster.
@@ -177,7 +177,7 @@ public final class Cluster implements AutoCloseable {
     announced = announcement.info();
     log = new ServiceLog(this, context.clock());
     pubSub = context.pubSub();
-    proxy = new Proxy(this::view, this::hasMajority, quorum, context, transport);
+    proxy = new Proxy(this::view, this::hasLease, quorum, context, transport);
     stores = new ClusterStores(this, context, executor);
     catalog = new ClusterCatalog(this, context);
     group =
@@ -252,7 +252,7 @@ public final class Cluster implements AutoCloseable {
   boolean isStarting() {
     // A lease alone is not enough: it can arrive while data files are loading, before the node has
     // assumed its role.
-    return !hasJoined || (quorum.isStartingOrStopping() && !hasMajority());
+    return !hasJoined || (quorum.isStartingOrStopping() && !hasLease());
   }
 
   /** Whether the cluster has yet to accept a change of this node's address or hostname. */
@@ -326,8 +326,8 @@ public final class Cluster implements AutoCloseable {
   /**
    * Whether a majority has confirmed recently that this node may serve its slots, if it has any.
    */
-  public boolean hasMajority() {
-    return (hasJoined && quorum.hasMajority()) || view.hasLeft();
+  public boolean hasLease() {
+    return (hasJoined && quorum.hasLease()) || view.hasLeft();
   }
 
   /**
@@ -335,7 +335,7 @@ public final class Cluster implements AutoCloseable {
    * lease.
    */
   public long leaseEpoch() {
-    return hasMajority() ? quorum.topology().epoch() : Long.MAX_VALUE;
+    return hasLease() ? quorum.topology().epoch() : Long.MAX_VALUE;
   }
 
   /**
@@ -343,7 +343,7 @@ public final class Cluster implements AutoCloseable {
    * cannot tell.
    */
   private boolean mayTakeOver() {
-    if (!hasMajority()) {
+    if (!hasLease()) {
       return true;
     }
     Node self = view.self();
@@ -411,12 +411,12 @@ public final class Cluster implements AutoCloseable {
     return current.isUp()
         && current.isSelf(current.topology().owner(slot))
         && !current.isHeld(slot)
-        && hasMajority();
+        && hasLease();
   }
 
   /** Whether clients are served: enough slots are covered, and a majority of nodes agrees. */
   public boolean isUp() {
-    return view.isUp() && hasMajority();
+    return view.isUp() && hasLease();
   }
 
   /**
@@ -610,13 +610,13 @@ public final class Cluster implements AutoCloseable {
   }
 
   private boolean reachesMajority() {
-    return quorum.hasMajority() || catchUp() == null;
+    return quorum.hasLease() || catchUp() == null;
   }
 
   private @Nullable String withdraw(TopologyView checked) {
     Node self = checked.self();
     Topology topology = checked.topology();
-    if (!hasMajority() && !topology.replicas(id).isEmpty()) {
+    if (!hasLease() && !topology.replicas(id).isEmpty()) {
       // This primary may have restarted without keys that its replicas still have.
       return Errors.CLUSTER_DOWN;
     }
@@ -887,11 +887,11 @@ public final class Cluster implements AutoCloseable {
    * that another node has taken over its slots.
    */
   private void invalidateIfCutOff() {
-    boolean hasMajority = hasMajority();
-    if (!hasMajority && (hadMajority || context.tracking().keys() > 0)) {
+    boolean hasLease = hasLease();
+    if (!hasLease && (hadLease || context.tracking().keys() > 0)) {
       context.tracking().invalidateAll(Cause.of(Cause.Kind.TOPOLOGY));
     }
-    hadMajority = hasMajority;
+    hadLease = hasLease;
   }
 
   /**

@@ -38,7 +38,7 @@ public final class ClusterRecovery {
 
   /** Makes this node a primary (CLUSTER FAILOVER TAKEOVER). */
   public @Nullable String takeOver() {
-    if (cluster.hasMajority() && cluster.change(cluster.forcedPromotion()) == null) {
+    if (cluster.hasLease() && cluster.change(cluster.forcedPromotion()) == null) {
       return null;
     }
     return repeat(

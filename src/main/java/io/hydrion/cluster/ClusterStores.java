@@ -267,7 +267,7 @@ public final class ClusterStores {
   private synchronized void apply() {
     // Check the lease before reading the view: without a lease, the topology may be arbitrarily
     // old.
-    if (cluster.isClosed() || !cluster.hasMajority() || cluster.view().self() == null) {
+    if (cluster.isClosed() || !cluster.hasLease() || cluster.view().self() == null) {
       return;
     }
     List<String> found = new ArrayList<>();

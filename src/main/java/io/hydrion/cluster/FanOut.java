@@ -331,9 +331,9 @@ public final class FanOut {
      */
     public void confirm() {
       TopologyView view = cluster.view();
-      if (!cluster.hasMajority() && !cluster.quorum().isInGracePeriod()) {
+      if (!cluster.hasLease() && !cluster.quorum().isInGracePeriod()) {
         throw new CommandError(Errors.CLUSTER_DOWN);
-      } else if (view.topology().epoch() != epoch || view.isHolding() || !cluster.hasMajority()) {
+      } else if (view.topology().epoch() != epoch || view.isHolding() || !cluster.hasLease()) {
         throw new CommandError(SlotInterceptor.SLOTS_MOVING);
       }
     }

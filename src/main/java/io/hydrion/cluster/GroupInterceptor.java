@@ -127,7 +127,7 @@ final class GroupInterceptor extends ClusterInterceptor {
     } else if (isOutdated(request, view)) {
       return OUTDATED;
     }
-    return view.isUp() && !view.isSelf(primary) && cluster.hasMajority()
+    return view.isUp() && !view.isSelf(primary) && cluster.hasLease()
         ? "MOVED " + address(request.session(), 0, primary)
         : outage(view);
   }

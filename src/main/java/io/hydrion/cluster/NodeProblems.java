@@ -137,7 +137,7 @@ public final class NodeProblems {
    */
   private @Nullable String findOrphanKeys(TopologyView view) {
     Node self = view.self();
-    if (self == null || !self.isPrimary() || !cluster.hasMajority()) {
+    if (self == null || !self.isPrimary() || !cluster.hasLease()) {
       return null;
     }
     Topology topology = view.topology();

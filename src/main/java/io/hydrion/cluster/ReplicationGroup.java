@@ -101,7 +101,7 @@ public final class ReplicationGroup {
   }
 
   boolean serves(TopologyView view) {
-    return view.serves(0) && hasStores && cluster.hasMajority();
+    return view.serves(0) && hasStores && cluster.hasLease();
   }
 
   /**
@@ -123,15 +123,14 @@ public final class ReplicationGroup {
 
   /** Whether this node has a lease, so that its topology names the right primary. */
   boolean isInformed() {
-    return cluster.hasMajority()
+    return cluster.hasLease()
         && !cluster.view().hasLeft()
         && cluster.view().topology().owner(0) != null;
   }
 
   /** Whether this node has no lease, and expects none: it would not learn of a failover. */
   boolean isCutOff() {
-    return cluster.view().hasLeft()
-        || !(cluster.hasMajority() || cluster.quorum().isInGracePeriod());
+    return cluster.view().hasLeft() || !(cluster.hasLease() || cluster.quorum().isInGracePeriod());
   }
 
   /** Whether this node has become a replica, and is about to disconnect its clients. */

@@ -63,7 +63,7 @@ final class ServiceLog {
    */
   private boolean isTransientOutage() {
     return isServing
-        && !cluster.hasMajority()
+        && !cluster.hasLease()
         && (cluster.quorum().isInGracePeriod() || cluster.quorum().isStartingOrStopping());
   }
 
@@ -76,7 +76,7 @@ final class ServiceLog {
             .map(node -> node.info().address())
             .toList();
     String reason;
-    if (!cluster.hasMajority()) {
+    if (!cluster.hasLease()) {
       reason = cluster.quorum().leaseProblem();
     } else if (failed.isEmpty()) {
       reason = "not all slots are assigned";

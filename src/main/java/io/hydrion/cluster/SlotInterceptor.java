@@ -84,7 +84,7 @@ final class SlotInterceptor extends ClusterInterceptor {
       }
     }
     return view.serves(slot)
-        && cluster.hasMajority()
+        && cluster.hasLease()
         && stores.refuse(request, view.topology()) == null;
   }
 
@@ -124,7 +124,7 @@ final class SlotInterceptor extends ClusterInterceptor {
     if (request.command().hasOneKey()
         && request.session().cluster().onlySlot() == ClusterState.ANY_SLOT
         && view.serves(request.slot(1))
-        && cluster.hasMajority()) {
+        && cluster.hasLease()) {
       return null;
     }
     if (request.suspension().isRetry() && request.command().has(CommandTrait.EXTERNAL_STATE)) {
@@ -168,7 +168,7 @@ final class SlotInterceptor extends ClusterInterceptor {
     }
     Routing routing = new Routing(view);
     request.route(routing);
-    boolean hasLease = cluster.hasMajority();
+    boolean hasLease = cluster.hasLease();
     boolean isUp = view.isUp() && hasLease;
     Routing.Verdict verdict = decide(request, routing, isUp);
     if ((verdict.isDown() && redirectsWithoutLease(view, routing.slot()))
@@ -219,7 +219,7 @@ final class SlotInterceptor extends ClusterInterceptor {
     Routing routing = new Routing(current);
     request.route(routing);
     if (!(request.worker().admission instanceof Admitted admission)) {
-      boolean isUp = current.isUp() && cluster.hasMajority();
+      boolean isUp = current.isUp() && cluster.hasLease();
       return scriptError(request, decide(request, routing, isUp), routing.slot());
     }
     // Only the script's declared slot has been locked from the start; any other slot may have
@@ -290,7 +290,7 @@ final class SlotInterceptor extends ClusterInterceptor {
   @Nullable String refuseWaiting(Session session, int slot) {
     TopologyView view = cluster.view();
     Node owner = view.topology().owner(slot);
-    if (!view.isUp() || !(cluster.hasMajority() || cluster.quorum().isInGracePeriod())) {
+    if (!view.isUp() || !(cluster.hasLease() || cluster.quorum().isInGracePeriod())) {
       return redirectsWithoutLease(view, slot)
           ? "MOVED " + address(session, slot, owner)
           : Errors.CLUSTER_DOWN;

@@ -94,7 +94,7 @@ final class StoreCheck {
    */
   private boolean knowsAllStores(Request request, Topology topology) {
     ClusterState.Epoch known = request.session().cluster().peerEpoch();
-    return cluster.hasMajority()
+    return cluster.hasLease()
         && !cluster.stores().isDeclaring()
         && (known == null || known.number() <= topology.epoch());
   }

@@ -157,7 +157,7 @@ public final class KeyWalk {
    * keys are here.
    */
   private boolean serves(int slot) {
-    return cluster == null || (cluster.view().serves(slot) && cluster.hasMajority());
+    return cluster == null || (cluster.view().serves(slot) && cluster.hasLease());
   }
 
   /** The current slot and bucket while a page of keys is read. */

@@ -144,7 +144,7 @@ final class ClusterMember implements AutoCloseable {
   }
 
   private void updateMarker() {
-    if (requireNonNull(engine.cluster()).hasMajority()) {
+    if (requireNonNull(engine.cluster()).hasLease()) {
       marker.dismiss(); // the leader gives no lease to a primary that has lost writes
     }
     Settings settings = engine.context.settings();

@@ -44,7 +44,7 @@ class ClusterGracePeriodTest {
             new Class<?>[] {MetadataQuorum.class},
             (self, method, args) ->
                 switch (method.getName()) {
-                  case "hasMajority" -> questionsLeft.get() <= 0 && isRenewed;
+                  case "hasLease" -> questionsLeft.get() <= 0 && isRenewed;
                   case "isInGracePeriod" -> questionsLeft.getAndDecrement() > 0;
                   case "isStartingOrStopping" -> isStopping;
                   default -> method.invoke(local, args);

@@ -75,7 +75,7 @@ class ClusterInSyncTest extends TwoNodes {
             new Class<?>[] {MetadataQuorum.class},
             (self, method, args) ->
                 switch (method.getName()) {
-                  case "hasMajority" -> node != cutOff;
+                  case "hasLease" -> node != cutOff;
                   case "topology" ->
                       node == PRIMARY && pending != null ? pending : authority.topology();
                   default -> method.invoke(authority, args);

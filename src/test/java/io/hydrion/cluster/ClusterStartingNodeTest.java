@@ -35,7 +35,7 @@ class ClusterStartingNodeTest {
             new Class<?>[] {MetadataQuorum.class},
             (self, method, args) ->
                 switch (method.getName()) {
-                  case "hasMajority" -> !isStarting;
+                  case "hasLease" -> !isStarting;
                   case "isStartingOrStopping" -> isStarting;
                   default -> method.invoke(local, args);
                 });

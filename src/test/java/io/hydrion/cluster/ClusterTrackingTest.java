@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests client-side caching on the proxy port and on the regular cluster port. */
 class ClusterTrackingTest extends TwoNodes {
-  private volatile boolean hasMajority = true;
+  private volatile boolean hasLease = true;
 
   @Override
   Config.Builder configure(Config.Builder config) {
@@ -36,9 +36,7 @@ class ClusterTrackingTest extends TwoNodes {
             getClass().getClassLoader(),
             new Class<?>[] {MetadataQuorum.class},
             (self, method, args) ->
-                method.getName().equals("hasMajority")
-                    ? hasMajority
-                    : method.invoke(authority, args));
+                method.getName().equals("hasLease") ? hasLease : method.invoke(authority, args));
   }
 
   private void move(String key) {
@@ -162,7 +160,7 @@ class ClusterTrackingTest extends TwoNodes {
   void nodeWithoutAMajority_invalidatesAll() throws IOException {
     try (CachingClient client = new CachingClient(first.port(), "")) {
       client.call("GET b");
-      hasMajority = false;
+      hasLease = false;
       client.awaitInvalidation(ALL);
     }
   }

@@ -95,7 +95,7 @@ class ReplicationGroupTest {
                       getClass().getClassLoader(),
                       new Class<?>[] {MetadataQuorum.class},
                       (self, method, args) ->
-                          method.getName().equals("hasMajority")
+                          method.getName().equals("hasLease")
                               ? hasLease
                               : method.invoke(quorum, args)));
       members.add(this);

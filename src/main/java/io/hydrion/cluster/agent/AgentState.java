@@ -76,7 +76,7 @@ final class AgentState {
     return released;
   }
 
-  boolean hasMajority() {
+  boolean hasLease() {
     return lease.isHeld(clock.nanos());
   }
 

@@ -253,7 +253,7 @@ public final class ClusterAgent implements AutoCloseable {
             leadership::clearedLeader,
             state::topology,
             addresses::address,
-            () -> addresses.anyAddress(state.hasMajority()));
+            () -> addresses.anyAddress(state.hasLease()));
     proposals =
         new Proposals(
             bus,
@@ -402,8 +402,8 @@ public final class ClusterAgent implements AutoCloseable {
     state.feed().add(listener);
   }
 
-  boolean hasMajority() {
-    return state.hasMajority();
+  boolean hasLease() {
+    return state.hasLease();
   }
 
   boolean mayLackSlotsForItsKeys() {

@@ -169,7 +169,7 @@ final class HeartbeatSender {
   /** Renews the lease. A node without one must first apply the topology: its slots may be gone. */
   private void renew(long askedNanos, long leaseNanos) {
     if (leaseNanos <= 0
-        || (!state.phase().isShuttingDown() && (state.hasMajority() || state.feed().isCurrent()))) {
+        || (!state.phase().isShuttingDown() && (state.hasLease() || state.feed().isCurrent()))) {
       state.lease().renew(askedNanos, leaseNanos);
       if (leaseNanos > 0) {
         state.advance(AgentPhase::onLease);

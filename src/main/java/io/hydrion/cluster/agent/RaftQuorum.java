@@ -119,8 +119,8 @@ public final class RaftQuorum implements MetadataQuorum {
   }
 
   @Override
-  public boolean hasMajority() {
-    return current.hasMajority() && !isResetting;
+  public boolean hasLease() {
+    return current.hasLease() && !isResetting;
   }
 
   @Override

@@ -132,7 +132,7 @@ public final class SlotExport {
   void run(boolean isFirst) throws IOException {
     // Do not migrate slots without a lease, because this node may have lost some of their keys in a
     // restart.
-    if (!server.cluster().hasMajority()) {
+    if (!server.cluster().hasLease()) {
       throw new IOException("this node has no lease");
     }
     boolean worked = false;

@@ -490,7 +490,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       if (replica.isInSync()
           && !replica.hasFailed()
           && !replica.info().refusesFailover()
-          && cluster.hasMajority()
+          && cluster.hasLease()
           && hasSlots()) {
         String error = askToTakeOver(replica, STOP_MILLIS);
         if (!error.isEmpty()) {
@@ -579,7 +579,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     imports.values().removeIf(SlotImport::hasEnded);
     BitSet slots = message.slots();
     Node self = cluster.view().self();
-    if (isClosed || self == null || !self.isPrimary() || !cluster.hasMajority()) {
+    if (isClosed || self == null || !self.isPrimary() || !cluster.hasLease()) {
       throw new IOException("this node is not accepting slots now");
     } else if (!cluster.owns(message.from(), slots)) {
       throw new IOException(NOT_THE_OWNER);
@@ -633,7 +633,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
         || server.replication().quarantine().isBackingOff()
         || self == null
         || !self.isPrimary()
-        || !cluster.hasMajority()) {
+        || !cluster.hasLease()) {
       return;
     }
     BitSet slots = OrphanKeyCleaner.find(server);

@@ -57,7 +57,7 @@ public final class Proxy {
   private static final long BROADCAST_MILLIS_MAX = 1000;
 
   private final Supplier<TopologyView> currentView;
-  private final BooleanSupplier hasMajority;
+  private final BooleanSupplier hasLease;
   private final MetadataQuorum quorum;
   private final Scheduler timers;
   private final ClientMemory memory;
@@ -73,19 +73,19 @@ public final class Proxy {
   /**
    * Creates the proxy of a node.
    *
-   * @param hasMajority whether this node has a lease for its current view
+   * @param hasLease whether this node has a lease for its current view
    * @param transport null if clients must contact other nodes directly
    */
   public Proxy(
       Supplier<TopologyView> currentView,
-      BooleanSupplier hasMajority,
+      BooleanSupplier hasLease,
       MetadataQuorum quorum,
       ServerContext context,
       @Nullable ForwardingTransport transport) {
     timers = context.timers();
     this.transport = transport;
     this.currentView = currentView;
-    this.hasMajority = hasMajority;
+    this.hasLease = hasLease;
     this.quorum = quorum;
     memory = context.clientMemory();
     isSharded = !context.settings().isReplicationGroup();
@@ -226,10 +226,10 @@ public final class Proxy {
   private boolean lacksOnlyAssignments() {
     // Read the lease before the topology. A lease is granted after its topology arrives, so this
     // order never pairs a new lease with an old slot map.
-    boolean hasLease = hasMajority.getAsBoolean();
+    boolean hadLease = hasLease.getAsBoolean();
     Topology topology = currentView.get().topology();
     List<Node> owners = topology.slotOwners();
-    return hasLease
+    return hadLease
         && owners.stream().noneMatch(Node::hasFailed)
         && owners.stream().mapToInt(node -> topology.slots(node.id()).cardinality()).sum()
             < Slots.COUNT;
@@ -284,9 +284,7 @@ public final class Proxy {
 
   /** Whether this node lacks a lease, and does not expect one. Its slot map may be old then. */
   private boolean isCutOff() {
-    return !hasMajority.getAsBoolean()
-        && !quorum.isInGracePeriod()
-        && !quorum.isStartingOrStopping();
+    return !hasLease.getAsBoolean() && !quorum.isInGracePeriod() && !quorum.isStartingOrStopping();
   }
 
   private void forward(Request request, Forwarder forwarder, boolean asks) {

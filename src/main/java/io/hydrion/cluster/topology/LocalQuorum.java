@@ -62,7 +62,7 @@ public final class LocalQuorum implements MetadataQuorum {
   }
 
   @Override
-  public boolean hasMajority() {
+  public boolean hasLease() {
     return true;
   }
 

@@ -69,7 +69,7 @@ public interface MetadataQuorum extends AutoCloseable {
   void onChange(Consumer<Topology> listener);
 
   /** Whether a majority has confirmed recently that this node may serve its slots. */
-  boolean hasMajority();
+  boolean hasLease();
 
   /**
    * Whether a lease may arrive soon, because the last one has only just expired or the node has

@@ -172,7 +172,7 @@ public final class SentinelCommands {
   private void checkQuorum(Request request, RespWriter out) {
     long usable =
         named(request).topology().nodes().stream().filter(node -> !node.hasFailed()).count();
-    if (cluster().hasMajority() && cluster().quorum().health().quorumTolerance() >= 0) {
+    if (cluster().hasLease() && cluster().quorum().health().quorumTolerance() >= 0) {
       out.simple(
           "OK " + usable + " usable Sentinels. Quorum and failover authorization can be reached");
     } else {
@@ -326,14 +326,14 @@ public final class SentinelCommands {
     TopologyView view = cluster.view();
     Node primary = view.topology().owner(0);
     out.field("sentinel_masters", primary == null ? 0 : 1);
-    out.field("sentinel_tilt", cluster.hasMajority() ? 0 : 1);
+    out.field("sentinel_tilt", cluster.hasLease() ? 0 : 1);
     if (primary != null) {
       out.field(
           "master0",
           "name=%s,status=%s,address=%s,slaves=%s,sentinels=%s"
               .formatted(
                   settings.get(SENTINEL_PRIMARY_NAME),
-                  primary.hasFailed() ? "odown" : cluster.hasMajority() ? "ok" : "sdown",
+                  primary.hasFailed() ? "odown" : cluster.hasLease() ? "ok" : "sdown",
                   SentinelAddress.of(primary, settings).name(),
                   view.topology().replicas(primary.id()).size(),
                   otherSentinels(view).size() + 1));

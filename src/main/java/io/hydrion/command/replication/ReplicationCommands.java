@@ -502,7 +502,7 @@ public final class ReplicationCommands {
       throw new CommandError("NOMASTERLINK Can't SYNC while not connected with my master");
     }
     Cluster cluster = currentCluster.get();
-    if (cluster != null && !cluster.hasMajority()) {
+    if (cluster != null && !cluster.hasLease()) {
       // This node may have restarted with missing data, and a full sync from it could overwrite the
       // only complete copy.
       throw new CommandError("NOMASTERLINK Can't SYNC before the cluster has confirmed this node");

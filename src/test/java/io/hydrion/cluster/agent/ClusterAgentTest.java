@@ -122,7 +122,7 @@ class ClusterAgentTest {
     BitSet served = new BitSet();
     int claims = 0;
     for (ClusterAgent node : nodes) {
-      if (node.hasMajority()) {
+      if (node.hasLease()) {
         BitSet slots = node.topology().slots(node.id());
         served.or(slots);
         claims += slots.cardinality();
@@ -159,7 +159,7 @@ class ClusterAgentTest {
     primary.reachOnly(address -> false);
     awaitServed();
 
-    assertThat(primary.hasMajority()).isFalse();
+    assertThat(primary.hasLease()).isFalse();
     primary.close();
   }
 
@@ -217,14 +217,14 @@ class ClusterAgentTest {
 
     nodes.forEach(node -> node.reachOnly(address -> true));
 
-    await().atMost(AWAIT_TIMEOUT).until(() -> nodes.stream().allMatch(ClusterAgent::hasMajority));
+    await().atMost(AWAIT_TIMEOUT).until(() -> nodes.stream().allMatch(ClusterAgent::hasLease));
   }
 
   /** A node that does not vote has no slot map until the leader answers. */
   @Test
   void restartedNode_letsCommandsWaitLongerForItsFirstLease() throws Exception {
     ClusterAgent founder = start("node", "");
-    await().atMost(AWAIT_TIMEOUT).until(founder::hasMajority);
+    await().atMost(AWAIT_TIMEOUT).until(founder::hasLease);
     founder.close();
     Voter.delete(directory.resolve("node"), UUID.fromString(clusterOf("node")));
     ManualClock time = new ManualClock();

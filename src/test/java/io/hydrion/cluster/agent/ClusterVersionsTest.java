@@ -80,7 +80,7 @@ class ClusterVersionsTest {
         .ignoreException(NullPointerException.class)
         .until(
             () ->
-                node.hasMajority()
+                node.hasLease()
                     && node.topology().node(node.id()).info().versions().equals(versions));
   }
 
