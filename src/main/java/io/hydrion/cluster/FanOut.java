@@ -73,7 +73,7 @@ public final class FanOut {
     this.cluster = cluster;
     clock = request.clock();
     session = request.session();
-    sender = cluster.senderFor(request.session());
+    sender = cluster.proxy().senderFor(request.session());
   }
 
   /**
@@ -107,7 +107,7 @@ public final class FanOut {
       try {
         return askAll(command, budget);
       } catch (CommandError e) {
-        wait = wait == null ? cluster.beginWait(session) : wait;
+        wait = wait == null ? cluster.proxy().beginWait(session) : wait;
         if (wait == null
             || !FailoverWait.isOutage(String.valueOf(e.getMessage()))
             || !wait.mayRetry()) {

@@ -30,7 +30,7 @@ public final class Offload {
       command.bulk(request.buffer(i), request.offset(i), request.length(i));
     }
     CompletableFuture<byte[]> reply =
-        cluster.senderFor(request.session()).apply(node, command.toBytes());
+        cluster.proxy().senderFor(request.session()).apply(node, command.toBytes());
     request
         .suspension()
         .await(

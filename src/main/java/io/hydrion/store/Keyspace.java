@@ -81,6 +81,21 @@ public final class Keyspace {
   }
 
   /**
+   * Waits for all running commands to finish by locking each shard once. They may have been
+   * admitted before their slots moved away.
+   */
+  public void awaitRunningCommands() {
+    for (int i = 0; i < shardCount(); i++) {
+      Shard shard = shard(i);
+      if (shard.isHeld()) {
+        return; // called from a transaction, which must not wait while holding shard locks
+      }
+      shard.lock();
+      shard.unlock();
+    }
+  }
+
+  /**
    * An exclusive upper bound on database numbers. It grows as named stores are created, and never
    * shrinks.
    */

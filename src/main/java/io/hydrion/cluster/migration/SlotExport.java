@@ -304,7 +304,7 @@ public final class SlotExport {
     TopologyChange change =
         new TopologyChange.CommitMigration(slots, server.cluster().id(), to, isPinned);
     long began = server.context().clock().nanos();
-    server.cluster().beginSwitchover(slots);
+    server.cluster().handover().begin(slots);
     try {
       if (!stores.equals(server.context().keyspace().stores().definitions())) {
         throw new IOException(STORES_CHANGED);
@@ -315,14 +315,14 @@ public final class SlotExport {
       } else { // an empty chunk verifies that the target still has all migrated data
         transfer(Kind.COMMANDS, new byte[0]);
       }
-      String refusal = server.cluster().commitMigration(change);
+      String refusal = server.cluster().handover().commit(change);
       if (refusal != null) {
         throw new IOException(refusal);
       }
       server.context().keyspace().hide(slots, true);
       take();
     } finally {
-      server.cluster().endSwitchover();
+      server.cluster().handover().end();
     }
     long took = server.context().clock().nanos() - began;
     LOG.info(

@@ -612,7 +612,10 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       primaries = now;
       settledMillis = now() + 2 * settings.get(CLUSTER_NODE_TIMEOUT);
     }
-    if (cluster.isDecommissioned() && !isLeaving && !isClosed && cluster.view().self() != null) {
+    if (cluster.membership().isDecommissioned()
+        && !isLeaving
+        && !isClosed
+        && cluster.view().self() != null) {
       isLeaving = true;
       Thread.startVirtualThread(this::decommission);
     }
@@ -858,7 +861,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
 
   private @Nullable String leave(boolean returns, Supplier<@Nullable String> reasonToGiveUp) {
     if (cluster.view().hasLeft()) {
-      return cluster.awaitRelease();
+      return cluster.membership().awaitRelease();
     }
     try {
       server.quorum().planReturn(returns);
@@ -886,7 +889,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       return "ERR No other node can take the slots";
     }
     int weight = settings.get(CLUSTER_WEIGHT);
-    String error = cluster.setWeight(0);
+    String error = cluster.membership().setWeight(0);
     while (error == null && (cluster.view().topology().hasSlots(cluster.id()) || export != null)) {
       String reason = Thread.currentThread().isInterrupted() ? "interrupted" : reasonToGiveUp.get();
       if (reason != null) {
@@ -904,10 +907,10 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       // Restore cluster-weight, which was set to 0 to give the slots away, in case this node
       // rejoins.
       settings.update(CLUSTER_WEIGHT, Integer.toString(weight));
-      return cluster.awaitRelease();
+      return cluster.membership().awaitRelease();
     } else if (weight > 0) {
       // This node failed to leave the cluster, so restore its weight to let it own slots again.
-      cluster.setWeight(weight);
+      cluster.membership().setWeight(weight);
     }
     return error;
   }

@@ -64,21 +64,21 @@ final class Switchover {
       throw new IOException("it is not connected");
     }
     cluster.expectSwitchover();
-    cluster.beginSwitchover(topology.slots(cluster.id()));
+    cluster.handover().begin(topology.slots(cluster.id()));
     try {
       server.streams().awaitAppends();
       replicas.pauseSignals();
       long offset = server.replication().history().offset();
       await(replicas, id, offset);
       String refusal =
-          cluster.commitMigration(new TopologyChange.SwitchOver(cluster.id(), id, offset));
+          cluster.handover().commit(new TopologyChange.SwitchOver(cluster.id(), id, offset));
       if (refusal != null) {
         throw new IOException(refusal);
       }
       notifySuccessor(id);
     } finally {
       replicas.resumeSignals();
-      cluster.endSwitchover();
+      cluster.handover().end();
     }
   }
 

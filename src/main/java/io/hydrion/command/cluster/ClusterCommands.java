@@ -607,7 +607,7 @@ public final class ClusterCommands {
     String file = cluster.view().topology().file();
     if (request.argc() == 3) {
       byte[] json = request.copy(2);
-      Offload.replyOk(request, out, () -> cluster.configure(json));
+      Offload.replyOk(request, out, () -> cluster.membership().configure(json));
     } else if (request.argc() > 3) {
       out.error(Errors.SYNTAX);
     } else if (file == null) {
@@ -694,7 +694,7 @@ public final class ClusterCommands {
     Topology topology = cluster.view().topology();
     Node self = cluster.view().self();
     if (topology.node(id) == null) {
-      if (cluster.hasForgotten(id)) {
+      if (cluster.membership().hasForgotten(id)) {
         out.ok(); // already forgotten: tools send CLUSTER FORGET to every node
       } else {
         out.error("ERR Unknown node " + request.textUpToNul(2));
@@ -724,7 +724,7 @@ public final class ClusterCommands {
               + ":"
               + request.textUpToNul(3));
     }
-    Offload.replyOk(request, out, () -> cluster.meet(host, (int) port, (int) busPort));
+    Offload.replyOk(request, out, () -> cluster.membership().meet(host, (int) port, (int) busPort));
   }
 
   /** Whether a text is an IP address, not a name. */
@@ -836,7 +836,7 @@ public final class ClusterCommands {
     } catch (IOException e) {
       return "ERR The keys of this replica cannot be quarantined: " + OsErrors.text(e);
     }
-    return cluster.reset(view, isHard);
+    return cluster.membership().reset(view, isHard);
   }
 
   private static void endReset(

@@ -179,7 +179,7 @@ public final class ConnectionCommands {
   private void challenge(Request request, RespWriter out) {
     String address = request.text(2);
     Cluster own = cluster.get();
-    if (own == null || !own.isAt(address)) {
+    if (own == null || !own.membership().isAt(address)) {
       throw new CommandError("ERR This node has another address");
     }
     String challenge = NodeLogin.nonce();

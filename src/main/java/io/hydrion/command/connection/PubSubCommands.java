@@ -181,7 +181,7 @@ public final class PubSubCommands {
     if (cluster == null || kind == PubSub.Kind.SHARD_CHANNEL) {
       request.propagation().runOnReplicas();
     } else {
-      cluster.broadcast(request);
+      cluster.proxy().broadcast(request);
     }
     request.worker().replyFirst(() -> out.integer(deliver(request, kind, channel, message)));
   }

@@ -153,7 +153,7 @@ public final class ConfigCommands {
     }
     List<String> pairs = arguments(request);
     Cluster cluster = currentCluster.get();
-    boolean wasAnnouncing = cluster != null && cluster.isAnnouncing();
+    boolean wasAnnouncing = cluster != null && cluster.membership().isAnnouncing();
     Supplier<@Nullable String> change =
         () -> request.settings().set(pairs, request.session().addresses().isLoopback(), false);
     if (restripes && request.isNested()) {
@@ -173,9 +173,11 @@ public final class ConfigCommands {
     } else if (error == null
         && cluster != null
         && !wasAnnouncing
-        && cluster.isAnnouncing()
+        && cluster.membership().isAnnouncing()
         && request.suspension().mayBlock()) {
-      request.suspension().await(cluster::awaitAnnouncement, (set, reply) -> reply.ok());
+      request
+          .suspension()
+          .await(cluster.membership()::awaitAnnouncement, (set, reply) -> reply.ok());
     } else {
       reply(error, out);
     }

@@ -146,7 +146,7 @@ final class CacheTables {
               ? List.of()
               : old.schema().columns().stream().map(column -> Bytes.utf8(column.name())).toList();
       scan = new KeyScan(request, source, pattern, fields, nodes);
-      sender = nodes == null ? null : nodes.senderFor(request.session());
+      sender = nodes == null ? null : nodes.proxy().senderFor(request.session());
     }
 
     Loaded into(Definition old, boolean replaces) {
