@@ -5,9 +5,11 @@ import io.hydrion.config.Config;
 import io.hydrion.config.Directives;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Engine;
+import io.hydrion.engine.EngineParts;
 import io.hydrion.engine.Modules;
 import io.hydrion.engine.Server;
 import io.hydrion.module.ServerModule;
+import io.hydrion.persistence.log.Journal;
 import io.hydrion.server.Backend;
 import io.hydrion.testing.TestPorts;
 import io.hydrion.util.io.Disk;
@@ -82,6 +84,10 @@ public final class TestServers {
 
   public static Engine engine(Hydrion server) {
     return server.server.engine();
+  }
+
+  public static Journal journal(Hydrion server) {
+    return EngineParts.journal(engine(server));
   }
 
   public static Backend backend(Hydrion server) {

@@ -774,7 +774,8 @@ public final class Cluster implements AutoCloseable {
         leaveShard(next);
       }
       if (next.hasSlots(id)) {
-        replication.lead(); // become primary before admitting commands, or they would get READONLY
+        // Become the primary before admitting commands, or they would get READONLY.
+        replication.lead(next.replicas(id).stream().map(Node::id).toList());
       }
       if (group == null) {
         catalog.adopt(next);

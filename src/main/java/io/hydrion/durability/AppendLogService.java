@@ -30,7 +30,6 @@ import io.hydrion.persistence.log.PersistenceBackend;
 import io.hydrion.persistence.log.PersistenceBackends;
 import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
 import io.hydrion.store.Keyspace;
-import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
@@ -39,7 +38,6 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -363,28 +361,20 @@ public final class AppendLogService implements AutoCloseable {
     }
   }
 
+  /** Closes the append log. */
   private void stop() {
-    stop(() -> Bytes.EMPTY);
-  }
-
-  /**
-   * Closes the append log.
-   *
-   * @param last supplies the final record; see {@link Journal#endLog}
-   */
-  private void stop(Supplier<byte[]> last) {
     lock.lock();
     try {
       hasWritten = hasWritten || (wanted && !isPending());
       wanted = false;
       aofRewriter.drop();
-      closeLog(last);
+      closeLog();
     } finally {
       lock.unlock();
     }
   }
 
-  private void closeLog(Supplier<byte[]> last) {
+  private void closeLog() {
     assert lock.isHeldByCurrentThread();
     pending = null;
     baseOffset = Replication.NONE;
@@ -392,7 +382,7 @@ public final class AppendLogService implements AutoCloseable {
     if (current == null) {
       return;
     }
-    long offset = journal.endLog(last);
+    long offset = journal.setLog(null);
     current.onFailure(why -> {});
     try {
       current.close();
@@ -412,7 +402,8 @@ public final class AppendLogService implements AutoCloseable {
     if (log() != null) {
       LOG.info("Calling fsync() on the AOF file.");
     }
-    stop(this::offsetMarker);
+    journal.appendMarker();
+    stop();
     if (directoryLock.isHeld()) {
       onEnd.forEach(Runnable::run);
     }
@@ -427,21 +418,9 @@ public final class AppendLogService implements AutoCloseable {
   public void recordPosition() {
     AppendLog current = log();
     if (current != null) {
-      journal.appendMarker(offsetMarker());
+      journal.appendMarker();
       current.write();
     }
-  }
-
-  /**
-   * Returns an append log marker with the current replication offset. On a replica, call this only
-   * between commands, because a change does not reach the append log and the replication stream
-   * atomically.
-   */
-  private byte[] offsetMarker() {
-    Replication replicationOffset = snapshots.replicationOffset();
-    return replicationOffset.id().isEmpty()
-        ? Bytes.EMPTY
-        : ReplicationOffsetMarker.of(replicationOffset);
   }
 
   /**
@@ -462,7 +441,7 @@ public final class AppendLogService implements AutoCloseable {
         new LoadOptions(settings.get(AOF_LOAD_TRUNCATED), settings.get(WAL_LOAD_DAMAGED));
     LoadSummary summary = directory.load(replay, options);
     replay.flush();
-    loading.setReplicationOffset(replay.replicationOffset());
+    loading.setReplicationOffsets(replay.marker(), replay.earlierOffsets());
     double took = (context.clock().nanos() - began) / 1e9;
     LOG.info("DB loaded from append only file: {} bytes in {} seconds", summary.bytes(), took);
   }
@@ -695,7 +674,9 @@ public final class AppendLogService implements AutoCloseable {
       aof.setOffset(journal.offset());
     }
     rewriteOffset = snapshots.replicationOffset();
-    return at.cut();
+    LogRewrite rewrite = at.cut();
+    journal.appendMarker(); // a base of commands has no replication offset
+    return rewrite;
   }
 
   /**
@@ -717,7 +698,7 @@ public final class AppendLogService implements AutoCloseable {
       // With appendonly off, the append log was opened only for BGREWRITEAOF, so close it again.
       if (!wanted) {
         hasWritten = hasWritten || worked;
-        closeLog(() -> Bytes.EMPTY);
+        closeLog();
         if (worked && rewritten.directory() instanceof AofDirectory aof) {
           aof.endWithBase();
         }

@@ -9,6 +9,7 @@ import io.hydrion.execution.change.KeyListener;
 import io.hydrion.execution.change.KeyListeners;
 import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.memory.NoMemoryException;
+import io.hydrion.persistence.log.ReplicationOffsetMarker;
 import io.hydrion.persistence.rdb.KeyspaceLoader;
 import io.hydrion.persistence.rdb.RdbFileReader;
 import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
@@ -27,6 +28,7 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.stream.Collectors;
@@ -56,7 +58,8 @@ public final class DatasetLoader {
   private volatile Runnable onBegin = () -> {};
   private volatile boolean isStopped;
   private volatile boolean isCopying;
-  private volatile Replication replicationOffset = Replication.NONE;
+  private volatile @Nullable ReplicationOffsetMarker replicationOffset;
+  private volatile Map<String, Long> earlierOffsets = Map.of();
   private volatile @Nullable KeyspaceLoader loader;
 
   /**
@@ -225,7 +228,11 @@ public final class DatasetLoader {
     Catalog catalog = context.keyspace().catalog();
     catalog.replace(Stream.concat(catalog.entries().stream(), by.catalog().stream()).toList());
     signal(true);
-    replicationOffset = by.place();
+    Replication place = by.place();
+    replicationOffset =
+        place.id().isEmpty()
+            ? null
+            : new ReplicationOffsetMarker(place.id(), place.offset(), place.database(), 0);
   }
 
   private void restore(KeyspaceLoader by, Policy policy) {
@@ -318,14 +325,20 @@ public final class DatasetLoader {
     }
   }
 
-  /** The replication offset at which the loaded files end. */
-  public Replication replicationOffset() {
+  /** The replication offset at which the loaded files end; null if it is unknown. */
+  public @Nullable ReplicationOffsetMarker replicationOffset() {
     return replicationOffset;
   }
 
+  /** The offsets that the loaded append log has passed, by replication ID, oldest first. */
+  public Map<String, Long> earlierOffsets() {
+    return earlierOffsets;
+  }
+
   /** Updates the loaded replication offset after replaying changes that follow the RDB snapshot. */
-  void setReplicationOffset(Replication value) {
-    replicationOffset = value;
+  void setReplicationOffsets(@Nullable ReplicationOffsetMarker last, Map<String, Long> earlier) {
+    replicationOffset = last;
+    earlierOffsets = earlier;
   }
 
   /** Whether another server's keys are being loaded while this one's are served. */

@@ -14,13 +14,17 @@ import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.persistence.log.LogSink;
+import io.hydrion.persistence.log.ReplicationOffsetMarker;
 import io.hydrion.persistence.rdb.KeyspaceLoader;
 import io.hydrion.persistence.rdb.RdbFileReader;
-import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.protocol.Errors;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.SequencedMap;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,6 +41,9 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
    */
   private static final int GATHERED_MAX = 64 * 1024;
 
+  /** How many replication IDs of the log are remembered. */
+  private static final int IDS_MAX = 16;
+
   private final Settings settings;
   private final CommandExecutor executor;
   private final DatasetLoader loading;
@@ -46,7 +53,11 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
   private int length;
   private String file = "";
   private long delayNanos;
-  private Replication replicationOffset = Replication.NONE;
+
+  /** The replication offset of the commands replayed so far; null if it is unknown. */
+  private @Nullable ReplicationOffsetMarker marker;
+
+  private final SequencedMap<String, Long> earlierOffsets = new LinkedHashMap<>();
 
   LogReplay(ServerContext context, CommandExecutor executor, DatasetLoader loading) {
     settings = context.settings();
@@ -78,7 +89,7 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
     try (KeyspaceLoader loader = loading.newLoader(true, false)) {
       reader.read(loader);
       loading.loaded(loader, false);
-      replicationOffset = loading.replicationOffset();
+      reach(loading.replicationOffset());
       return reader.offset();
     } catch (RdbFormatException e) {
       throw new LogDamageException(
@@ -94,7 +105,7 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
 
   @Override
   public void record(byte[] a, int off, int len) throws IOException {
-    replicationOffset = ReplicationOffsetMarker.read(a, off, len);
+
     if (len > GATHERED_MAX - length) {
       flush();
     }
@@ -116,9 +127,24 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
     LOG.warn(text);
   }
 
-  /** Returns the replication offset at the end of the append log, if the log records it. */
-  Replication replicationOffset() {
-    return replicationOffset;
+  /** Returns the replication offset at the end of the append log, or null if it is unknown. */
+  @Nullable ReplicationOffsetMarker marker() {
+    return marker;
+  }
+
+  /** Returns the last offset of the log under each of its latest replication IDs, oldest first. */
+  Map<String, Long> earlierOffsets() {
+    return earlierOffsets;
+  }
+
+  private void reach(@Nullable ReplicationOffsetMarker next) {
+    marker = next;
+    if (next != null) {
+      earlierOffsets.putLast(next.id(), next.offset());
+      if (earlierOffsets.size() > IDS_MAX) {
+        earlierOffsets.pollFirstEntry();
+      }
+    }
   }
 
   /** Runs the batched commands; to be called at the end. */
@@ -138,6 +164,11 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
 
   @Override
   public void run(Request request, int end) throws IOException {
+    if (request.argc() == 2 && request.command().name().equals("ping")) {
+      reach(ReplicationOffsetMarker.parse(request.text(1)));
+      return;
+    }
+    marker = null;
     try {
       executor.replay(worker, request);
     } catch (NoMemoryException e) {

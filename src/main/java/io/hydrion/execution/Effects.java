@@ -537,13 +537,27 @@ public final class Effects {
       endPart();
       List<Part> all = List.copyOf(parts);
       byte[] from = buffer.detach();
-      appendParts(from, all, Journal.READERS);
-      if (!isLost) {
-        appendParts(from, all, Journal.LOG);
+      if (appender.isRelayed()) {
+        appendParts(from, all, Journal.LOG); // the readers have the primary's commands
+      } else {
+        appendForEachTarget(from, all);
       }
       BufferPool.release(from);
     }
     forget();
+  }
+
+  /** Appends one record for the readers, and then one for the append log. */
+  private void appendForEachTarget(byte[] from, List<Part> all) {
+    journal.suspendMarkers();
+    try {
+      appendParts(from, all, Journal.READERS);
+      if (!isLost) {
+        appendParts(from, all, Journal.LOG);
+      }
+    } finally {
+      journal.resumeMarkers();
+    }
   }
 
   /**

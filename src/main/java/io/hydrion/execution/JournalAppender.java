@@ -3,6 +3,7 @@ package io.hydrion.execution;
 import io.hydrion.persistence.log.Inserts;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.util.Bytes;
+import java.util.function.IntSupplier;
 
 /**
  * Appends one worker's records to the {@link Journal}, and remembers the append log position that
@@ -35,6 +36,10 @@ public final class JournalAppender {
   private int sourceFrom;
   private int sourceLength;
   private Inserts sourceInserts = Inserts.NONE;
+  private IntSupplier sourceDatabase = () -> 0;
+
+  /** {@link Journal#RELAYED} from when a chunk is forwarded until the next one is set; else 0. */
+  private int relayed;
 
   JournalAppender(Journal journal) {
     this.journal = journal;
@@ -57,10 +62,22 @@ public final class JournalAppender {
     int length = record.length - Journal.HEAD;
     long end =
         journal.append(
-            bytes, length, record.inserts, isPooled, isGroup, firstDatabase, database, to);
+            bytes,
+            length,
+            record.inserts,
+            isPooled,
+            isGroup,
+            firstDatabase,
+            database,
+            to | relayed);
     if (isAwaited && (to & Journal.LOG) != 0) {
       position = end;
     }
+  }
+
+  /** Whether the records are the effects of a primary's command that has just been forwarded. */
+  boolean isRelayed() {
+    return relayed != 0;
   }
 
   /** Appends a gap to the journal in place of a record that had to be dropped. */
@@ -128,8 +145,12 @@ public final class JournalAppender {
    * Sets the chunk of the primary's replication stream that ends with the next command. The chunk
    * is forwarded to sub-replicas when the command is applied, so that the data and the replication
    * offset always match.
+   *
+   * @param database returns the database that is selected in the stream
    */
-  public void setSource(byte[] a, int off, int len, Inserts between) {
+  public void setSource(byte[] a, int off, int len, Inserts between, IntSupplier database) {
+    relayed = 0;
+    sourceDatabase = database;
     sourceInserts = between;
     source = a;
     sourceFrom = off;
@@ -150,8 +171,9 @@ public final class JournalAppender {
    */
   public void passSource() {
     if (hasSource()) {
-      journal.pass(source, sourceFrom, sourceLength, sourceInserts);
-      setSource(Bytes.EMPTY, 0, 0, Inserts.NONE);
+      journal.pass(source, sourceFrom, sourceLength, sourceInserts, sourceDatabase.getAsInt());
+      setSource(Bytes.EMPTY, 0, 0, Inserts.NONE, sourceDatabase);
+      relayed = Journal.RELAYED;
     }
   }
 }

@@ -47,6 +47,9 @@ final class Backlog implements Journal.Reader, AutoCloseable {
    */
   static final int UNACKNOWLEDGED_MAX = 256 * BLOCK;
 
+  /** The most that {@link #keepMargin} adds to the backlog, in bytes. */
+  private static final int MARGIN_MAX = 256 * BLOCK;
+
   private static final long CLEAN_MILLIS = 1000;
 
   /** The point in the stream from which a replica still needs data. */
@@ -156,6 +159,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   private volatile long size;
   private volatile long limit = Long.MAX_VALUE;
   private volatile long diskLimit;
+  private volatile boolean hasMargin;
 
   /**
    * @param onBytes runs when there are more bytes to read; it must be quick
@@ -211,6 +215,14 @@ final class Backlog implements Journal.Reader, AutoCloseable {
    */
   void diskLimit(long bytes) {
     diskLimit = bytes;
+  }
+
+  /**
+   * Sets whether the backlog also keeps a margin before its end and before each reader. A node that
+   * loses power returns without the last writes that it had acknowledged or sent.
+   */
+  void keepMargin(boolean value) {
+    hasMargin = value;
   }
 
   @Override
@@ -370,9 +382,11 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     if (needed <= first) {
       return;
     }
+    long margin = hasMargin ? Math.min(MARGIN_MAX, share.getAsLong() / 4) : 0;
+    needed = Math.min(needed, end - margin);
     for (Position position : positions) {
       long inFlight = Math.clamp(position.offset - position.acknowledged, 0, UNACKNOWLEDGED_MAX);
-      needed = Math.min(needed, position.offset - (diskLimit > 0 ? inFlight : 0));
+      needed = Math.min(needed, position.offset - (diskLimit > 0 ? inFlight : 0) - margin);
     }
     for (long block = first / BLOCK; block < needed / BLOCK; block++) {
       removeBlock(block);

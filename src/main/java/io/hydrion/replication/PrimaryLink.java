@@ -364,7 +364,8 @@ public final class PrimaryLink implements Runnable {
         applier.close();
         String reason = applier.divergence();
         if (reason != null) {
-          replication.requireFullSync();
+          replication.history().rename();
+          replication.context().journal().resumeMarkers();
           recordDivergence(reason);
         }
       }

@@ -334,16 +334,25 @@ public final class Replica {
   }
 
   /**
-   * Stops streaming to a disconnected replica, but retains its unacknowledged backlog until {@link
-   * #free}.
+   * Stops streaming to a disconnected replica. Returns the reservation of its unacknowledged
+   * backlog, which the caller must free.
    */
-  void leave(long nowMillis) {
+  @Nullable Reservation leave(long nowMillis) {
     state = State.NEW;
-    lastContactMillis = nowMillis;
     Backlog from = backlog;
     Position at = position;
-    if (from != null && at != null) {
-      from.rewind(at, acknowledged);
+    if (from == null || at == null) {
+      return null;
+    }
+    from.rewind(at, acknowledged);
+    position = null;
+    return new Reservation(from, at, nowMillis, knowsEvents);
+  }
+
+  /** A position from which the backlog is retained for a replica that is not connected. */
+  record Reservation(Backlog backlog, Position position, long sinceMillis, boolean knowsEvents) {
+    void free() {
+      backlog.close(position);
     }
   }
 

@@ -22,6 +22,7 @@ import io.hydrion.persistence.log.Journal;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.snapshot.Snapshot;
 import io.hydrion.replication.Backlog.Position;
+import io.hydrion.replication.Replica.Reservation;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.util.Comparator;
@@ -61,8 +62,8 @@ public final class Replicas {
   /** The clients in WAIT and WAITAOF, and whether their conditions are met. */
   private final Map<Session, BooleanSupplier> waiting = new ConcurrentHashMap<>();
 
-  /** Recently disconnected replicas that still need the backlog, by id or listening address. */
-  private final Map<String, Replica> away = new ConcurrentHashMap<>();
+  /** The replicas that are expected back and need the backlog, by id or listening address. */
+  private final Map<String, Reservation> away = new ConcurrentHashMap<>();
 
   /** The replicas that are receiving the replication stream. */
   private volatile Replica[] online = {};
@@ -130,7 +131,7 @@ public final class Replicas {
         others = true;
       }
     }
-    return !others || away.values().stream().anyMatch(Replica::knowsEvents);
+    return !others || away.values().stream().anyMatch(Reservation::knowsEvents);
   }
 
   private long now() {
@@ -150,18 +151,34 @@ public final class Replicas {
       if (replica.hasUnconfirmedCopy()) {
         failedSyncs.failed(replica, now());
       }
-      boolean hasSpace = away.size() < AWAY_MAX && settings.get(REPL_LOG_RETENTION) > 0;
-      if (replica.isOnline() && replica.port() > 0 && hasSpace) {
-        replica.leave(now());
-        Replica before = away.put(name(replica), replica);
-        if (before != null) {
-          before.free();
-        }
+      Reservation kept =
+          replica.isOnline() && replica.port() > 0 && mayReserve() ? replica.leave(now()) : null;
+      if (kept != null) {
+        reserve(name(replica), kept);
       } else {
         replica.end();
       }
       neededMillis = now();
       update();
+    }
+  }
+
+  /** Retains the backlog for a cluster node that has not connected yet, as if it had just left. */
+  void expect(String nodeId) {
+    Backlog backlog = history.backlog();
+    if (backlog != null && mayReserve()) {
+      reserve(nodeId, new Reservation(backlog, backlog.openFirst(), now(), true));
+    }
+  }
+
+  private boolean mayReserve() {
+    return away.size() < AWAY_MAX && settings.get(REPL_LOG_RETENTION) > 0;
+  }
+
+  private void reserve(String name, Reservation reservation) {
+    Reservation before = away.put(name, reservation);
+    if (before != null) {
+      before.free();
     }
   }
 
@@ -174,7 +191,7 @@ public final class Replicas {
    * full sync.
    */
   private void expireDisconnected(Replica back) {
-    Replica before = away.remove(name(back));
+    Reservation before = away.remove(name(back));
     if (before != null) {
       before.free();
     }
@@ -187,12 +204,12 @@ public final class Replicas {
   private void expireDisconnected(List<Replica> connected, long now) {
     long millisMax = SECONDS.toMillis(settings.get(REPL_BACKLOG_TTL));
     away.forEach(
-        (name, replica) -> {
-          boolean isLate = millisMax > 0 && now - replica.lastContactMillis() > millisMax;
+        (name, kept) -> {
+          boolean isLate = millisMax > 0 && now - kept.sinceMillis() > millisMax;
           boolean isBack =
-              connected.stream().anyMatch(other -> other != replica && name(other).equals(name));
-          if ((isLate || isBack || replica.isLost()) && away.remove(name, replica)) {
-            replica.free();
+              connected.stream().anyMatch(other -> other.isOnline() && name(other).equals(name));
+          if ((isLate || isBack || kept.position().isLost()) && away.remove(name, kept)) {
+            kept.free();
           }
         });
   }
@@ -309,7 +326,7 @@ public final class Replicas {
       LOG.warn("Synchronization with replica {} failed: {}", session.address(), e.toString());
       session.output().close(false);
     }
-    if (!bySession.containsKey(session) && !away.containsValue(replica)) {
+    if (!bySession.containsKey(session)) {
       // The replica disconnected during the full sync. Stop retaining the backlog for it, in case
       // the sync started doing so after the disconnect.
       replica.end();

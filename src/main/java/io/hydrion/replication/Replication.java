@@ -21,6 +21,7 @@ import io.hydrion.execution.replay.ReplicationApplier;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.Sessions;
 import io.hydrion.execution.state.ServerFlags;
+import io.hydrion.persistence.log.ReplicationOffsetMarker;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.Addresses;
@@ -29,6 +30,7 @@ import io.hydrion.util.io.Network;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.BitSet;
+import java.util.List;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicLong;
@@ -261,13 +263,14 @@ public final class Replication implements AutoCloseable {
    */
   public void restore() {
     updateServerFlags();
-    RdbFileWriter.Replication replicationOffset = loading.replicationOffset();
-    if (!replicationOffset.id().isEmpty()) {
+    ReplicationOffsetMarker replicationOffset = loading.replicationOffset();
+    if (replicationOffset != null) {
       history.restore(
           replicationOffset,
           settings.get(REPLICAOF).isEmpty(),
           !context.keyspace().stores().areAllPersisted(),
           backlogFile());
+      loading.earlierOffsets().forEach(history::addAncestor);
     }
   }
 
@@ -443,7 +446,17 @@ public final class Replication implements AutoCloseable {
   }
 
   /** Becomes a primary with the current dataset; does nothing if this server is one. */
-  public synchronized void lead() {
+  public void lead() {
+    lead(List.of());
+  }
+
+  /**
+   * Becomes a primary like {@link #lead()}, and retains the backlog for nodes that have yet to
+   * connect, such as the former primary.
+   *
+   * @param replicaIds the cluster node IDs of its new replicas
+   */
+  public synchronized void lead(List<String> replicaIds) {
     PrimaryLink old = link;
     if (old == null) {
       return;
@@ -451,6 +464,7 @@ public final class Replication implements AutoCloseable {
     old.close();
     // The replicas can resync partially, but must reconnect to learn the new replication ID.
     replicas.disconnect();
+    replicaIds.forEach(replicas::expect);
     history.lead();
     hasDroppedKeys = false;
     link = null;
@@ -529,9 +543,13 @@ public final class Replication implements AutoCloseable {
     }
   }
 
-  /** Changes the replication ID, which forces a full sync from the primary. */
+  /**
+   * Changes the replication ID, which forces a full sync from the primary, even after a restart.
+   * Only the thread that applies the primary's changes may call this.
+   */
   public void requireFullSync() {
     history.rename();
+    durability.recordPosition();
   }
 
   /**

@@ -208,6 +208,9 @@ final class ReplicationHandshake {
     String own = history.isKept() ? idToResume() : null;
     boolean mayResume = own != null && !history.isPartial(own);
     String id = own != null && mayResume ? own : "?";
+    if (mayResume && isAheadOnlyBySignals(id)) {
+      history.rewind(id);
+    }
     String next = mayResume ? Long.toString(history.offset() + 1) : "-1";
     LOG.info("Trying a partial resynchronization (request {}:{}).", id, next);
     String reply = handsOver ? ask("PSYNC", id, next, "FAILOVER") : ask("PSYNC", id, next);
@@ -223,6 +226,18 @@ final class ReplicationHandshake {
       return new Answer(true, id(words[1]), Long.parseLong(words[2]));
     }
     throw new IOException("Unexpected reply to PSYNC from master: " + reply);
+  }
+
+  /**
+   * Returns whether this cluster node has nothing that its primary lacks, except for commands that
+   * change nothing, such as the last pings of a former primary.
+   */
+  private boolean isAheadOnlyBySignals(String id) throws IOException {
+    ReplicationHistory history = replication.history();
+    return replication.nodes() != null
+        && history.changedOffset() < history.offset()
+        && !includes(id, history.offset())
+        && includes(id, history.changedOffset());
   }
 
   /**

@@ -1,14 +1,18 @@
 package io.hydrion.replication;
 
 import static io.hydrion.config.Directives.CLIENT_OUTPUT_BUFFER_LIMIT;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.REPL_BACKLOG_SIZE;
 import static io.hydrion.config.Directives.REPL_LOG_RETENTION;
 
 import io.hydrion.config.Settings;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.persistence.log.Journal;
+import io.hydrion.persistence.log.ReplicationOffsetMarker;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.util.SequencedMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +26,8 @@ import org.slf4j.LoggerFactory;
 public final class ReplicationHistory {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicationHistory.class);
   static final String NO_ID = "0".repeat(40);
+
+  private static final int ANCESTORS_MAX = 16;
 
   /**
    * The replication ids.
@@ -46,6 +52,12 @@ public final class ReplicationHistory {
   private volatile Ids ids;
 
   /**
+   * The earlier replication IDs of this dataset, oldest first, each with the offset up to which the
+   * dataset has its changes. Guarded by its own monitor.
+   */
+  private final SequencedMap<String, Long> ancestors = new LinkedHashMap<>();
+
+  /**
    * The replication ID created at the last promotion to primary, as long as no replica has learned
    * it; otherwise null.
    */
@@ -55,7 +67,7 @@ public final class ReplicationHistory {
    * The replication ID and offset of the files loaded at startup; null once the dataset belongs to
    * another replication stream.
    */
-  private volatile RdbFileWriter.@Nullable Replication restored;
+  private volatile @Nullable ReplicationOffsetMarker restored;
 
   /**
    * The replication ID of the loaded files if they omit non-persistent stores; otherwise null.
@@ -84,6 +96,7 @@ public final class ReplicationHistory {
     this.newId = newId;
     this.onBytes = onBytes;
     ids = Ids.of(newId.get());
+    journal.setReplicationId(offset -> isKept() ? knownId(offset) : "");
     settings.addListener(
         this::resize, REPL_BACKLOG_SIZE, REPL_LOG_RETENTION, CLIENT_OUTPUT_BUFFER_LIMIT);
   }
@@ -100,6 +113,7 @@ public final class ReplicationHistory {
     current.share(() -> budget.work().max() / 2);
     current.limit(settings.get(CLIENT_OUTPUT_BUFFER_LIMIT).replica().hardBytes());
     current.diskLimit(settings.get(REPL_LOG_RETENTION));
+    current.keepMargin(settings.get(CLUSTER_ENABLED) && settings.get(REPL_LOG_RETENTION) > 0);
   }
 
   public Ids ids() {
@@ -212,7 +226,19 @@ public final class ReplicationHistory {
 
   /** Adopts the primary's replication ID and offset after a full sync. */
   synchronized void adopt(String id, long offset, int database) {
-    adopt(id, offset, database, newBacklog());
+    forgetAncestors();
+    adopt(id, offset, offset, database, newBacklog());
+  }
+
+  /**
+   * Takes back the commands at the end of the replication stream that change nothing, because the
+   * primary has not received them.
+   *
+   * @param id the replication ID of the stream before them
+   */
+  synchronized void rewind(String id) {
+    long offset = changedOffset();
+    adopt(id, offset, offset, journal.database(), newBacklog());
   }
 
   /** Resets to the state of an empty replica: offset 0 under a new replication ID. */
@@ -221,9 +247,9 @@ public final class ReplicationHistory {
     adopt(ids.id(), 0, 0);
   }
 
-  private void adopt(String id, long offset, int database, Backlog next) {
+  private void adopt(String id, long offset, long changedOffset, int database, Backlog next) {
     close();
-    journal.follow(offset, database);
+    journal.follow(offset, changedOffset, database);
     ids = Ids.of(id);
     restored = null;
     partialId = null;
@@ -238,13 +264,17 @@ public final class ReplicationHistory {
    * @param isPartial whether there are stores that are not persisted
    */
   synchronized void restore(
-      RdbFileWriter.Replication replicationOffset,
+      ReplicationOffsetMarker replicationOffset,
       boolean isPrimary,
       boolean isPartial,
       BacklogFile file) {
     Backlog saved = null;
     try {
-      saved = file.read(replicationOffset, this::newBacklog);
+      saved =
+          file.read(
+              new RdbFileWriter.Replication(
+                  replicationOffset.database(), replicationOffset.id(), replicationOffset.offset()),
+              this::newBacklog);
     } catch (IOException e) {
       LOG.warn("Cannot read {}: {}", file.path(), e.toString());
     }
@@ -252,6 +282,7 @@ public final class ReplicationHistory {
     adopt(
         replicationOffset.id(),
         replicationOffset.offset(),
+        replicationOffset.changedOffset(),
         database,
         saved == null ? newBacklog() : saved);
     restored = replicationOffset;
@@ -266,7 +297,7 @@ public final class ReplicationHistory {
    * null.
    */
   @Nullable String restoredId() {
-    RdbFileWriter.Replication place = restored;
+    ReplicationOffsetMarker place = restored;
     return place != null && place.offset() == offset() ? place.id() : null;
   }
 
@@ -305,7 +336,9 @@ public final class ReplicationHistory {
   synchronized void resume(String id) {
     Ids old = ids;
     if (!id.equals(old.id)) {
-      ids = new Ids(id, old.id, journal.offset());
+      long offset = journal.offset();
+      addAncestor(old.id, offset);
+      ids = new Ids(id, old.id, offset);
     }
     restored = null;
     open(false);
@@ -322,6 +355,7 @@ public final class ReplicationHistory {
   synchronized void lead() {
     long offset = journal.offset();
     Ids next = new Ids(newId.get(), knownId(offset), offset);
+    addAncestor(next.previousId, offset);
     unsharedId = next.id;
     ids = next;
     journal.lead();
@@ -345,6 +379,29 @@ public final class ReplicationHistory {
   public synchronized void rename() {
     restored = null;
     ids = Ids.of(newId.get());
+    forgetAncestors();
+  }
+
+  /** Records that this dataset has all changes of an earlier replication ID up to an offset. */
+  void addAncestor(String id, long end) {
+    synchronized (ancestors) {
+      ancestors.putLast(id, end);
+      if (ancestors.size() > ANCESTORS_MAX) {
+        ancestors.pollFirstEntry();
+      }
+    }
+  }
+
+  private void forgetAncestors() {
+    synchronized (ancestors) {
+      ancestors.clear();
+    }
+  }
+
+  private long ancestorEnd(String id) {
+    synchronized (ancestors) {
+      return ancestors.getOrDefault(id, -1L);
+    }
   }
 
   /**
@@ -352,11 +409,7 @@ public final class ReplicationHistory {
    * offset.
    */
   public boolean includes(String id, long offset) {
-    Ids now = ids;
-    return isKept()
-        && (id.equals(now.id)
-            ? offset <= offset()
-            : id.equals(now.previousId) && offset <= now.previousEnd);
+    return isKept() && offset >= 0 && offset <= (id.equals(ids.id) ? offset() : ancestorEnd(id));
   }
 
   /**

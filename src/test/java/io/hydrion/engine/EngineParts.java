@@ -7,6 +7,7 @@ import io.hydrion.durability.SnapshotService;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.expiry.ActiveExpiry;
+import io.hydrion.persistence.log.Journal;
 import org.jspecify.annotations.Nullable;
 
 /** The parts of an engine that tests drive directly. */
@@ -15,6 +16,10 @@ public final class EngineParts {
 
   public static CommandExecutor executor(Engine engine) {
     return engine.executor;
+  }
+
+  public static Journal journal(Engine engine) {
+    return engine.context.journal();
   }
 
   public static Eviction eviction(Engine engine) {

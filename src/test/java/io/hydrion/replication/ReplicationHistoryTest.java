@@ -3,7 +3,7 @@ package io.hydrion.replication;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.engine.Engine;
-import io.hydrion.persistence.rdb.RdbFileWriter;
+import io.hydrion.persistence.log.ReplicationOffsetMarker;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestClient;
 import io.hydrion.util.io.FileDisk;
@@ -25,7 +25,7 @@ class ReplicationHistoryTest {
       ReplicationHistory history = engine.backend().replication().history();
       Replicas replicas = engine.backend().replication().replicas();
       BacklogFile none = new BacklogFile(new FileDisk(), directory.resolve("none"));
-      history.restore(new RdbFileWriter.Replication(0, ID, 5), true, false, none);
+      history.restore(new ReplicationOffsetMarker(ID, 5, 0, 0), true, false, none);
       replicas.check(true);
       assertThat(history.openFor(ID, 5)).isNotNull();
 
@@ -46,7 +46,7 @@ class ReplicationHistoryTest {
     try (Engine engine = TestClient.newEngine(new ManualClock())) {
       ReplicationHistory history = engine.backend().replication().history();
       BacklogFile none = new BacklogFile(new FileDisk(), directory.resolve("none"));
-      history.restore(new RdbFileWriter.Replication(0, ID, 5), true, false, none);
+      history.restore(new ReplicationOffsetMarker(ID, 5, 0, 0), true, false, none);
       history.lead();
       assertThat(history.knownId(5)).isEqualTo(ID);
       assertThat(history.knownId(6)).isEqualTo(history.ids().id());

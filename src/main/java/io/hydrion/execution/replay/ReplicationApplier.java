@@ -30,6 +30,7 @@ import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -58,6 +59,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   private final CommandExecutor executor;
   private final Transactions transactions;
   private final Session session;
+  private final IntSupplier database;
   private final Worker worker;
   private final RecordedCommands commands;
 
@@ -121,6 +123,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     this.executor = executor;
     this.transactions = transactions;
     this.session = session;
+    database = session::database;
     worker = newWorker();
     commands = new RecordedCommands(context, worker, session);
     session.setPeer(Session.Peer.PRIMARY);
@@ -157,7 +160,11 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   }
 
   private void diverge(String reason) {
-    divergence.compareAndSet(null, Printable.line(Printable.abbreviate(reason, REASON_MAX)));
+    String line = Printable.line(Printable.abbreviate(reason, REASON_MAX));
+    if (divergence.compareAndSet(null, line) && forwardsStream) {
+      // The offset is about to cover the lost change, so a restart must not resume there.
+      context.journal().suspendMarkers();
+    }
   }
 
   /** Forgets what has been received but not applied: the primary will send it again. */
@@ -291,7 +298,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   private void runBatch() throws IOException {
     if (batch != null && batch.length() > 0) {
       int length = batch.length();
-      worker.appender().setSource(buffer, start, length, Inserts.NONE);
+      worker.appender().setSource(buffer, start, length, Inserts.NONE, database);
       ParallelBatch ready = batch;
       whenUnlocked(() -> executor.runBatch(worker, ready.shards(), ready::run));
       start += length;
@@ -369,8 +376,9 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     // REPLCONF may carry event store records that cannot be applied while the disk is full, so
     // forward it to sub-replicas only after it succeeds.
     boolean mayBePutOff = request.command().name().equals("replconf");
-    if (!begins && !mayBePutOff && forwardsStream) {
-      worker.appender().setSource(buffer, start, after - start, inserts);
+    boolean isSignal = isSignal(request);
+    if (!begins && !mayBePutOff && !isSignal && forwardsStream) {
+      worker.appender().setSource(buffer, start, after - start, inserts, database);
     }
     execute(request);
     // The command could not be applied, so drop the replication link. The primary resends the
@@ -378,8 +386,10 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     if (session.isClosing()) {
       throw new IOException("'" + request.command().fullName() + "' cannot be applied now");
     }
-    if (mayBePutOff && forwardsStream) {
-      context.journal().pass(buffer, start, after - start, inserts);
+    if (isSignal && forwardsStream) {
+      context.journal().passSignal(buffer, start, after - start);
+    } else if (mayBePutOff && forwardsStream) {
+      context.journal().pass(buffer, start, after - start, inserts, session.database());
     }
     if (!begins) {
       // Forward the command to sub-replicas now, in case it changed nothing and so has not been
@@ -389,6 +399,14 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       releaseInserts();
     }
     checkNotDiverged();
+  }
+
+  /** Whether a command is one that a primary sends only to keep in touch with its replicas. */
+  private boolean isSignal(Request request) {
+    String name = request.command().name();
+    return inserts.isEmpty()
+        && (name.equals("ping")
+            || (name.equals("replconf") && request.argc() > 1 && request.is(1, "getack")));
   }
 
   /**
@@ -467,7 +485,9 @@ public final class ReplicationApplier implements RecordedCommands.Target {
 
   /**
    * Returns why a change was lost, so that only a full sync can restore the primary's data, or null
-   * if none was lost.
+   * if none was lost. A replica's append log then gets no replication offsets, until the caller has
+   * replaced the replication ID and {@linkplain io.hydrion.persistence.log.Journal#resumeMarkers
+   * resumed} them.
    */
   public @Nullable String divergence() {
     return divergence.get();

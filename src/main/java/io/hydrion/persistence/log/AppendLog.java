@@ -154,6 +154,7 @@ public final class AppendLog implements Closeable {
   @Override
   public void close() throws IOException {
     threads.stop();
+    buffer.putMarker();
     sync();
     // The first fsync may append a marker that records it in the log file. Fsync again to make that
     // marker durable.
@@ -180,7 +181,7 @@ public final class AppendLog implements Closeable {
    * @return the position to wait for
    */
   public long append(byte[] a, int off, int len, int firstDatabase, int lastDatabase) {
-    long end = add(a, off, len, firstDatabase, lastDatabase);
+    long end = add(a, off, len, firstDatabase, lastDatabase, null);
     writeIfFull();
     return end;
   }
@@ -193,23 +194,27 @@ public final class AppendLog implements Closeable {
   /**
    * Appends a record like {@link #append}, but never waits for file I/O. The caller must then call
    * {@link #writeIfFull}.
+   *
+   * @param reached the replication offset of the log with this record; null if it is unknown
    */
-  long add(byte[] a, int off, int len, int first, int last) {
+  long add(
+      byte[] a, int off, int len, int first, int last, @Nullable ReplicationOffsetMarker reached) {
     assert len > 0;
     return buffer.fits(len)
-        ? buffer.append(a, off, len, first, last)
-        : addCopy(a, off, len, Inserts.NONE, first, last);
+        ? buffer.append(a, off, len, first, last, reached)
+        : addCopy(a, off, len, Inserts.NONE, first, last, reached);
   }
 
   /**
    * Buffers a record like {@link #add}, and takes ownership of its array, which is from {@link
    * BufferPool}. A long record can then be written without a copy.
    */
-  long addPooled(byte[] a, int off, int len, int first, int last) {
+  long addPooled(
+      byte[] a, int off, int len, int first, int last, @Nullable ReplicationOffsetMarker reached) {
     if (!buffer.fits(len) && buffer.hasSpaceAround(a, off, len)) {
-      return buffer.appendLong(a, off, len, Inserts.NONE, first, last);
+      return buffer.appendLong(a, off, len, Inserts.NONE, first, last, reached);
     }
-    long end = add(a, off, len, first, last);
+    long end = add(a, off, len, first, last, reached);
     BufferPool.release(a);
     return end;
   }
@@ -227,14 +232,31 @@ public final class AppendLog implements Closeable {
    * Copies a record into a write batch of its own. Its large arguments ({@code inserts}) are
    * retained rather than copied.
    */
-  long addCopy(byte[] a, int off, int len, Inserts inserts, int first, int last) {
+  long addCopy(
+      byte[] a,
+      int off,
+      int len,
+      Inserts inserts,
+      int first,
+      int last,
+      @Nullable ReplicationOffsetMarker reached) {
     int at = buffer.spaceBefore();
     byte[] copy = BufferPool.tryTake(at + len + directory.paddingHead());
     if (copy == null) {
       return appendGap();
     }
     System.arraycopy(a, off, copy, at, len);
-    return buffer.appendLong(copy, at, len, inserts.retain(at - off), first, last);
+    return buffer.appendLong(copy, at, len, inserts.retain(at - off), first, last, reached);
+  }
+
+  /** Sets the replication offset of everything appended so far. It is written within a second. */
+  void setMarker(ReplicationOffsetMarker reached) {
+    buffer.setMarker(reached);
+  }
+
+  /** Appends the replication offset that has been set, so that the next write includes it. */
+  void putMarker() {
+    buffer.putMarker();
   }
 
   /** Backpressure for appenders: writes the buffer if it has outgrown one batch. */
@@ -465,6 +487,7 @@ public final class AppendLog implements Closeable {
     if (writer.isRotationDue() && health.failure() == null) {
       rotate();
     }
+    buffer.putMarker();
     writer.write(health.isRetryDue());
     complete();
   }

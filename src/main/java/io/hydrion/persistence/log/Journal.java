@@ -8,8 +8,9 @@ import io.hydrion.util.PaddedLong;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.Supplier;
+import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,6 +34,11 @@ public final class Journal {
    * The lock is held while the readers copy records, but never while a file is written: a writer
    * that finds the log's buffer full writes it afterwards. A thread that holds a lock of the append
    * log never waits for this one.
+   *
+   * Each record goes to the append log together with the replication offset that the log has then
+   * reached. On a primary that is the current offset, since a record reaches the readers and the log
+   * under one lock. A replica first relays a command and then logs its effects, so only that record
+   * has an offset. When in doubt, a record has none: a crash just then costs a full sync.
    */
   private static final Logger LOGGER = LoggerFactory.getLogger(Journal.class);
   private static final byte[] SELECT = Bytes.of("*2\r\n$6\r\nSELECT\r\n$");
@@ -64,6 +70,9 @@ public final class Journal {
 
   public static final int READERS = 2;
   public static final int ALL = LOG | READERS;
+
+  /** A flag for a record with the effects of the primary's commands that were relayed last. */
+  public static final int RELAYED = 4;
 
   /** Receives the records in order. */
   @FunctionalInterface
@@ -117,6 +126,10 @@ public final class Journal {
   @GuardedBy("lock")
   private int database = -1;
 
+  /** The database that is selected in the stream while {@link #database} is -1. */
+  @GuardedBy("lock")
+  private int selectedBefore;
+
   @GuardedBy("lock")
   private boolean areSignalsPaused;
 
@@ -129,6 +142,11 @@ public final class Journal {
    * The offset range of the latest run of replicated commands that change no key, such as pings.
    */
   private volatile Range lastNoOpRange = Range.NONE;
+
+  private volatile LongFunction<String> replicationId = at -> "";
+
+  /** The number of reasons why the data in the append log may not match the offset. */
+  private final AtomicInteger suspensions = new AtomicInteger();
 
   public Journal() {
     this(RING_BYTES);
@@ -161,17 +179,28 @@ public final class Journal {
   }
 
   /**
-   * Returns the database selected in the replication stream, or 0 if the next record will start
-   * with a SELECT anyway.
+   * Returns the database selected in the replication stream. It matters even if this server's next
+   * record starts with a SELECT, because the stream may continue with another primary's records.
    */
   public int database() {
     lock.lock();
     try {
       drain();
-      return Math.max(0, database);
+      return selected();
     } finally {
       lock.unlock();
     }
+  }
+
+  @GuardedBy("lock")
+  private int selected() {
+    return database >= 0 ? database : selectedBefore;
+  }
+
+  @GuardedBy("lock")
+  private void requireSelect() {
+    selectedBefore = selected();
+    database = -1;
   }
 
   /** Returns the replication offset: the total length of all records so far. */
@@ -199,9 +228,79 @@ public final class Journal {
    * trailing commands that change no key, such as pings.
    */
   public long changedOffset() {
-    long end = offset();
+    return changedOffset(offset());
+  }
+
+  private long changedOffset(long end) {
     Range last = lastNoOpRange;
     return end == last.to ? last.from : end;
+  }
+
+  /** Sets the function that returns the replication ID for an offset, for the append log. */
+  public void setReplicationId(LongFunction<String> value) {
+    replicationId = value;
+  }
+
+  /** Returns the current point in the replication stream, or null if it is not known exactly. */
+  @GuardedBy("lock")
+  private @Nullable ReplicationOffsetMarker marker() {
+    if (readers.isEmpty() || suspensions.get() > 0) {
+      return null;
+    }
+    long end = offset.get();
+    String id = replicationId.apply(end);
+    return id.isEmpty()
+        ? null
+        : new ReplicationOffsetMarker(id, end, selected(), end - changedOffset(end));
+  }
+
+  /** Tells the append log that it has all changes up to the current offset. */
+  @GuardedBy("lock")
+  private void updateMarker() {
+    AppendLog current = log;
+    ReplicationOffsetMarker reached = current == null ? null : marker();
+    if (current != null && reached != null) {
+      current.setMarker(reached);
+    }
+  }
+
+  /**
+   * Appends the current replication offset to the append log. On a replica, call this only between
+   * the primary's commands.
+   */
+  public void appendMarker() {
+    lock.lock();
+    try {
+      drain();
+      updateMarker();
+      AppendLog current = log;
+      if (current != null) {
+        current.putMarker();
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Keeps replication offsets out of the append log until {@link #resumeMarkers}. Call this before
+   * the offset covers a change that the log lacks.
+   */
+  public void suspendMarkers() {
+    suspensions.incrementAndGet();
+  }
+
+  public void resumeMarkers() {
+    lock.lock();
+    try {
+      drain();
+      suspensions.decrementAndGet();
+      if (!isFollowing) {
+        updateMarker();
+      }
+    } finally {
+      lock.unlock();
+    }
   }
 
   /** The append log; null while there is none. */
@@ -268,7 +367,7 @@ public final class Journal {
     try {
       drain();
       if (!isFollowing) {
-        database = -1;
+        requireSelect();
       }
     } finally {
       lock.unlock();
@@ -291,15 +390,16 @@ public final class Journal {
    * #pass}, and locally appended records go only to the append log.
    *
    * @param at the offset in the primary's stream
+   * @param changedAt the {@link #changedOffset} there
    * @param selected the database selected in that stream
    */
-  public void follow(long at, int selected) {
+  public void follow(long at, long changedAt, int selected) {
     lock.lock();
     try {
       drain();
       isFollowing = true;
       offset.setRelease(at);
-      lastNoOpRange = Range.NONE;
+      lastNoOpRange = new Range(changedAt, at);
       database = selected;
     } finally {
       lock.unlock();
@@ -326,7 +426,7 @@ public final class Journal {
     try {
       drain();
       isFollowing = false;
-      database = -1;
+      requireSelect();
     } finally {
       lock.unlock();
     }
@@ -346,13 +446,19 @@ public final class Journal {
     try {
       drain();
       if (!isFollowing) {
-        lastNoOpRange =
-            new Range(changedOffset(), offset.get() + (readers.isEmpty() ? 1 : command.length));
-        notifyReaders(command, 0, command.length, Inserts.NONE, 1);
+        notifyNoOp(command, 0, command.length);
+        updateMarker();
       }
     } finally {
       lock.unlock();
     }
+  }
+
+  @GuardedBy("lock")
+  private void notifyNoOp(byte[] a, int off, int len) {
+    long start = offset.get();
+    lastNoOpRange = new Range(changedOffset(start), start + (readers.isEmpty() ? 1 : len));
+    notifyReaders(a, off, len, Inserts.NONE, 1);
   }
 
   /**
@@ -405,42 +511,8 @@ public final class Journal {
       drain();
       if (!isFollowing) {
         notifyReaders(command, 0, command.length, Inserts.NONE, 1);
+        updateMarker();
       }
-    } finally {
-      lock.unlock();
-    }
-  }
-
-  /**
-   * Writes a no-op marker command to the append log, but not to replicas. An empty array is
-   * ignored.
-   */
-  public void appendMarker(byte[] command) {
-    lock.lock();
-    try {
-      drain();
-      AppendLog current = log;
-      if (current != null && command.length > 0) {
-        current.add(command, 0, command.length, -1, -1);
-      }
-    } finally {
-      lock.unlock();
-    }
-  }
-
-  /**
-   * Detaches the append log after writing a final record.
-   *
-   * @param last supplies a no-op marker command, or an empty array for none; called when nothing
-   *     else can be appended any more
-   * @return the {@link #offset} at that moment
-   */
-  public long endLog(Supplier<byte[]> last) {
-    lock.lock();
-    try {
-      drain();
-      appendMarker(last.get());
-      return setLog(null);
     } finally {
       lock.unlock();
     }
@@ -449,12 +521,26 @@ public final class Journal {
   /**
    * Relays bytes of the primary's replication stream to the journal's readers. The caller holds the
    * locks of the keys that those commands changed.
+   *
+   * @param selected the database selected in the stream after these bytes
    */
-  public void pass(byte[] a, int off, int len, Inserts inserts) {
+  public void pass(byte[] a, int off, int len, Inserts inserts, int selected) {
     lock.lock();
     try {
       drain();
+      database = selected;
       notifyReaders(a, off, len, inserts, 1);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Relays a command of the primary that changes nothing, such as a PING. */
+  public void passSignal(byte[] a, int off, int len) {
+    lock.lock();
+    try {
+      drain();
+      notifyNoOp(a, off, len);
     } finally {
       lock.unlock();
     }
@@ -488,7 +574,8 @@ public final class Journal {
    * @param isGroup whether there are several commands, which need MULTI and EXEC around them
    * @param firstDatabase the database of the first command
    * @param lastDatabase the database of the last command
-   * @param targets who gets them: {@link #LOG}, {@link #READERS} or {@link #ALL}
+   * @param targets who gets them: {@link #LOG}, {@link #READERS} or {@link #ALL}; possibly with
+   *     {@link #RELAYED}
    * @return the position of the append log that a reply has to wait for; 0 without one
    */
   public long append(
@@ -625,8 +712,12 @@ public final class Journal {
     AppendLog current = log;
     if (current == null || (targets & LOG) == 0) {
       BufferPool.release(isPooled ? a : Bytes.EMPTY);
+      if (!isFollowing) {
+        updateMarker();
+      }
       return 0;
     }
+    ReplicationOffsetMarker reached = !isFollowing || (targets & RELAYED) != 0 ? marker() : null;
     boolean isWrapped = isGroup && !current.keepsRecordsWhole();
     int from = isWrapped ? putMulti(a, HEAD) : HEAD;
     int n = isWrapped ? putExec(a, HEAD + len) - from : len;
@@ -634,10 +725,10 @@ public final class Journal {
     if (inserts.isEmpty()) {
       end =
           isPooled
-              ? current.addPooled(a, from, n, first, last)
-              : current.add(a, from, n, first, last);
+              ? current.addPooled(a, from, n, first, last, reached)
+              : current.add(a, from, n, first, last, reached);
     } else {
-      end = current.addCopy(a, from, n, inserts, first, last);
+      end = current.addCopy(a, from, n, inserts, first, last, reached);
       BufferPool.release(isPooled ? a : Bytes.EMPTY);
     }
     logPosition.setRelease(end);
@@ -661,7 +752,7 @@ public final class Journal {
       if (!isFollowing) {
         long end = offset.get() + 1;
         offset.setRelease(end);
-        database = -1;
+        requireSelect();
         readers.forEach(reader -> reader.begin(end));
       }
       AppendLog current = log;

@@ -17,6 +17,12 @@ import org.jspecify.annotations.Nullable;
  * lock decides the order of records ({@link AppendLog} explains the locks).
  */
 final class LogBuffer {
+  /*
+   * A batch ends with the replication offset of its last record, so that the log has an exact
+   * offset wherever a crash cuts it. That requires a batch to be loaded whole or not at all. An AOF
+   * has a checksum for each batch. In a format with a header for each record, the records up to the
+   * offset marker share one header.
+   */
   /**
    * The result of {@link #appendMark} when no fsync marker was appended, for example because the
    * write buffer is full.
@@ -67,6 +73,14 @@ final class LogBuffer {
   @GuardedBy("lock")
   private int database = -1;
 
+  /** The replication offset of everything appended; null if it is unknown or already buffered. */
+  @GuardedBy("lock")
+  private @Nullable ReplicationOffsetMarker marker;
+
+  /** The index in the active batch of the header that further records share, or -1. */
+  @GuardedBy("lock")
+  private int sharedHead = -1;
+
   /** The log position after the last appended record. Written under {@link #lock}. */
   private long appended;
 
@@ -77,6 +91,9 @@ final class LogBuffer {
   private final AtomicInteger openCuts = new AtomicInteger();
 
   private volatile boolean hasTimestamps;
+
+  /** Whether the log has offset markers, so that one may follow even a record without an offset. */
+  private volatile boolean hasMarkers;
 
   /** Whether the unwritten records exceed one batch. Written under {@link #lock}. */
   private volatile boolean isFull;
@@ -92,7 +109,9 @@ final class LogBuffer {
 
   private LogBatch newBatch() {
     int from = directory.batchHead();
-    byte[] bytes = BufferPool.take(from + capacity + directory.paddingHead());
+    // A batch may overflow by two markers: one from putMarker(), and one when it is sealed.
+    int overflow = 2 * (head + ReplicationOffsetMarker.LENGTH_MAX);
+    byte[] bytes = BufferPool.take(from + capacity + overflow + directory.paddingHead());
     return new LogBatch(bytes, from, from + capacity);
   }
 
@@ -128,10 +147,13 @@ final class LogBuffer {
   /**
    * Adds a record that {@link #fits}.
    *
+   * @param reached the replication offset of the log with this record; null if it is unknown
    * @return the position after it
    */
-  long append(byte[] a, int off, int len, int first, int last) {
-    int sum = directory.recordSum(a, off, len);
+  long append(
+      byte[] a, int off, int len, int first, int last, @Nullable ReplicationOffsetMarker reached) {
+    boolean sharesHead = reached != null || hasMarkers;
+    int sum = sharesHead ? 0 : directory.recordSum(a, off, len);
     int needed = needed(len);
     lock.lock();
     try {
@@ -147,7 +169,11 @@ final class LogBuffer {
       }
       LogBatch batch = active;
       int before = batch.to;
+      if (sharesHead) {
+        shareHead();
+      }
       put(batch, a, off, len, sum, first, last);
+      marker = reached;
       return advance(batch.to - before);
     } finally {
       lock.unlock();
@@ -191,7 +217,14 @@ final class LogBuffer {
    *     #hasSpaceAround}
    * @param inserts the record's large arguments stored outside the array, which the batch releases
    */
-  long appendLong(byte[] a, int off, int len, Inserts inserts, int first, int last) {
+  long appendLong(
+      byte[] a,
+      int off,
+      int len,
+      Inserts inserts,
+      int first,
+      int last,
+      @Nullable ReplicationOffsetMarker reached) {
     int sum = directory.recordSum(inserts.pieces(a, off, off + len));
     int inserted = (int) inserts.length();
     lock.lock();
@@ -219,9 +252,69 @@ final class LogBuffer {
       own.end = advance(own.to - own.from + inserted);
       sealed.add(own);
       isFull = true;
-      return own.end;
+      marker = reached;
+      endWithMarker();
+      return end();
     } finally {
       lock.unlock();
+    }
+  }
+
+  /**
+   * Sets the replication offset of everything appended so far. It is written with the next batch,
+   * unless a record with a later offset follows.
+   */
+  void setMarker(ReplicationOffsetMarker reached) {
+    lock.lock();
+    try {
+      marker = isDropping ? null : reached;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Appends the replication offset now, so that it is written even if no record follows. */
+  void putMarker() {
+    lock.lock();
+    try {
+      if (active.free() >= 0) { // otherwise it is appended when the batch is sealed
+        endWithMarker();
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Makes the records from here to the next offset marker share one header. */
+  @GuardedBy("lock")
+  private void shareHead() {
+    if (sharedHead < 0) {
+      sharedHead = active.to;
+      active.to += head;
+    }
+  }
+
+  /** Appends the replication offset, if it is known, and completes the shared header. */
+  @GuardedBy("lock")
+  private void endWithMarker() {
+    LogBatch batch = active;
+    ReplicationOffsetMarker reached = marker;
+    if (reached != null) {
+      int before = batch.to;
+      shareHead();
+      batch.to = reached.put(batch.bytes, batch.to);
+      advance(batch.to - before);
+      marker = null;
+      if (!hasMarkers) {
+        hasMarkers = true;
+      }
+    }
+    if (sharedHead >= 0) {
+      int from = sharedHead + head;
+      int len = batch.to - from;
+      directory.putRecordHead(
+          batch.bytes, sharedHead, len, directory.recordSum(batch.bytes, from, len));
+      sharedHead = -1;
     }
   }
 
@@ -235,6 +328,12 @@ final class LogBuffer {
   long appendMark(long synced) {
     lock.lock();
     try {
+      if (active.free() < 0) {
+        return FULL;
+      }
+      if (sharedHead >= 0 && head != 0) {
+        endWithMarker(); // the mark is a record of its own
+      }
       byte[] mark = directory.syncMark(synced, appended);
       int size = mark.length + head;
       if (mark.length == 0 || isDropping || active.free() < size) {
@@ -268,9 +367,10 @@ final class LogBuffer {
     database = last;
   }
 
+  @GuardedBy("lock")
   private void put(LogBatch batch, byte[] a, int off, int len, int sum) {
     int at = batch.to;
-    if (head != 0) {
+    if (head != 0 && sharedHead < 0) {
       directory.putRecordHead(batch.bytes, at, len, sum);
       at += head;
     }
@@ -340,6 +440,7 @@ final class LogBuffer {
   /** Closes the active batch, so that further records go to another one. */
   @GuardedBy("lock")
   private void seal(@Nullable LogRotation cut) {
+    endWithMarker();
     LogBatch batch = active;
     if (batch.isEmpty() && cut == null) {
       return;
@@ -370,8 +471,7 @@ final class LogBuffer {
   @GuardedBy("lock")
   void drop() {
     isDropping = true;
-    active.clear();
-    isFull = false;
+    clearActive();
   }
 
   /** Drops everything that has not been written. */
@@ -379,13 +479,21 @@ final class LogBuffer {
   void clear() {
     sealed.forEach(this::forget);
     sealed.clear();
-    isFull = false;
+    clearActive();
+  }
+
+  @GuardedBy("lock")
+  private void clearActive() {
     active.clear();
+    marker = null;
+    sharedHead = -1;
+    isFull = false;
   }
 
   /** Directs further records to another file, which starts without a selected database. */
   @GuardedBy("lock")
   LogRotation cut(boolean isRestart) {
+    endWithMarker();
     LogRotation cut = new LogRotation(appended, isRestart);
     lastSecond = 0;
     database = -1;
