@@ -35,7 +35,8 @@ final class NodeRole {
       leaveShard(next);
     }
     if (next.hasSlots(cluster.id())) {
-      replication.lead(); // become primary before admitting commands, or they would get READONLY
+      // Become the primary before admitting commands, or they would get READONLY.
+      replication.lead(next.replicas(cluster.id()).stream().map(Node::id).toList());
     }
   }
 
