@@ -332,8 +332,11 @@ public final class Cluster implements AutoCloseable {
       return Errors.CLUSTER_DOWN;
     }
     Node self = current.self();
+    String diskError = context.flags().diskError();
     if (self == null) {
       return "CLUSTERDOWN This node has left its cluster";
+    } else if (diskError != null) {
+      return diskError;
     } else if (!self.isPrimary() && !(isSynced() && quorum.isSynced(self))) {
       return NOT_SYNCED;
     } else if (self.isPrimary()

@@ -1,5 +1,7 @@
 package io.hydrion.cluster;
 
+import io.hydrion.cluster.controller.Successors;
+import java.util.function.ToLongFunction;
 import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
 
 import io.hydrion.cluster.topology.Node;
@@ -120,14 +122,18 @@ public final class ClusterRecovery {
     List<Node> lost =
         topology.nodes().stream().filter(node -> !survivors.containsKey(node.id())).toList();
     for (Node node : lost) {
-      String heir =
+      ToLongFunction<Node> offset = replica -> survivors.getOrDefault(replica.id(), -1L);
+      Node heir =
           topology.replicas(node.id()).stream()
-              .map(Node::id)
-              .filter(replica -> survivors.getOrDefault(replica, -1L) >= (forgets ? 0 : 1))
-              .max(Comparator.comparingLong(replica -> survivors.getOrDefault(replica, 0L)))
+              .filter(replica -> offset.applyAsLong(replica) >= (forgets ? 0 : 1))
+              .min(
+                  Comparator.comparingLong(offset)
+                      .reversed()
+                      .thenComparing(Successors.ranking(node, replica -> true, offset)))
               .orElse(null);
-      if (heir != null) {
-        return new TopologyChange.Promote(heir, true, survivors.getOrDefault(heir, 0L));
+
+  if (heir != null) {
+        return new TopologyChange.Promote(heir.id(), true, offset.applyAsLong(heir));
       }
     }
     if (!forgets) {

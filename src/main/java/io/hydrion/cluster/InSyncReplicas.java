@@ -1,5 +1,6 @@
 package io.hydrion.cluster;
 
+import java.util.stream.Collectors;
 import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
 
 import io.hydrion.cluster.topology.Node;
@@ -103,13 +104,22 @@ public final class InSyncReplicas {
   }
 
   /**
-   * Returns the IDs of the replicas that are eligible for failover. Call this several times per
+   * The replicas that keep up, by their IDs.
+   *
+   * @param unawaited those of them that must not take over, so that no reply waits for them
+   */
+  public record Report(Set<String> inSync, Set<String> unawaited) {
+    public static final Report NONE = new Report(Set.of(), Set.of());
+  }
+
+  /**
+   * Finds the replicas that keep up. Call this several times per
    * lease period.
    *
    * @param leaseEpoch see {@link Cluster#leaseEpoch}. Until this node has applied that topology, it
    *     may not know that the cluster considers a replica in sync.
    */
-  public synchronized Set<String> report(long leaseEpoch) {
+  public synchronized Report report(long leaseEpoch) {
     long now = clock.nanos();
     long offset = history.changedOffset();
     // Drop samples at or above the current offset. Higher offsets can only be left over from an
@@ -154,7 +164,7 @@ public final class InSyncReplicas {
                     && now - e.getValue().heardNanos > graceNanos
                     && !view.replicasInSync().contains(e.getKey()));
     updateLagDeadline(now);
-    return told;
+    return new Report(told, told.stream().filter(id -> refusesFailover(view, id)).collect(Collectors.toSet()));
   }
 
   private boolean isInSync(Member member, long acknowledged, long offset, long now) {
@@ -193,6 +203,8 @@ public final class InSyncReplicas {
         members.remove(name);
       }
     }
+    // What a replica has proven holds only while replies wait for it.
+    members.keySet().removeIf(name -> refusesFailover(view, name) && !refusesFailover(next, name));
     view = next;
     updateLagDeadline(clock.nanos());
   }
@@ -237,6 +249,12 @@ public final class InSyncReplicas {
             awaited.add(name);
           }
         });
+    awaited.removeIf(name -> refusesFailover(view, name));
     return awaited;
+  }
+
+  private static boolean refusesFailover(TopologyView view, String id) {
+    Node node = view.topology().node(id);
+    return node != null && node.info().refusesFailover();
   }
 }

@@ -37,7 +37,7 @@ public final class SharedState {
 
   private static final Set<String> SETTINGS =
       Set.of(
-          "cluster-acks",
+          "cluster-acks", "cluster-auto-recovery",
           "cluster-node-timeout",
           "cluster-rebalance",
           "cluster-replicas",

@@ -372,19 +372,22 @@ public final class RdbSaver implements AutoCloseable {
       return;
     }
     SavePoint due = scheduled ? null : dueSavePoint();
-    if (scheduled || due != null) {
+    // While writes are refused, no save point may ever fall due, so the failed save is repeated.
+    if (scheduled || due != null || (refusesWrites() && mayRetry())) {
       saveInBackground(due);
     }
   }
 
+  private boolean mayRetry() {
+    return seconds() - triedSeconds > RETRY_SECONDS;
+  }
+
   private @Nullable SavePoint dueSavePoint() {
-    if (!isSavingWanted()) {
+    if (!isSavingWanted() || !(stats.lastWorked || mayRetry())) {
       return null;
     }
     long now = seconds();
-    if (!stats.lastWorked && now - triedSeconds <= RETRY_SECONDS) {
-      return null;
-    }
+
     long changes = changes();
     for (SavePoint point : settings.get(SAVE)) {
       if (changes >= point.changes() && now - stats.lastSaveSeconds > point.seconds()) {

@@ -1,5 +1,6 @@
 package io.hydrion.engine;
 
+import io.hydrion.cluster.InSyncReplicas;
 import static io.hydrion.config.Directives.APPENDFSYNC;
 import static io.hydrion.config.Directives.APPENDONLY;
 import static io.hydrion.config.Directives.CLUSTER_ACKS;
@@ -144,10 +145,13 @@ final class ClusterMember implements AutoCloseable {
   }
 
   private void updateMarker() {
-    if (requireNonNull(engine.cluster()).hasLease()) {
-      marker.dismiss(); // the leader gives no lease to a primary that has lost writes
+    Cluster cluster = requireNonNull(engine.cluster());
+    // The leader gives no lease to a primary that has lost writes, and a replica gets them back.
+    if (cluster.hasLease() && (engine.replication.link() == null || cluster.isSynced())) {
+      marker.dismiss();
     }
-    Settings settings = engine.context.settings();
+
+  Settings settings = engine.context.settings();
     if (!settings.get(CLUSTER_ACKS).equals("in-sync")) {
       marker.update(null);
     } else if (!settings.get(APPENDONLY) || engine.persistence.durability().isIncomplete()) {
@@ -234,17 +238,25 @@ final class ClusterMember implements AutoCloseable {
    */
   static Progress progress(Engine engine, boolean mayHaveLostWrites) {
     Cluster cluster = engine.cluster();
-    SlotMigrations moves = engine.migrations();
+    
     ReplicationHistory history = engine.replication.history();
     boolean isLoading = cluster == null || !cluster.hasJoined();
+    boolean isReplacingData = engine.replication.isReplacingData();
+    InSyncReplicas.Report replicas =
+        cluster == null ? InSyncReplicas.Report.NONE : cluster.inSync().report(cluster.leaseEpoch());
     return new Progress(
         isLoading ? Heartbeat.LOADING : history.isKept() ? history.offset() : 0,
         engine.context.keyspace().size() > 0,
-        cluster == null ? Set.of() : cluster.inSync().report(cluster.leaseEpoch()),
-        (moves != null && moves.isStopping()) || engine.replication.isReplacingData(),
+        replicas.inSync(), replicas.unawaited(),
+        engine.replication.isStopping() || isReplacingData,
         acceptsLoss(engine),
         mayHaveLostWrites,
-        engine.hasLoadedData());
+        engine.hasLoadedData(),
+        !isLoading
+            && !isReplacingData
+            && engine.hasLoadedData()
+            && engine.context.settings().get(APPENDONLY)
+            && !engine.persistence.durability().isIncomplete());
   }
 
   /** Whether an unclean failover is allowed, and a replica's data is recent enough for one. */

@@ -612,7 +612,7 @@ public final class Engine implements AutoCloseable {
           "A witness holds no data, but its directory has some. Use an empty one.");
     }
     DeclaredStores.check(context.settings());
-    group.start(() -> DeclaredStores.apply(context), requireNonNull(migrations)::spreadTopology);
+    group.start(() -> DeclaredStores.apply(context), requireNonNull(migrations).switchover()::spreadTopology);
   }
 
   /**

@@ -186,7 +186,7 @@ class ClusterRestartTest {
     replica.kill();
 
     primary.start();
-    awaitInfo("may have more data");
+    awaitInfo("may have newer writes");
     replica.start();
 
     replica.awaitReply("ROLE", "[master");
@@ -200,7 +200,7 @@ class ClusterRestartTest {
     primary.kill();
     replica.kill();
     primary.start();
-    awaitInfo("may have more data", "cluster_state:fail", "cluster_slots_ok:0");
+    awaitInfo("may have newer writes", "cluster_state:fail", "cluster_slots_ok:0");
     assertThat(Runbook.run(bystanders.getFirst(), "hydrion cluster status"))
         .containsPattern(primary.port + " +primary +waiting")
         .contains("The cluster is down.", "The slots of 127.0.0.1:" + primary.port, "exit 1");
@@ -224,13 +224,11 @@ class ClusterRestartTest {
     replica.kill();
 
     replica.start();
-    awaitInfo("may have more data");
+    awaitInfo("may have newer writes");
     primary.start();
-    // The promoted replica may have acknowledged any number of writes since the failover, so an
-    // operator has to decide.
-    awaitInfo("cluster_state:fail", "CLUSTER FAILOVER FORCE on 127.0.0.1 " + primary.port);
-    primary.awaitReply("ROLE", "[slave");
-    assertThat(primary.call("CLUSTER FAILOVER FORCE")).isEqualTo("OK");
+    // The promoted replica may have acknowledged any number of writes since the failover.
+    awaitInfo("cluster_state:ok", "cluster_possible_losses:1");
+
     primary.awaitReply("ROLE", "[master");
     primary.awaitReply("GET a", "2");
   }

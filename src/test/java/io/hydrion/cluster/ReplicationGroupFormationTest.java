@@ -6,9 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.testing.FullDisk;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.TestPorts;
+import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -27,6 +29,10 @@ class ReplicationGroupFormationTest extends RealNodes {
       Map.of("a", TestPorts.free(), "b", TestPorts.free(), "c", TestPorts.free());
 
   private Hydrion node(String name, String... more) throws IOException {
+    return node(name, new FileDisk(), more);
+  }
+
+  private Hydrion node(String name, Disk disk, String... more) throws IOException {
     String seeds =
         busPorts.values().stream()
             .map(port -> "127.0.0.1:1@" + port)
@@ -41,8 +47,7 @@ class ReplicationGroupFormationTest extends RealNodes {
             seeds,
             "cluster-port",
             "" + busPorts.get(name));
-    return start(
-        name, new FileDisk(), Stream.concat(settings, Stream.of(more)).toArray(String[]::new));
+    return start(name, disk, Stream.concat(settings, Stream.of(more)).toArray(String[]::new));
   }
 
   /** Runs commands on a standalone server with this directory, and returns the last reply. */
@@ -63,6 +68,40 @@ class ReplicationGroupFormationTest extends RealNodes {
     await()
         .atMost(AWAIT_TIMEOUT)
         .untilAsserted(() -> assertThat(run(node, command)).contains(part));
+  }
+
+  @Test
+  void group_outlastsAFullDisk_andAPowerCutOfAllNodes_withoutAnOperator() throws IOException {
+    FullDisk disk = new FullDisk();
+    Hydrion first = node("a", disk, "replica-priority", "1");
+    Hydrion second = node("b", "replica-priority", "2");
+    node("c", "replica-priority", "3");
+    awaitReply(first, "CLUSTER INFO", "cluster_shard_tolerance:2");
+    awaitReply(first, "ROLE", "master");
+    assertThat(run(first, "SET a 1")).isEqualTo("OK");
+
+    disk.setFreeSpace(0);
+    first.client().call("CONFIG", "SET", "save", "3600 1");
+    run(first, "BGSAVE");
+    awaitReply(second, "ROLE", "master");
+    assertThat(run(second, "INCR a")).isEqualTo("2");
+    assertThat(run(first, "CLUSTER INFO")).contains("cluster_ready:0");
+    disk.setFreeSpace(Long.MAX_VALUE);
+    awaitReply(second, "CLUSTER INFO", "cluster_shard_tolerance:2");
+
+    servers.parallelStream().forEach(Hydrion::close);
+    servers.clear();
+    for (String name : busPorts.keySet()) {
+      Files.writeString(
+          directory.resolve(name).resolve("cluster/running.json"),
+          "{\"durability\":\"PAGE_CACHE\",\"bootId\":\"before the power cut\"}");
+      node(name);
+    }
+    Hydrion any = servers.getFirst();
+    awaitReply(any, "CLUSTER PROBLEMS", "CLUSTER CLEARLOSSES");
+    awaitReply(any, "GET a", "2");
+    assertThat(Runbook.run(any, "redis-cli cluster clearlosses")).isEqualTo("OK");
+    awaitReply(any, "CLUSTER INFO", "cluster_possible_losses:0");
   }
 
   @Test

@@ -7,13 +7,14 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
-import io.hydrion.cluster.migration.SlotMigrations;
+import io.hydrion.cluster.migration.Switchover;
 import io.hydrion.cluster.topology.LocalQuorum;
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
 import io.hydrion.engine.EngineParts;
 import io.hydrion.protocol.Errors;
+import io.hydrion.store.ShardLocks;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.TestPorts;
@@ -34,6 +35,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -65,6 +67,9 @@ class ReplicationGroupTest {
   private Member primary;
   private Member replica;
 
+  /** The ID of a node that answers no request of another. */
+  private volatile String paused = "";
+
   private final class Member {
     final int proxyPort = TestPorts.free();
     final int sentinelPort = TestPorts.free();
@@ -95,9 +100,14 @@ class ReplicationGroupTest {
                       getClass().getClassLoader(),
                       new Class<?>[] {MetadataQuorum.class},
                       (self, method, args) ->
-                          method.getName().equals("hasLease")
-                              ? hasLease
-                              : method.invoke(quorum, args)));
+                          switch (method.getName()) {
+                            case "hasLease" -> hasLease;
+                            case "ask" ->
+                                args[0].equals(paused)
+                                    ? new CompletableFuture<>()
+                                    : method.invoke(quorum, args);
+                            default -> method.invoke(quorum, args);
+                          }));
       members.add(this);
       port = server.port();
       id = run("CLUSTER MYID");
@@ -502,10 +512,81 @@ class ReplicationGroupTest {
     assertThat(replica.run("EXISTS n")).isEqualTo("0");
   }
 
+  private Member addReplica(String... lines) throws IOException {
+    Member added = new Member(lines);
+    change(new TopologyChange.Replicate(added.id, primary.id));
+    awaitInfo(added, "master_link_status:up");
+    return added;
+  }
+
+  @Test
+  @Integration
+  void sentinelFailover_choosesByPriority_amongTheReplicasThatAnswer() throws IOException {
+    form("replica-priority 200");
+    Member preferred = addReplica("replica-priority 1");
+    Member second = addReplica("replica-priority 2");
+    change(new TopologyChange.InSync(primary.id, Set.of(replica.id, preferred.id, second.id), 0));
+    Jedis sentinel = jedis(replica.sentinelPort);
+    assertThat(call(sentinel, "SENTINEL replicas mymaster")).contains("slave-priority, 200");
+    paused = preferred.id;
+
+    assertThat(call(sentinel, "SENTINEL failover mymaster")).isEqualTo("OK");
+
+    assertThat(quorum.topology().owner(0).id()).isEqualTo(second.id);
+  }
+
+  @Test
+  @Integration
+  void replicaThatDoesNotCatchUp_delaysNoClientOfThePrimary_andIsNotToldToForce() throws Exception {
+    form("cluster-acks async");
+    replica.run("CONFIG SET replica-priority 0");
+    Jedis operator = jedis(replica.port);
+    ShardLocks locks = TestServers.engine(replica.server).context().keyspace().locks();
+    long all = TestServers.engine(replica.server).context().keyspace().allShards();
+    locks.lock(all);
+    try {
+      primary.run("SET a 1");
+      CompletableFuture<String> reply =
+          CompletableFuture.supplyAsync(() -> call(operator, "CLUSTER FAILOVER"));
+      Cluster cluster = EngineParts.cluster(TestServers.engine(primary.server));
+      await().atMost(AWAIT_TIMEOUT).failFast(() -> cluster.view().isHolding()).until(reply::isDone);
+      assertThat(reply.join()).contains("goes on serving").doesNotContain("FORCE");
+    } finally {
+      locks.unlock(all);
+    }
+  }
+
+  @Test
+  void replicaWithPriorityZero_isNotAwaited_untilItsPriorityIsRaised() throws IOException {
+    directives.put("min-replicas-sync-timeout", "20");
+    form();
+    replica.run("CONFIG SET replica-priority 0");
+    replica.run("CLIENT PAUSE 600000 WRITE");
+    assertThat(primary.run("SET a 1")).isEqualTo("OK");
+    assertThat(quorum.topology().node(replica.id).isInSync()).isTrue();
+
+    replica.run("CONFIG SET replica-priority 1");
+    assertThat(quorum.topology().node(replica.id).isInSync()).as("it lacks the write").isFalse();
+    change(new TopologyChange.InSync(primary.id, Set.of(replica.id), 0));
+    assertThat(primary.run("SET a 2")).startsWith("-UNCONFIRMED");
+  }
+
+  @Test
+  void possibleLoss_isCounted_untilItIsCleared() throws IOException {
+    form();
+    change(new TopologyChange.Recover(primary.id, primary.id, 0, "some writes"));
+    assertThat(replica.run("CLUSTER INFO")).contains("cluster_possible_losses:1");
+    assertThat(primary.run("SET a 1")).isEqualTo("OK");
+
+    assertThat(call(jedis(replica.port), "CLUSTER CLEARLOSSES")).isEqualTo("OK");
+
+    assertThat(primary.run("CLUSTER INFO")).contains("cluster_possible_losses:0");
+  }
+
   @Test
   void primaryThatStops_isNotAwaitedByItsSuccessor_unlessItKeepsRunning() throws IOException {
     form();
-    SlotMigrations stopping = EngineParts.migrations(TestServers.engine(primary.server));
+    Switchover stopping = EngineParts.migrations(TestServers.engine(primary.server)).switchover();
     Supplier<Set<String>> awaited =
         () -> EngineParts.progress(TestServers.engine(replica.server)).inSync();
     stopping.prepareStop();

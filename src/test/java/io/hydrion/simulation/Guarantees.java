@@ -6,6 +6,9 @@ import static io.hydrion.simulation.SimulatedCluster.require;
 import static io.hydrion.simulation.Timeline.MILLI;
 
 import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
@@ -28,12 +31,18 @@ final class Guarantees {
   /** Maps each slot to the process that last served it. */
   private final Map<Integer, SimulatedProcess> servers = new HashMap<>();
 
+  /** The topology at the previous step. */
+  private Topology before = Topology.EMPTY;
+
   Guarantees(SimulatedCluster cluster) {
     this.cluster = cluster;
     history = cluster.history;
   }
 
   void check() {
+    Topology topology = cluster.topology();
+    topology.possibleLosses().tailMap(before.epoch(), false).values().forEach(this::onAnnouncement);
+    before = topology;
     for (int slot : History.SLOTS) {
       List<SimulatedNode> serving =
           cluster.nodes.stream()
@@ -51,6 +60,26 @@ final class Guarantees {
           servers.put(slot, node.process());
           checkLoss(node, within(without(history.unlost, present), each -> each == slot));
         }
+      }
+    }
+  }
+
+  /**
+   * Gives up the writes that an unclean recovery may lose: those that are not in the files of the
+   * primary or of a replica that was in sync.
+   */
+  private void onAnnouncement(String loss) {
+    for (Node primary : before.slotOwners()) {
+      List<Node> shard = new ArrayList<>(before.replicas(primary.id()));
+      shard.add(primary);
+      if (shard.stream().anyMatch(node -> loss.contains(node.info().address() + " continued"))) {
+        BitSet lost = within(history.unlost, before.slots(primary.id())::get);
+        if (cluster.waitsForReplicas && cluster.hasLog && !cluster.hasRestoredStale()) {
+          shard.stream()
+              .filter(node -> node.isPrimary() || node.isFailoverCandidate())
+              .forEach(node -> lost.andNot(cluster.nodeOf(node).onDisk()));
+        }
+        history.giveUp(lost);
       }
     }
   }

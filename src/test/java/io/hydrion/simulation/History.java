@@ -45,7 +45,7 @@ final class History {
   /** The acknowledged writes that have never been found missing on the owner of their slot. */
   final BitSet unlost = new BitSet();
 
-  /** The acknowledged writes whose loss an operator has accepted. */
+  /** The acknowledged writes whose loss has been accepted or announced. */
   final BitSet givenUp = new BitSet();
 
   private final Map<Integer, Long> sentNanos = new HashMap<>();
@@ -68,9 +68,9 @@ final class History {
     return acknowledgedNanos.get(write);
   }
 
-  /** Records that an operator accepts losing all writes made so far to the given slots. */
-  void giveUp(BitSet slots) {
-    givenUp.or(within(unlost, slots::get));
+  /** Records that an operator has accepted the loss of writes, or the cluster has announced it. */
+  void giveUp(BitSet writes) {
+    givenUp.or(writes);
     promised.andNot(givenUp);
   }
 

@@ -36,6 +36,11 @@ public final class Host {
 
   SimulatedDisk disk;
 
+  /** How often this host has lost its power. */
+  int boots;
+
+  boolean isDiskFull;
+
   /** The server process that was most recently started on this host. */
   @Nullable SimulatedProcess process;
 
@@ -64,6 +69,12 @@ public final class Host {
         () ->
             SimulatedProcess.current()
                 .await(() -> frozenDisk != frozen, 10 * MILLI, Long.MAX_VALUE));
+  }
+
+  /** Makes files stop growing, or lets them grow again. A crash frees the space too. */
+  void setDiskFull(boolean isFull) {
+    isDiskFull = isFull;
+    disk.setCapacity(isFull ? 0 : Long.MAX_VALUE);
   }
 
   void thawDisk() {

@@ -14,7 +14,6 @@ import java.util.BitSet;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
-import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.apache.logging.log4j.LogManager;
@@ -38,7 +37,8 @@ final class Nemesis {
           () -> restart(victim(), true),
           this::killShard,
           this::stopShard,
-          this::killAll,
+          () -> killAll(false),
+          () -> killAll(true),
           this::restoreBackup,
           this::wipe,
           () -> pause(victim()),
@@ -51,6 +51,9 @@ final class Nemesis {
           this::killLonePrimary,
           () -> freezeDisk(victim()),
           () -> freezeDisk(healthyPrimary()),
+          () -> fillDisk(victim()),
+          () -> fillDisk(healthyPrimary()),
+          this::changePriority,
           this::partition,
           this::partition,
           this::moveSlot,
@@ -72,10 +75,6 @@ final class Nemesis {
     Collections.shuffle(order, random);
     for (Runnable fault : order) {
       sleepUpTo(random.nextBoolean() ? 1000 : 8000);
-      // Accept data loss, or a restarted node's slots could stay down for good.
-      if (!cluster.hasLog) {
-        acceptLoss(problem -> problem.contains("It has restarted"));
-      }
       active++;
       operator.spawn(
           () -> {
@@ -84,12 +83,11 @@ final class Nemesis {
           });
     }
     require(cluster.await(() -> active == 0, 120_000), () -> "A node does not stop");
-    // A node restarted from its append log has all writes, but its offset may be lower than an
-    // out-of-sync replica's.
-    Predicate<String> needsOperator =
-        problem -> hasWiped || !cluster.hasLog || problem.contains("restarted with less");
+    // All nodes are back, so only the loss of a directory may need an operator.
+
     while (!cluster.await(cluster::servesAll, 10_000)
-        && (acceptLoss(needsOperator) || forgetWipedNode())) {
+        && hasWiped
+        && (acceptLoss() || forgetWipedNode())) {
       LOG.info("The operator has done what the status says");
     }
     LOG.info("All faults have been healed");
@@ -140,7 +138,11 @@ final class Nemesis {
   // ---- process faults
 
   private void kill(SimulatedNode node) {
-    boolean isPowerCut = random.nextBoolean();
+    kill(node, random.nextBoolean());
+  }
+
+  private void kill(SimulatedNode node, boolean isPowerCut) {
+    node.host.boots += isPowerCut ? 1 : 0;
     LOG.info("Fault: {} {}", node, isPowerCut ? "loses its power" : "is killed");
     cluster.crash(node, isPowerCut ? SimulatedDisk::afterPowerCut : SimulatedDisk::afterKill);
   }
@@ -185,8 +187,8 @@ final class Nemesis {
     shard.forEach(this::startLater);
   }
 
-  private void killAll() {
-    cluster.nodes.forEach(this::kill);
+  private void killAll(boolean isPowerCut) {
+    cluster.nodes.forEach(node -> kill(node, isPowerCut || random.nextBoolean()));
     sleepUpTo(1000);
     LOG.info("Healing: all start");
     cluster.nodes.forEach(SimulatedNode::start);
@@ -220,18 +222,15 @@ final class Nemesis {
     }
   }
 
-  /**
-   * Sends the CLUSTER FAILOVER FORCE that the cluster status recommends for a problem matching the
-   * predicate.
-   */
-  private boolean acceptLoss(Predicate<String> problems) {
-    Matcher force =
-        FORCE.matcher(String.join(" ", cluster.problems().stream().filter(problems).toList()));
+  /** Sends the CLUSTER FAILOVER FORCE that the cluster status recommends. */
+  private boolean acceptLoss() {
+    Matcher force = FORCE.matcher(String.join(" ", cluster.problems()));
+
     String ip = force.find() ? force.group(1) : null;
     for (Node listed : cluster.topology().nodes()) {
       if (listed.info().host().equals(ip)) {
-        cluster.history.giveUp(
-            cluster.topology().slots(requireNonNullElse(listed.primary(), listed.id())));
+        BitSet slots = cluster.topology().slots(requireNonNullElse(listed.primary(), listed.id()));
+        cluster.history.giveUp(within(cluster.history.unlost, slots::get));
       }
     }
     cluster.nodes.stream()
@@ -247,7 +246,7 @@ final class Nemesis {
   private boolean forgetWipedNode() {
     Matcher forget = FORGET.matcher(String.join(" ", cluster.problems()));
     SimulatedNode leader = cluster.leader();
-    if (hasWiped && forget.find() && leader != null) {
+    if (forget.find() && leader != null) {
       call(leader, "CLUSTER", "FORGET", forget.group(1));
       return true;
     }
@@ -297,6 +296,14 @@ final class Nemesis {
     cluster.sleep(random.nextLong(3000, 9000));
     LOG.info("Healing: the disk of {} thaws", node);
     node.host.thawDisk();
+  }
+
+  private void fillDisk(SimulatedNode node) {
+    LOG.info("Fault: the disk of {} is full", node);
+    node.host.setDiskFull(true);
+    cluster.sleep(random.nextLong(3000, 9000));
+    LOG.info("Healing: the disk of {} has space", node);
+    node.host.setDiskFull(false);
   }
 
   // ---- network faults
@@ -370,6 +377,17 @@ final class Nemesis {
   }
 
   // ---- actions by the operator
+
+  private void changePriority() {
+    SimulatedNode node = victim();
+    LOG.info("Fault: {} gets priority 0", node);
+    node.set("replica-priority", 0);
+    sleepUpTo(15_000);
+    LOG.info("Healing: {} may take over again", node);
+    // A node that is starting has read its settings, and does not accept commands yet.
+    cluster.await(() -> !node.isAlive() || node.cluster() != null, 60_000);
+    node.set("replica-priority", 1);
+  }
 
   private void switchOver() {
     call(anyShard().getFirst(), "CLUSTER", "FAILOVER");

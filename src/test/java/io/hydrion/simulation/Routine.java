@@ -1,11 +1,13 @@
 package io.hydrion.simulation;
 
+import static io.hydrion.simulation.History.without;
 import static io.hydrion.simulation.SimulatedCluster.require;
 import static io.hydrion.simulation.Timeline.MILLI;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.topology.Node;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Random;
 import org.apache.logging.log4j.LogManager;
@@ -39,6 +41,29 @@ final class Routine {
     require(cluster.errors.isEmpty(), () -> "A pause has caused errors: " + cluster.errors);
     require(primaries().equals(primaries), () -> "A pause has caused a failover");
     cluster.nodes.forEach(node -> node.host.delayNanos = 0);
+  }
+
+  /** A primary whose disk is full hands over to the replica with the best priority, by itself. */
+  void fillDisk() {
+    int slot = History.SLOTS.getFirst();
+    List<Node> shard = cluster.shard(slot);
+    int best = shard.stream().skip(1).mapToInt(node -> node.info().priority()).min().orElseThrow();
+    SimulatedNode full = cluster.nodeOf(shard.getFirst());
+    LOG.info("Routine: the disk of {} is full", full);
+    BitSet acknowledged = (BitSet) cluster.history.unlost.clone();
+    full.host.setDiskFull(true);
+    var _ = full.call("BGSAVE");
+    require(
+        cluster.await(
+            () -> cluster.nodeOf(cluster.owner(slot)) != full && cluster.servesAll(), 10_000),
+        () -> "A primary with a full disk keeps its role: " + cluster.state());
+    require(cluster.owner(slot).info().priority() == best, () -> "A priority is ignored");
+    require(!isReady(full), () -> "A node with a full disk is ready");
+    full.host.setDiskFull(false);
+    cluster.awaitRecovery();
+    require(
+        without(acknowledged, cluster.history.unlost).isEmpty(),
+        () -> "A handover has lost writes");
   }
 
   private boolean hasEachShardAReplicaInSync() {

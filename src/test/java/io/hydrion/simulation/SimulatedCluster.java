@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * <ul>
  *   <li>No node has acknowledged a write to a slot after its successor has.
  *   <li>With {@code in-sync}, an acknowledged write is served, unless an operator has accepted its
- *       loss.
+ *       loss, or the cluster has announced it and no node that was in sync has it.
  *   <li>So is one that a primary without replicas has acknowledged, unless a fault destroys it.
  *   <li>Any other acknowledged write is served or quarantined, unless a fault destroys its last
  *       copy.
@@ -53,6 +53,10 @@ final class SimulatedCluster {
   final History history = new History();
   final boolean isGroup;
   final boolean hasLog;
+
+  /** Whether the append log survives a power cut whole. Otherwise it is synced once a second. */
+  final boolean syncsAlways;
+
   final boolean waitsForReplicas;
 
   /** The errors that clients have got, other than redirections. */
@@ -93,6 +97,7 @@ final class SimulatedCluster {
     hasWitness = isGroup && operator.random().nextBoolean();
     this.operator = operator;
     this.hasLog = hasLog;
+    syncsAlways = operator.random().nextBoolean();
     hasStores = operator.random().nextBoolean();
     this.waitsForReplicas = waitsForReplicas;
     while (nodes.size() < size) {
@@ -133,7 +138,8 @@ final class SimulatedCluster {
         .set("rdbcompression", "no")
         .set("save", hasLog ? "" : "8 1")
         .set("appendonly", hasLog ? "yes" : "no")
-        .set("appendfsync", "always")
+        .set("appendfsync", syncsAlways ? "always" : "everysec")
+        .set("replica-priority", Integer.toString(operator.random().nextInt(1, 3)))
         .set("cluster-enabled", "yes")
         .set("cluster-shards", isGroup ? "1" : "0")
         .set("cluster-witness", hasWitness && network.size() % 3 == 0 ? "yes" : "no")
@@ -298,19 +304,25 @@ final class SimulatedCluster {
     return lost;
   }
 
+  /** Whether any node has started from an old copy of its directory. */
+  boolean hasRestoredStale() {
+    return !missing.isEmpty();
+  }
+
   void restoreStale(SimulatedNode node, SimulatedDisk backup) {
     missing.computeIfAbsent(node, any -> new BitSet()).or(crash(node, disk -> backup));
     crash(node, disk -> disk); // writes off the missing writes that no other node has
   }
 
   private boolean mustNotLose(Node member) {
-    return member.isPrimary() || (waitsForReplicas && member.isInSync());
+    return member.isPrimary() || (waitsForReplicas && member.isFailoverCandidate());
   }
 
   private boolean isHealthy(SimulatedNode node) {
     return node.isUp()
         && node.process().isRunning()
         && !node.host.isDiskFrozen()
+        && !node.host.isDiskFull
         && !node.isStopping()
         && nodes.stream().allMatch(other -> node.host.reaches(other.host));
   }
@@ -319,7 +331,10 @@ final class SimulatedCluster {
   List<SimulatedNode> replaceablePrimaries() {
     return History.SLOTS.stream()
         .filter(slot -> serves(slot) && isHealthy(nodeOf(owner(slot))))
-        .filter(slot -> shard(slot).stream().anyMatch(it -> it.isInSync() && isHealthy(nodeOf(it))))
+        .filter(
+            slot ->
+                shard(slot).stream()
+                    .anyMatch(it -> it.isFailoverCandidate() && isHealthy(nodeOf(it))))
         .map(slot -> nodeOf(owner(slot)))
         .toList();
   }

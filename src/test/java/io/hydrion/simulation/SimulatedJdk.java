@@ -3,6 +3,7 @@ package io.hydrion.simulation;
 import static io.hydrion.simulation.SimulatedProcess.current;
 import static io.hydrion.simulation.Timeline.MILLI;
 
+import io.hydrion.cluster.agent.UncleanShutdownMarker;
 import io.hydrion.cluster.bus.SerialExecutor;
 import io.hydrion.store.ShardLock;
 import io.hydrion.util.AdaptiveLock;
@@ -43,6 +44,11 @@ import reactor.core.publisher.Mono;
  */
 public final class SimulatedJdk {
   private SimulatedJdk() {}
+
+  @Replaces(UncleanShutdownMarker.class)
+  public static String bootId() {
+    return Integer.toString(current().host.boots);
+  }
 
   // ---- threads
 

@@ -73,15 +73,20 @@ final class SimulatedNode {
 
   /** Changes {@code cluster-node-timeout} on this node alone, now and for its next starts. */
   void setTimeout(long millis) {
-    config.set("cluster-node-timeout", Long.toString(millis));
+    set("cluster-node-timeout", millis);
+  }
+
+  /** Changes a setting on this node alone, now and for its next starts. */
+  void set(String name, long value) {
+    config.set(name, Long.toString(value));
     if (isAlive()) {
-      var _ = call("CONFIG", "SET", "cluster-node-timeout", Long.toString(millis));
+      var _ = call("CONFIG", "SET", name, Long.toString(value));
     }
   }
 
   /**
-   * Shuts the server down as SIGTERM would, unless it has not started yet. {@code exit} must end
-   * the simulated process.
+   * Shuts the server down as SIGTERM would, unless it has not started yet or cannot save on a full
+   * disk. {@code exit} must end the simulated process.
    */
   void stop(Runnable exit) {
     Server running = server;
@@ -90,10 +95,12 @@ final class SimulatedNode {
       process()
           .spawn(
               () -> {
-                if (!running.requestStop(Set.of())) {
+                boolean wasFull = host.isDiskFull;
+                if (running.requestStop(Set.of())) {
+                  running.close();
+                } else if (!wasFull && !host.isDiskFull) {
                   throw new AssertionError(this + " cannot stop");
                 }
-                running.close();
                 exit.run();
               });
     }

@@ -35,6 +35,7 @@ public final class Simulation extends AbstractAppender {
       List.of(
           "leads the cluster",
           "has been promoted",
+          "Unclean recovery",
           "makes no progress",
           "MASTER MODE enabled",
           "sync: Finished with success",
@@ -136,6 +137,7 @@ public final class Simulation extends AbstractAppender {
     cluster.form();
     Routine routine = new Routine(cluster, operator.random());
     routine.pauseBriefly();
+    routine.fillDisk();
     new Nemesis(cluster, operator).run();
     cluster.awaitRecovery();
     routine.replaceHosts();

@@ -1,5 +1,6 @@
 package io.hydrion.cluster.agent;
 
+import static io.hydrion.config.Directives.CLUSTER_AUTO_RECOVERY;
 import static io.hydrion.config.Directives.BIND;
 import static io.hydrion.config.Directives.CLUSTER_ACKS;
 import static io.hydrion.config.Directives.CLUSTER_FILE;
@@ -104,19 +105,20 @@ public final class ClusterAgent implements AutoCloseable {
    * @param offset see {@link Heartbeat#offset}
    * @param hasKeys whether it has data that clients would miss
    * @param inSync the replicas that have all acknowledged writes, by their ids
+   * @param unawaited see {@link Heartbeat#unawaited}
    * @param isSuspect whether it is about to save its keys for the last time, or is replacing them
    * @param acceptsLoss see {@link Heartbeat#acceptsLoss}
    * @param mayHaveLostWrites see {@link Heartbeat#mayHaveLostWrites}
    * @param hasLoadedData see {@link Heartbeat#hasLoadedData}
+   * @param hasAppendLog see {@link Heartbeat#hasAppendLog}
    */
   public record Progress(
       long offset,
       boolean hasKeys,
-      Set<String> inSync,
-      boolean isSuspect,
+      Set<String> inSync, Set<String> unawaited, boolean isSuspect,
       boolean acceptsLoss,
       boolean mayHaveLostWrites,
-      boolean hasLoadedData) {}
+      boolean hasLoadedData, boolean hasAppendLog) {}
 
   private final Settings settings;
   private final Clock clock;
@@ -374,7 +376,7 @@ public final class ClusterAgent implements AutoCloseable {
         settings.get(CLUSTER_REPLICAS),
         membership.usesSeeds() && !discovery.awaitsFounders(state.topology(), clock.nanos()),
         settings.get(CLUSTER_REBALANCE),
-        !settings.get(CLUSTER_ACKS).equals("in-sync"),
+        !settings.get(CLUSTER_ACKS).equals("in-sync"), settings.get(CLUSTER_AUTO_RECOVERY),
         nodes -> !membership.usesSeeds() || seeds.haveMajorityAmong(nodes));
   }
 
@@ -623,7 +625,7 @@ public final class ClusterAgent implements AutoCloseable {
   private boolean hasSuccessor() {
     return state.topology().hasSlots(local.id())
         && state.topology().replicas(local.id()).stream()
-            .anyMatch(node -> node.isInSync() && !node.hasFailed());
+            .anyMatch(node -> node.isFailoverCandidate() && !node.hasFailed());
   }
 
   /** Stops serving, and waits a little until others have taken over its slots and leadership. */

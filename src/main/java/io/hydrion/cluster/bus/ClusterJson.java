@@ -116,6 +116,8 @@ public final class ClusterJson {
     @JsonSubTypes.Type(value = TopologyChange.CommitMigration.class, name = "hand-over"),
     @JsonSubTypes.Type(value = TopologyChange.Replicate.class, name = "replicate"),
     @JsonSubTypes.Type(value = TopologyChange.Promote.class, name = "promote"),
+@JsonSubTypes.Type(value = TopologyChange.Recover.class, name = "recover"),
+@JsonSubTypes.Type(value = TopologyChange.ClearLosses.class, name = "clear-losses"),
     @JsonSubTypes.Type(value = TopologyChange.SwitchOver.class, name = "cede"),
     @JsonSubTypes.Type(value = TopologyChange.Receive.class, name = "receive"),
     @JsonSubTypes.Type(value = TopologyChange.Abandon.class, name = "abandon"),

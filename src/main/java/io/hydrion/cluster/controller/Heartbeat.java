@@ -11,6 +11,7 @@ import java.util.Set;
  * @param offset how much of the replication stream it has, in bytes; 0: none, or unknown, as after
  *     a crash; {@link #LOADING}: it does not know yet
  * @param inSync the ids of its replicas that have all acknowledged writes
+ * @param unawaited those of them for which writes do not wait, because of their priority
  * @param isLeaving whether it is about to stop, and no longer serves
  * @param isRestarted whether it has had no lease since it started, and so may have lost keys
  * @param isSuspect whether it may lack writes that it has confirmed as a replica: it has restarted
@@ -18,8 +19,9 @@ import java.util.Set;
  *     files in a full sync
  * @param acceptsLoss whether its settings prefer serving with lost writes to not serving
  * @param mayHaveLostWrites whether it has started from files that may lack writes which it has
- *     acknowledged under synchronous replication, and no operator has accepted that
+ *     acknowledged under synchronous replication, and has neither got them back nor been allowed to serve without them
  * @param hasLoadedData whether its files had anything at its start: keys, events or definitions
+ * @param hasAppendLog whether it has started from an append log with data, and still has that data
  */
 public record Heartbeat(
     String id,
@@ -27,14 +29,14 @@ public record Heartbeat(
     long epoch,
     boolean hasLease,
     long offset,
-    Set<String> inSync,
+    Set<String> inSync, Set<String> unawaited,
     boolean isLeaving,
     boolean isRestarted,
     boolean hasKeys,
     boolean isSuspect,
     boolean acceptsLoss,
     boolean mayHaveLostWrites,
-    boolean hasLoadedData) {
+    boolean hasLoadedData, boolean hasAppendLog) {
   /** The offset of a node that is still loading its files. */
   public static final long LOADING = -1;
 }

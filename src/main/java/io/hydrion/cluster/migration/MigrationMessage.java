@@ -11,7 +11,7 @@ import java.util.BitSet;
 
 /**
  * A message from the source of a slot move to its target, or one of a few other inter-node
- * messages: {@code [kind, 1 byte][number of the move, 8][body]}. An answer is empty.
+ * messages: {@code [kind, 1 byte][number of the move, 8][body]}. Most answers are empty.
  */
 record MigrationMessage(Kind kind, long move, byte[] body) {
   private static final int HEADER = 1 + Long.BYTES;
@@ -49,7 +49,7 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
     STREAM(9),
 
     /**
-     * A primary that is shutting down asks a replica to take over. The response is empty on
+     * Asks a replica to take over from its primary. The response is empty on
      * success, or the reason for refusing.
      */
     SUCCEED(10),
@@ -64,7 +64,10 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
      * Asks whether a slot still has keys outside database 0. The slot is passed in place of the
      * migration number. The response is empty, or the number of such a database.
      */
-    KEYS_LEFT(12);
+    KEYS_LEFT(12),
+
+    /** Asks a replica whether it could take over. The response is as for {@link #SUCCEED}. */
+    PROBE(13);
 
     private final int id;
 

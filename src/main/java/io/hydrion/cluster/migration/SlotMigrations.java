@@ -5,7 +5,6 @@ import static io.hydrion.config.Directives.CLUSTER_REBALANCE;
 import static io.hydrion.config.Directives.CLUSTER_REPLICAS;
 import static io.hydrion.config.Directives.CLUSTER_SEEDS;
 import static io.hydrion.config.Directives.CLUSTER_WEIGHT;
-import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.NodeProblems;
@@ -70,18 +69,6 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   private static final long LEAVE_MILLIS_MAX = 600_000;
   private static final long WAIT_NANOS = 20_000_000;
 
-  /**
-   * How long a replica waits for a planned failover. It exceeds the time in which the primary
-   * either hands over or gives up.
-   */
-  private static final long TAKE_OVER_MILLIS = 15_000;
-
-  /**
-   * How long a primary that is shutting down waits for a replica to take over. It must stay below
-   * the ten seconds after which containers are killed.
-   */
-  private static final long STOP_MILLIS = 6000;
-
   /** How long another node has to answer a question about stores. */
   private static final long STORES_MILLIS = 5000;
 
@@ -112,6 +99,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
 
   private final MigrationContext server;
   private final NodeProblems problems;
+  private final Switchover switchover;
   private final Cluster cluster;
   private final Settings settings;
   private final Map<Long, SlotImport> imports = new HashMap<>();
@@ -145,12 +133,6 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   private volatile @Nullable String pauseProblem;
 
   /**
-   * Held while this replica takes over from its primary, so that a shutdown cannot make its final
-   * save meanwhile.
-   */
-  private final Object takeOverLock = new Object();
-
-  /**
    * The primaries and their weights as last seen. Rebalancing waits until this list has been stable
    * for a while.
    */
@@ -166,6 +148,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     this.server = server;
     cluster = server.cluster();
     settings = server.context().settings();
+    switchover = new Switchover(server);
     problems = new NodeProblems(cluster, server.context(), server.replication());
   }
 
@@ -174,6 +157,12 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     server.quorum().serve(cluster.id(), this);
     server.timers().every(CHECK_MILLIS, this::check);
     server.timers().every(CHECK_MILLIS, problems::check);
+    server.timers().every(CHECK_MILLIS, switchover::checkDisk);
+  }
+
+  /** The planned failovers of this node, which use the same messages as slot migrations. */
+  public Switchover switchover() {
+    return switchover;
   }
 
   private long now() {
@@ -392,10 +381,12 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     try {
       MigrationMessage message = MigrationMessage.read(question);
       if (message.kind() == Kind.CEDE) {
-        return switchOver(message.from());
+        return switchover.cede(message.from());
       } else if (message.kind() == Kind.SUCCEED) {
-        return CompletableFuture.supplyAsync(
-            this::answerTakeOverRequest, Thread::startVirtualThread);
+        return switchover.succeed();
+      } else if (message.kind() == Kind.PROBE) {
+        return switchover.probe();
+
       } else if (message.kind() == Kind.STREAM) {
         return server.streams().answer(message.body());
       } else if (message.kind() == Kind.LEARN) {
@@ -434,139 +425,9 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     return Bytes.EMPTY;
   }
 
-  private CompletableFuture<byte[]> switchOver(String replica) {
-    CompletableFuture<byte[]> done = new CompletableFuture<>();
-    Thread thread =
-        new Thread(
-            () -> {
-              try {
-                new Switchover(server).transferRole(replica);
-                done.complete(new byte[0]);
-              } catch (IOException | RuntimeException | AssertionError e) {
-                LOG.warn("Node {} does not take over: {}", replica, e.getMessage());
-                done.completeExceptionally(e);
-              }
-            },
-            "hydrion-switchover");
-    thread.setDaemon(true);
-    thread.start();
-    return done;
-  }
-
-  /**
-   * Takes over from this replica's primary, which hands over all writes.
-   *
-   * @return the error reply; null when this node is the primary
-   */
-  public @Nullable String takeOver() {
-    synchronized (takeOverLock) {
-      return isStopping() ? "ERR This node is shutting down" : askForRole();
-    }
-  }
-
-  /**
-   * Handles a primary's request to take over. Returns the reason for a failure, or an empty
-   * response on success.
-   */
-  private byte[] answerTakeOverRequest() {
-    String error = server.context().flags().diskError();
-    return Bytes.utf8(error != null ? error : Objects.requireNonNullElse(takeOver(), ""));
-  }
-
   /** Whether this node is the primary of any slot. */
   public boolean hasSlots() {
     return cluster.view().topology().hasSlots(cluster.id());
-  }
-
-  /**
-   * Prepares a shutdown: a primary hands its role and all writes over to an in-sync replica that is
-   * not shutting down itself. Call {@link #cancelStop} if the server then keeps running.
-   */
-  public void prepareStop() {
-    synchronized (takeOverLock) {
-      server.replication().setStopping(true);
-    }
-    for (Node replica : cluster.view().topology().replicas(cluster.id())) {
-      if (replica.isInSync()
-          && !replica.hasFailed()
-          && !replica.info().refusesFailover()
-          && cluster.hasLease()
-          && hasSlots()) {
-        String error = askToTakeOver(replica, STOP_MILLIS);
-        if (!error.isEmpty()) {
-          LOG.warn("Node {} does not take over: {}", replica.id(), error);
-        } else {
-          spreadTopology();
-        }
-      }
-    }
-  }
-
-  /**
-   * Asks a replica to take over with all writes of its primary. Returns the reason for a failure,
-   * or an empty string on success.
-   */
-  private String askToTakeOver(Node replica, long timeoutMillis) {
-    return server
-        .quorum()
-        .ask(replica.id(), MigrationMessage.of(Kind.SUCCEED, cluster.id()).toBytes(), timeoutMillis)
-        .handle((reply, failure) -> failure == null ? new String(reply, UTF_8) : "" + failure)
-        .join();
-  }
-
-  /**
-   * Makes any replica of the cluster take over, as CLUSTER FAILOVER on it does. Blocks.
-   *
-   * @return the error reply; null on success
-   */
-  public @Nullable String failOverTo(Node replica) {
-    String error =
-        cluster.view().isSelf(replica)
-            ? new String(answerTakeOverRequest(), UTF_8)
-            : askToTakeOver(replica, TAKE_OVER_MILLIS);
-    return error.isEmpty()
-        ? cluster.catchUp()
-        : "ERR " + replica.info().address() + " has not taken over: " + Printable.line(error);
-  }
-
-  /** Gives this node's topology to all nodes that answer within a second. Blocks. */
-  public void spreadTopology() {
-    new Switchover(server).awaitRerouting();
-  }
-
-  public void cancelStop() {
-    server.replication().setStopping(false);
-  }
-
-  /** Whether the server is shutting down. */
-  public boolean isStopping() {
-    return server.replication().isStopping();
-  }
-
-  private @Nullable String askForRole() {
-    Node self = cluster.view().self();
-    String primary = self == null ? null : self.primary();
-    if (primary == null) {
-      return "ERR You should send CLUSTER FAILOVER to a replica";
-    }
-    cluster.expectSwitchover();
-    MigrationMessage message = MigrationMessage.of(Kind.CEDE, cluster.id());
-    try {
-      server
-          .quorum()
-          .ask(primary, message.toBytes(), TAKE_OVER_MILLIS)
-          // Fetch the new topology, in case it has not arrived yet.
-          .thenCompose(done -> cluster.learn(primary))
-          .join();
-      return null;
-    } catch (CompletionException e) {
-      Node now = cluster.view().self();
-      if (now != null && now.primary() == null) {
-        return null; // the primary failed meanwhile, and an automatic failover chose this node
-      }
-      LOG.warn("The primary has not handed over: {}", OsErrors.withoutClasses(e));
-      return "ERR Master is down or failed, please use CLUSTER FAILOVER FORCE";
-    }
   }
 
   private synchronized SlotImport importOf(MigrationMessage message) throws IOException {
@@ -868,14 +729,10 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     } catch (IOException e) {
       return "ERR " + e.getMessage();
     }
-    Node successor = successor();
-    if (successor != null) {
-      try {
-        new Switchover(server).transferRole(successor.id());
-      } catch (IOException e) {
-        LOG.warn("Node {} does not take over: {}", successor.id(), e.getMessage());
-      }
+    if (keepsShard()) {
+      switchover.handOver(node -> node.info().weight() > 0);
     }
+
     boolean hasHeirs =
         cluster.view().topology().nodes().stream()
             .anyMatch(
@@ -915,20 +772,12 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     return error;
   }
 
-  /**
-   * Returns the replica that should take over when this primary leaves; null if the remaining nodes
-   * should form fewer cluster shards.
-   */
-  private @Nullable Node successor() {
+  /** Whether the nodes that remain after this one has left should form as many cluster shards. */
+  private boolean keepsShard() {
     Topology topology = cluster.view().topology();
     List<Node> alive = topology.nodes().stream().filter(node -> !node.hasFailed()).toList();
     long shards = alive.stream().filter(node -> topology.hasSlots(node.id())).count();
-    int wanted = Placement.primaryCount(alive.size() - 1, settings.get(CLUSTER_REPLICAS));
-    return topology.replicas(cluster.id()).stream()
-        .filter(node -> shards <= wanted && !node.hasFailed() && node.info().weight() > 0)
-        .filter(node -> !node.info().refusesFailover())
-        .findFirst()
-        .orElse(null);
+    return shards <= Placement.primaryCount(alive.size() - 1, settings.get(CLUSTER_REPLICAS));
   }
 
   /** Gives the replicas of this node to those primaries that need them most. */

@@ -1,5 +1,6 @@
 package io.hydrion.cluster.raft;
 
+import java.time.Instant;
 import io.hydrion.cluster.controller.Controller;
 import io.hydrion.cluster.controller.Heartbeat;
 import io.hydrion.cluster.topology.ClusterHealth;
@@ -220,7 +221,7 @@ public final class Leader {
     return others.isEmpty()
         ? CompletableFuture.completedFuture(null)
         : drained.thenCompose(
-            idle -> voter.transferLeadership(controller.nextLeader(others, clock.nanos())));
+            idle -> voter.transferLeadership(controller.voters().nextLeader(others, clock.nanos())));
   }
 
   /** Runs pending work; called several times per lease. */
@@ -277,7 +278,10 @@ public final class Leader {
       isChanging = false;
       return;
     }
-    TopologyChange change = changes.get(next);
+    TopologyChange change =
+        changes.get(next) instanceof TopologyChange.Recover recover
+            ? recover.at(Instant.ofEpochMilli(clock.millis()))
+            : changes.get(next);
     put(change, false, 0)
         .whenComplete(
             (done, failure) ->
@@ -316,12 +320,19 @@ public final class Leader {
     if (hasEnded) {
       return CompletableFuture.failedFuture(new IOException("this node does not lead any more"));
     }
-    if (!(change instanceof TopologyChange.Promote promote)) {
+    String promoted =
+        switch (change) {
+          case TopologyChange.Promote promote -> promote.id();
+          case TopologyChange.Recover recover -> recover.id();
+          default -> null;
+        };
+    if (promoted == null) {
       return voter.propose(change);
     }
-    Node replica = topology.get().node(promote.id());
-    String old = replica == null ? null : replica.primary();
-    if (controller.mayPromote(promote.id(), insists, topology.get(), clock.nanos())) {
+    Node replica = topology.get().node(promoted);
+
+  String old = replica == null ? null : replica.primary();
+    if (controller.mayPromote(promoted, insists, topology.get(), clock.nanos())) {
       return voter
           .propose(change)
           .whenComplete((done, failure) -> loop.execute(() -> endPromotion(old)));
@@ -367,7 +378,7 @@ public final class Leader {
         return rest;
       }
     }
-    return controller.voters(topology.get(), voters, id, now);
+    return controller.voters().next(topology.get(), voters, id, now);
   }
 
   private void changeVoters(long now) {
@@ -380,7 +391,7 @@ public final class Leader {
     isChangingVoters = true;
     if (!next.contains(id)) { // transfer leadership, so that the next leader can remove this voter
       voter
-          .transferLeadership(controller.nextLeader(next, now))
+          .transferLeadership(controller.voters().nextLeader(next, now))
           .orTimeout(VOTERS_SECONDS_MAX, TimeUnit.SECONDS)
           .whenComplete((done, failure) -> loop.execute(() -> isChangingVoters = false));
       return;

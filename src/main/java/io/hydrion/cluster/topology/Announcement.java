@@ -52,7 +52,7 @@ public final class Announcement {
   public NodeInfo info() {
     int plainPort = portOr(CLUSTER_ANNOUNCE_PORT, settings, settings.get(PORT));
     int tlsPort = portOr(CLUSTER_ANNOUNCE_TLS_PORT, settings, settings.get(TLS_PORT));
-    boolean isInGroup = settings.isReplicationGroup();
+    
     NodeInfo info =
         new NodeInfo(
             host(),
@@ -63,9 +63,8 @@ public final class Announcement {
             settings.get(CLUSTER_ANNOUNCE_HOSTNAME),
             settings.get(CLUSTER_ZONE),
             settings.get(CLUSTER_WEIGHT),
-            settings.get(CLUSTER_REPLICA_NO_FAILOVER)
-                || (isInGroup && settings.get(REPLICA_PRIORITY) == 0));
-    return isInGroup
+            settings.get(CLUSTER_REPLICA_NO_FAILOVER) ? 0 : settings.get(REPLICA_PRIORITY));
+    return settings.isReplicationGroup()
         ? info.withGroup(
             new NodeInfo.GroupMember(
                 settings.get(CLUSTER_WITNESS),

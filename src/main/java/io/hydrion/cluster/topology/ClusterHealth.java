@@ -80,7 +80,7 @@ public record ClusterHealth(
     for (String primary : topology.slots().keySet()) {
       long successors =
           topology.replicas(primary).stream()
-              .filter(replica -> replica.isInSync() && !replica.hasFailed())
+              .filter(replica -> replica.isFailoverCandidate() && !replica.hasFailed())
               .count();
       limited.put(primary, Math.min(shardTolerance.getOrDefault(primary, 0), (int) successors));
     }

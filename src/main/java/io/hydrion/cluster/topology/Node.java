@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param id 40 hexadecimal digits
  * @param primary the id of the node that it replicates; null for a primary
- * @param isInSync whether a replica has all acknowledged writes, so that it may become the primary
+ * @param isInSync whether a replica keeps up with its primary; see {@link #isFailoverCandidate}
  * @param hasFailed whether the cluster has agreed that it does not answer, or that it may not serve
  *     its slots after a restart
  * @param configEpoch the epoch of its latest claim to its slots
@@ -38,6 +38,14 @@ public record Node(
   }
 
   /**
+   * Whether this replica may take over by itself. Its primary waits for it, so it has all
+   * acknowledged writes.
+   */
+  public boolean isFailoverCandidate() {
+    return isInSync && !info.refusesFailover();
+  }
+
+  /**
    * This node's bus address with an ID prefix, so that no other node at that address accepts the
    * messages.
    */
@@ -50,7 +58,11 @@ public record Node(
   }
 
   Node rejoined(NodeInfo next) {
-    return new Node(id, next, primary, isInSync, false, configEpoch, departureOffset);
+    // A replica whose priority is raised from 0 may lack writes, because none has waited for it. It
+    // may also have all of them, until its primary's next report sets the departure offset.
+    return isInSync && info.refusesFailover() && !next.refusesFailover()
+        ? new Node(id, next, primary, false, false, configEpoch, Long.MAX_VALUE)
+        : new Node(id, next, primary, isInSync, false, configEpoch, departureOffset);
   }
 
   Node asReplica(String of, boolean inSync) {

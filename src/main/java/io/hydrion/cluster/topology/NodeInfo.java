@@ -16,7 +16,8 @@ import org.jspecify.annotations.Nullable;
  * @param zone its failure domain, such as a data center; empty: its host
  * @param weight its capacity, which determines its share of the slots; 0: it gets none
  *     automatically
- * @param refusesFailover whether, as a replica, it takes over only when an operator says so
+ * @param priority its {@code replica-priority}: lower values take over first, but 0 only when an
+ *     operator says so
  * @param versions the cluster versions that its build supports
  * @param group its part in a replication group; null in a sharded cluster
  */
@@ -29,7 +30,7 @@ public record NodeInfo(
     String hostname,
     String zone,
     int weight,
-    boolean refusesFailover,
+    int priority,
     ClusterVersions versions,
     @Nullable GroupMember group) {
   /**
@@ -46,6 +47,8 @@ public record NodeInfo(
    * an address, and short because gossip sends it often.
    */
   private static final int ID_PREFIX = 8;
+
+  private static final int DEFAULT_PRIORITY = 100;
 
   /**
    * Sanitizes the host names, which CLUSTER NODES and redirects show verbatim. If only {@code port}
@@ -70,7 +73,7 @@ public record NodeInfo(
       String hostname,
       String zone,
       int weight,
-      boolean refusesFailover) {
+      int priority) {
     this(
         host,
         port,
@@ -80,14 +83,14 @@ public record NodeInfo(
         hostname,
         zone,
         weight,
-        refusesFailover,
+        priority,
         ClusterVersions.OF_THIS_BUILD,
         null);
   }
 
   /** Creates the details of a node without TLS that is eligible for automatic failover. */
   public NodeInfo(String host, int port, int busPort, String hostname, String zone, int weight) {
-    this(host, port, port, 0, busPort, hostname, zone, weight, false);
+    this(host, port, port, 0, busPort, hostname, zone, weight, DEFAULT_PRIORITY);
   }
 
   public NodeInfo withBusPort(int value) {
@@ -100,7 +103,7 @@ public record NodeInfo(
         hostname,
         zone,
         weight,
-        refusesFailover,
+        priority,
         versions,
         group);
   }
@@ -115,7 +118,7 @@ public record NodeInfo(
         hostname,
         zone,
         value,
-        refusesFailover,
+        priority,
         versions,
         group);
   }
@@ -130,9 +133,14 @@ public record NodeInfo(
         hostname,
         zone,
         weight,
-        refusesFailover,
+        priority,
         versions,
         value);
+  }
+
+  /** Whether, as a replica, it takes over only when an operator says so. */
+  public boolean refusesFailover() {
+    return priority == 0;
   }
 
   public boolean isWitness() {

@@ -1,5 +1,6 @@
 package io.hydrion.cluster.topology;
 
+import java.util.NavigableMap;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.util.Slots;
@@ -32,6 +33,11 @@ public final class Topology {
   private static final String LEASE = "lease";
 
   private static final String LONGEST_LEASE = "longest lease";
+
+  /** The prefix of the shared keys of {@link #possibleLosses}, which end with the epoch. */
+  private static final String LOSS = "possible loss ";
+
+  private static final int LOSSES_MAX = 20;
 
   /** The maximum number of removed nodes that the topology remembers. */
   private static final int LEFT_MAX = 1000;
@@ -249,6 +255,21 @@ public final class Topology {
     return shared;
   }
 
+  /**
+   * Describes the latest unclean recoveries that no operator has cleared, by the epoch at which each
+   * took place.
+   */
+  public NavigableMap<Long, String> possibleLosses() {
+    NavigableMap<Long, String> losses = new TreeMap<>();
+    shared.forEach(
+        (key, value) -> {
+          if (key.startsWith(LOSS) && key.matches(LOSS + "[0-9]{1,18}")) {
+            losses.put(Long.valueOf(key.substring(LOSS.length())), value);
+          }
+        });
+    return losses;
+  }
+
   /** The named stores of all nodes. */
   public StoreCatalog stores() {
     StoreCatalog parsed = stores;
@@ -430,6 +451,8 @@ public final class Topology {
         case TopologyChange.Reassign reassign -> reassign(known(reassign.id()), reassign.primary());
         case TopologyChange.Promote promote ->
             promote(known(promote.id()), promote.isForced(), promote.offset());
+        case TopologyChange.Recover recover -> recover(recover);
+        case TopologyChange.ClearLosses clear -> clearLosses(clear.epoch());
         case TopologyChange.Configure configure -> file = configure.file();
         case TopologyChange.Receive receive ->
             copies.put(
@@ -673,20 +696,43 @@ public final class Topology {
     private void promote(Node node, boolean isForced, long offset) throws ChangeRefusedException {
       if (node.isPrimary()) {
         throw new ChangeRefusedException("ERR You should send CLUSTER FAILOVER to a replica");
-      } else if (!node.isInSync() && !isForced) {
+      } else if (!node.isFailoverCandidate() && !isForced) {
         throw new ChangeRefusedException("ERR Node " + node.id() + " may lack acknowledged writes");
       }
-      String old = requireNonNull(node.primary());
+      replace(requireNonNull(node.primary()), node, offset);
+    }
+
+    private void recover(TopologyChange.Recover change) throws ChangeRefusedException {
+      Node node = known(change.id());
+      if (!change.primary().equals(node.isPrimary() ? node.id() : node.primary())) {
+        throw new ChangeRefusedException("ERR Node " + node.id() + " has another primary");
+      }
+      replace(change.primary(), node, change.offset());
+      NavigableMap<Long, String> losses = before.possibleLosses();
+      if (losses.size() >= LOSSES_MAX) {
+        clearLosses(losses.firstKey());
+      }
+      shared.put(LOSS + epoch, change.loss());
+    }
+
+    private void clearLosses(long lastEpoch) {
+      before.possibleLosses().headMap(lastEpoch, true).keySet().forEach(at -> shared.remove(LOSS + at));
+    }
+
+    /** Makes a node the primary of a cluster shard, with no replica in sync. It may be the old one. */
+    private void replace(String old, Node node, long offset) {
       for (Node other : List.copyOf(nodes.values())) {
         if (other.id().equals(old) || old.equals(other.primary())) {
           put(other.outOfSync(node.id(), offset));
         }
       }
-      copies.put(node.id(), copies(old));
-      copies.remove(old);
       put(node.asPrimary(epoch));
-      slotsOf(node.id()).or(slotsOf(old));
+      UnownedSlots unowned = copies(old);
+      BitSet slots = slotsOf(old);
+      copies.remove(old);
       owned.remove(old);
+      copies.put(node.id(), unowned);
+      slotsOf(node.id()).or(slots);
       moves.replaceAll((slot, to) -> to.equals(old) ? node.id() : to);
     }
   }

@@ -1,5 +1,7 @@
 package io.hydrion.cluster.topology;
 
+import java.time.temporal.ChronoUnit;
+import java.time.Instant;
 import io.hydrion.util.Slots;
 import java.util.BitSet;
 import java.util.Map;
@@ -26,9 +28,11 @@ public sealed interface TopologyChange {
       case CommitMigration c ->
           "Node " + c.from + " has migrated " + count(c.slots) + " to " + c.to;
       case Promote c -> "Replica " + c.id + " has been promoted" + (c.isForced ? " by force" : "");
-      case SwitchOver c ->
+      case Recover c -> "Unclean recovery: " + c.loss;
+ case SwitchOver c ->
           "Primary " + c.primary + " has switched over to its replica " + c.replica;
-      case Configure c -> "The cluster file has been replaced";
+      case ClearLosses c -> "An operator has cleared the warnings about lost writes";
+ case Configure c -> "The cluster file has been replaced";
       case Receive c -> "Node " + c.id + " is importing " + count(c.slots);
       case Abandon c -> "Node " + c.id + " has stopped importing " + count(c.slots);
       case Share c -> "The shared settings have changed";
@@ -135,6 +139,25 @@ public sealed interface TopologyChange {
    * @param offset how much of the replication stream it has, see {@link Node#departureOffset}
    */
   record Promote(String id, boolean isForced, long offset) implements TopologyChange {}
+
+  /**
+   * Lets a node serve the slots of its cluster shard although it may lack acknowledged writes, and
+   * adds that to {@link Topology#possibleLosses}.
+   *
+   * @param id the primary itself, or one of its replicas
+   * @param offset as in {@link Promote}
+   * @param loss what may have been lost, for the operator
+   */
+  record Recover(String id, String primary, long offset, String loss) implements TopologyChange {
+    /** Returns a copy whose description begins with the time. */
+    public Recover at(Instant time) {
+      return new Recover(
+          id, primary, offset, "At " + time.truncatedTo(ChronoUnit.SECONDS) + ", " + loss);
+    }
+  }
+
+  /** Removes the entries of {@link Topology#possibleLosses} up to an epoch. */
+  record ClearLosses(long epoch) implements TopologyChange {}
 
   /**
    * Like {@link Promote}, but requested by the old primary: it has stopped serving, and the replica

@@ -9,6 +9,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.migration.SlotMigrations;
+import io.hydrion.cluster.migration.Switchover;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
@@ -357,6 +358,11 @@ public final class ClusterCommands {
         .run(
             onShardedNode(
                 (cluster, request, out) -> assign(cluster, request, ranges(request), false, out)));
+    container
+        .sub("CLEARLOSSES", 2, "8.0.0", CHANGES_CLUSTER)
+        .complexity("O(1)")
+        .summary("Removes the warnings that acknowledged writes may have been lost in a crash.")
+        .run(onNode(ClusterCommands::clearLosses));
     container
         .sub("FAILOVER", -2, "3.0.0", CHANGES_CLUSTER, "options=[FORCE | TAKEOVER]")
         .trait(CommandTrait.REMOTELY_CALLABLE)
@@ -760,11 +766,15 @@ public final class ClusterCommands {
       out.ok();
     } else if (self == null || self.isPrimary()) {
       out.error("ERR You should send CLUSTER FAILOVER to a replica");
-    } else if (isForced) {
-      change(cluster, request, out, cluster.forcedPromotion());
     } else {
-      Offload.replyOk(request, out, () -> moves().takeOver());
+      Switchover switchover = moves().switchover();
+      Offload.replyOk(request, out, isForced ? switchover::forceTakeOver : switchover::takeOver);
     }
+  }
+
+  private static void clearLosses(Cluster cluster, Request request, RespWriter out) {
+    change(
+        cluster, request, out, new TopologyChange.ClearLosses(cluster.view().topology().epoch()));
   }
 
   /**

@@ -74,6 +74,7 @@ final class ClusterReport {
         text, "cluster_replicas_in_sync", topology.nodes().stream().filter(Node::isInSync).count());
     line(text, "cluster_quorum_tolerance", health.quorumTolerance());
     line(text, "cluster_shard_tolerance", health.leastShardTolerance());
+    line(text, "cluster_possible_losses", topology.possibleLosses().size());
     line(text, "cluster_quarantine_files", replication.quarantine().count());
     line(
         text,

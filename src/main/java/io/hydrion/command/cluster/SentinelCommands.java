@@ -39,9 +39,6 @@ public final class SentinelCommands {
   private static final List<String> CONFIGURING =
       List.of("CONFIG", "FLUSHCONFIG", "MONITOR", "REMOVE", "RESET", "SET");
 
-  /** The default of {@code replica-priority}. Nodes announce only whether theirs is 0. */
-  private static final int PRIORITY = 100;
-
   private final Settings settings;
   private final String name;
   private final Supplier<@Nullable Cluster> currentCluster;
@@ -183,17 +180,9 @@ public final class SentinelCommands {
   }
 
   private void failOver(Request request, RespWriter out) {
-    TopologyView view = named(request);
-    Node next =
-        view.topology().replicas(primary(view).id()).stream()
-            .filter(
-                node ->
-                    cluster().quorum().isSynced(node)
-                        && !node.hasFailed()
-                        && !node.info().refusesFailover())
-            .findFirst()
-            .orElseThrow(() -> new CommandError("NOGOODSLAVE No suitable replica to promote"));
-    Offload.replyOk(request, out, () -> requireNonNull(migrations.get()).failOverTo(next));
+    Node primary = primary(named(request));
+    Offload.replyOk(
+        request, out, () -> requireNonNull(migrations.get()).switchover().failOver(primary));
   }
 
   private void primaryAddress(Request request, RespWriter out) {
@@ -272,7 +261,7 @@ public final class SentinelCommands {
     fields.put("master-link-status", cluster().quorum().isSynced(replica) ? "ok" : "err");
     fields.put("master-host", followed.host());
     fields.put("master-port", followed.port());
-    fields.put("slave-priority", replica.info().refusesFailover() ? 0 : PRIORITY);
+    fields.put("slave-priority", replica.info().priority());
     fields.put("slave-repl-offset", cluster().quorum().offset(replica.id()));
     fields.put("replica-announced", 1);
     return fields;

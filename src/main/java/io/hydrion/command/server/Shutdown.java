@@ -81,11 +81,11 @@ public final class Shutdown {
     boolean can =
         scripts.duringShutdown(
             () -> {
-              moves.prepareStop();
+              moves.switchover().prepareStop();
               return prepare(options);
             });
     if (!can) {
-      moves.cancelStop();
+      moves.switchover().cancelStop();
     }
     return can;
   }

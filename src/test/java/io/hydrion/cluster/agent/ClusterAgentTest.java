@@ -86,7 +86,15 @@ class ClusterAgentTest {
             directory.resolve(name),
             () ->
                 new ClusterAgent.Progress(
-                    offset, false, allReplicas(self[0]), false, false, false, false));
+                    offset,
+                    false,
+                    allReplicas(self[0]),
+                    Set.of(),
+                    false,
+                    false,
+                    false,
+                    false,
+                    false));
     self[0] = node;
     nodes.add(node);
     settings.put(node, own);

@@ -44,7 +44,7 @@ class ClusterVersionsTest {
   }
 
   private static NodeInfo info(int port, ClusterVersions versions) {
-    return new NodeInfo("127.0.0.1", port, port, 0, 0, "", "", 1, false, versions, null);
+    return new NodeInfo("127.0.0.1", port, port, 0, 0, "", "", 1, 100, versions, null);
   }
 
   /** Starts a node. Node "a" creates the cluster and is the seed of the others. */
@@ -69,7 +69,9 @@ class ClusterVersionsTest {
             new SplittableRandom(name.hashCode()),
             new FileDisk(),
             directory.resolve(name),
-            () -> new ClusterAgent.Progress(0, false, Set.of(), false, false, false, false));
+            () ->
+                new ClusterAgent.Progress(
+                    0, false, Set.of(), Set.of(), false, false, false, false, false));
     nodes.put(name, node);
     return node;
   }

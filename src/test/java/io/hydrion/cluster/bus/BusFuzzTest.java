@@ -83,7 +83,21 @@ class BusFuzzTest {
     MemberMetadata other = new MemberMetadata(OTHER, INFO, cluster, false, false, false);
     Heartbeat report =
         new Heartbeat(
-            OTHER, INFO, 1, true, 0, Set.of("c"), false, false, true, false, false, false, false);
+            OTHER,
+            INFO,
+            1,
+            true,
+            0,
+            Set.of("c"),
+            Set.of(),
+            false,
+            false,
+            true,
+            false,
+            false,
+            false,
+            false,
+            false);
     List<byte[]> seeds = new ArrayList<>();
     seeds.add(Bytes.concat(new byte[] {STRANGER}, new byte[64]));
     seeds.add(Bytes.concat(new byte[] {FRAMES}, frame(message(Kind.NAME, OTHER + " 1 1"))));

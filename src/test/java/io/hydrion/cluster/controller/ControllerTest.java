@@ -27,8 +27,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ControllerTest {
   private static final long LEASE = 1_000_000_000;
 
-  private static final Controller.Rules RULES =
-      new Controller.Rules(LEASE, 1, true, true, true, nodes -> true);
+  /** Rules that leave every loss of writes to an operator. */
+  private static final Controller.Rules RULES = rules(1, true, false);
 
   private Controller controller = new Controller(RULES, LEASE, 0);
   private final List<String> alive = new ArrayList<>();
@@ -47,7 +47,15 @@ class ControllerTest {
   /** The nodes whose files may lack writes that they acknowledged under synchronous replication. */
   private final Set<String> lossy = new HashSet<>();
 
+  /** The nodes that have loaded an append log, besides those that have keys but no offset. */
+  private final Set<String> logged = new HashSet<>();
+
+  private final Set<String> unawaited = new HashSet<>();
   private boolean acceptsLoss;
+
+  private static Controller.Rules rules(int replicas, boolean mayLose, boolean recovers) {
+    return new Controller.Rules(LEASE, replicas, true, true, mayLose, recovers, nodes -> true);
+  }
 
   private void restart(String id, long offset, boolean hasKeys) {
     alive.add(id);
@@ -92,23 +100,34 @@ class ControllerTest {
               !isRestarted,
               its.offset,
               inSync,
+              unawaited,
               stopping.contains(id),
               isRestarted,
               its.hasKeys,
               suspect.contains(id),
               acceptsLoss,
               lossy.contains(id),
-              false);
+              false,
+              its.hasKeys && (its.offset == 0 || logged.contains(id)));
       if (controller.onHeartbeat(heartbeat, topology, now, now) > 0) {
         restarted.remove(id);
+        if (topology.hasSlots(id)) {
+          lossy.remove(id);
+        }
         if (!topology.node(id).isInSync()) {
           suspect.remove(id);
         }
       }
     }
     for (TopologyChange change : controller.decide(topology, now)) {
-      if (!(change instanceof TopologyChange.Promote promote)
-          || controller.mayPromote(promote.id(), false, topology, now)) {
+      String promoted =
+          switch (change) {
+            case TopologyChange.Promote promote -> promote.id();
+            case TopologyChange.Recover recover -> recover.id();
+            default -> null;
+          };
+      if (promoted == null || controller.mayPromote(promoted, false, topology, now)) {
+
         topology = topology.with(change);
       }
     }
@@ -171,7 +190,7 @@ class ControllerTest {
   @Test
   void slots_areAssignedOnlyWithAMajorityOfTheSeeds() throws Exception {
     controller.setRules(
-        new Controller.Rules(LEASE, 1, true, true, true, nodes -> nodes.size() > 3));
+        new Controller.Rules(LEASE, 1, true, true, true, true, nodes -> nodes.size() > 3));
     start(0, 3);
     run(30);
     assertThat(topology.slots()).isEmpty();
@@ -184,14 +203,14 @@ class ControllerTest {
   @Test
   void founder_votesAlone_untilAMajorityOfTheSeedsHasJoined() throws Exception {
     controller.setRules(
-        new Controller.Rules(LEASE, 1, false, true, true, nodes -> nodes.size() > 3));
+        new Controller.Rules(LEASE, 1, false, true, true, true, nodes -> nodes.size() > 3));
     start(0, 3);
     run(2);
-    assertThat(controller.voters(topology, Set.of("node0"), "node0", now)).hasSize(1);
+    assertThat(controller.voters().next(topology, Set.of("node0"), "node0", now)).hasSize(1);
 
     start(3, 4);
     run(2);
-    assertThat(controller.voters(topology, Set.of("node0"), "node0", now)).hasSize(2);
+    assertThat(controller.voters().next(topology, Set.of("node0"), "node0", now)).hasSize(2);
   }
 
   @Test
@@ -240,12 +259,12 @@ class ControllerTest {
     start(0, 3);
     run(5);
     Set<String> voters = Set.of("node1", "node2");
-    String favourite = controller.nextLeader(voters, now);
+    String favourite = controller.voters().nextLeader(voters, now);
     restart(favourite, 100, true);
     run(2);
-    assertThat(controller.nextLeader(voters, now)).isNotEqualTo(favourite);
+    assertThat(controller.voters().nextLeader(voters, now)).isNotEqualTo(favourite);
     run(30);
-    assertThat(controller.nextLeader(voters, now)).isEqualTo(favourite);
+    assertThat(controller.voters().nextLeader(voters, now)).isEqualTo(favourite);
   }
 
   /** Leadership cannot be handed over while the voters change. */
@@ -258,9 +277,9 @@ class ControllerTest {
     stopping.add(id);
     step();
     alive.remove(id);
-    assertThat(controller.voters(topology, voters, "node0", now)).isEqualTo(voters);
+    assertThat(controller.voters().next(topology, voters, "node0", now)).isEqualTo(voters);
     run(11);
-    assertThat(controller.voters(topology, voters, "node2", now)).contains("node3");
+    assertThat(controller.voters().next(topology, voters, "node2", now)).contains("node3");
   }
 
   /** At the end of a rolling restart, all Raft voters have only just started. */
@@ -272,7 +291,7 @@ class ControllerTest {
     for (String last : List.of("node1", "node2", "node1")) {
       restart(last, 100, true);
       run(2);
-      assertThat(controller.nextLeader(voters, now)).isNotEqualTo(last);
+      assertThat(controller.voters().nextLeader(voters, now)).isNotEqualTo(last);
     }
   }
 
@@ -301,9 +320,11 @@ class ControllerTest {
             true,
             100,
             inSync,
+            Set.of(),
             false,
             false,
             true,
+            false,
             false,
             false,
             false,
@@ -455,7 +476,7 @@ class ControllerTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void shardThatHasLostWritesAcknowledgedInSync_staysDownUntilAnOperatorAcceptsThat(
+  void withoutAutoRecovery_shardThatHasLostWrites_staysDownUntilAnOperatorAcceptsThat(
       boolean hasReplicaRestarted) throws Exception {
     Node replica = startPair();
     String primary = replica.primary();
@@ -497,7 +518,7 @@ class ControllerTest {
   }
 
   private Set<String> settledVoters(Set<String> voters, String leader) {
-    Set<String> next = controller.voters(topology, voters, leader, now);
+    Set<String> next = controller.voters().next(topology, voters, leader, now);
     return next.equals(voters) ? voters : settledVoters(next, leader);
   }
 
@@ -591,7 +612,7 @@ class ControllerTest {
 
   @Test
   void predecessorsLostWrites_doNotOutrankAReplicaOfItsSuccessor() throws Exception {
-    controller.setRules(new Controller.Rules(LEASE, 2, true, true, true, nodes -> true));
+    controller.setRules(rules(2, true, true));
     start(0, 3);
     run(5);
     String first = topology.owner(0).id();
@@ -655,16 +676,17 @@ class ControllerTest {
     run(5);
     wipe(topology.owner(0));
     // In this test, every node reports that it has data.
-    infos.put("new", new NodeInfo("node0", 1, 1, 0, 2, "", "", 1, true));
+    infos.put("new", new NodeInfo("node0", 1, 1, 0, 2, "", "", 1, 0));
     run(15);
     assertThat(topology.node("node0")).isNotNull();
   }
 
   @Test
   void replicaWithNoFailover_neitherTakesOver_norIsEmptied() throws Exception {
+    controller.setRules(rules(1, true, true));
     Node replica = startPair();
     Node primary = topology.owner(0);
-    infos.put(replica.id(), new NodeInfo(replica.id(), 1, 1, 0, 2, "", "", 1, true));
+    infos.put(replica.id(), new NodeInfo(replica.id(), 1, 1, 0, 2, "", "", 1, 0));
     alive.remove(primary.id());
     run(10);
     assertThat(topology.hasSlots(primary.id())).isTrue();
@@ -676,15 +698,20 @@ class ControllerTest {
             false,
             0,
             Set.of(),
+            Set.of(),
             false,
             true,
             false,
             true,
+            false,
             false,
             false,
             false);
     assertThat(controller.onHeartbeat(empty, topology, now, now)).isEqualTo(Controller.STOP);
 
+    restart(primary.id(), 0, false);
+    run(5);
+    assertThat(restarted).contains(primary.id());
     infos.clear();
     run(2);
     assertThat(topology.hasSlots(replica.id())).isTrue();
@@ -701,9 +728,9 @@ class ControllerTest {
     topology = topology.with(new TopologyChange.Forget(removed));
     run(2);
 
-    voters = controller.voters(topology, voters, leader, now);
+    voters = controller.voters().next(topology, voters, leader, now);
     assertThat(voters).containsExactlyInAnyOrder(leader, removed);
-    assertThat(controller.voters(topology, voters, leader, now)).containsExactly(leader);
+    assertThat(controller.voters().next(topology, voters, leader, now)).containsExactly(leader);
   }
 
   @Test
@@ -778,7 +805,7 @@ class ControllerTest {
 
   @Test
   void lastReportOfADeadPrimary_doesNotVouchForAReplicaThatHasRestartedSince() throws Exception {
-    controller.setRules(new Controller.Rules(10 * LEASE, 1, true, true, true, nodes -> true));
+    controller.setRules(new Controller.Rules(10 * LEASE, 1, true, true, true, true, nodes -> true));
     start(0, 2);
     run(20);
     Node replica = topology.replicas(topology.owner(0).id()).getFirst();
@@ -801,15 +828,16 @@ class ControllerTest {
             false,
             100,
             Set.of(),
+            Set.of(),
             false,
             true,
             true,
             true,
+            false,
             false,
             false,
             false);
-    Controller next =
-        new Controller(new Controller.Rules(LEASE, 1, true, true, true, nodes -> true), LEASE, now);
+    Controller next = new Controller(rules(1, true, true), LEASE, now);
 
     assertThat(next.onHeartbeat(copy, topology, now, now)).as("under a new leader").isZero();
     assertThat(controller.onHeartbeat(copy, topology, now, now)).isEqualTo(Controller.STOP);
@@ -829,10 +857,12 @@ class ControllerTest {
             false,
             100,
             Set.of(),
+            Set.of(),
             false,
             true,
             true,
             true,
+            false,
             false,
             false,
             false);
@@ -851,7 +881,7 @@ class ControllerTest {
     Set<String> voters = Set.of("node0");
     while (voters.size() < 5) {
       assertThat(topology.slots()).as("with %s", voters).hasSize(voters.size() <= 3 ? 0 : 3);
-      voters = controller.voters(topology, voters, "node0", now);
+      voters = controller.voters().next(topology, voters, "node0", now);
       run(1);
     }
     ClusterHealth health = controller.health(topology, "node0", voters, Set.of(), now);
@@ -865,7 +895,7 @@ class ControllerTest {
   @CsvSource({"true, 100, false", "true, 101, true", "false, 101, false"})
   void replicaThatRefusesWrites_takesOver_onlyIfAcknowledgedWritesMayDependOnIt(
       boolean mayLose, long offset, boolean takesOver) throws Exception {
-    controller.setRules(new Controller.Rules(LEASE, 2, true, true, mayLose, nodes -> true));
+    controller.setRules(rules(2, mayLose, true));
     start(0, 3);
     run(10);
     String primary = topology.owner(0).id();
@@ -879,15 +909,185 @@ class ControllerTest {
     assertThat(topology.owner(0).id()).isEqualTo(replicas.get(takesOver ? 0 : 1));
   }
 
+  // ---- successors and unclean recovery
+
+  /** Forms a cluster shard of node0 and its replicas node1 and node2, with synchronous writes. */
+  private void startTrio() throws Exception {
+    controller.setRules(rules(2, false, true));
+    start(0, 3);
+    run(10);
+    assertThat(topology.replicas("node0")).hasSize(2).allMatch(Node::isInSync);
+    logged.addAll(alive);
+  }
+
+  private void describe(String id, String zone, int priority) {
+    infos.put(id, new NodeInfo(id, 1, 1, 0, 2, "", zone, 1, priority));
+  }
+
+  private void killAll() throws Exception {
+    alive.clear();
+    following.clear();
+    run(2);
+  }
+
+  private void restartAfterPowerCut(String id, long offset) {
+    restart(id, offset, true);
+    lossy.add(id);
+  }
+
+  private void assertServes(String id) {
+    assertThat(topology.owner(0).id()).isEqualTo(id);
+    assertThat(topology.owner(0).hasFailed()).isFalse();
+    assertThat(restarted).doesNotContain(id);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "1, a, 100, 200, a, 110, node1",
+    "200, a, 110, 1, b, 100, node2",
+    "0, a, 110, 200, b, 100, node2",
+    "100, a, 100, 100, b, 110, node2",
+    "100, b, 100, 100, a, 100, node2"
+  })
+  void successor_isChosenByPriority_thenOffset_thenZone(
+      int priority1,
+      String zone1,
+      long offset1,
+      int priority2,
+      String zone2,
+      long offset2,
+      String next)
+      throws Exception {
+    startTrio();
+    describe("node0", "a", 100);
+    describe("node1", zone1, priority1);
+    describe("node2", zone2, priority2);
+    data.put("node1", new Data(offset1, true));
+    data.put("node2", new Data(offset2, true));
+    run(2);
+    alive.remove("node0");
+    run(3);
+    assertServes(next);
+  }
+
+  @Test
+  void replicaWhosePriorityIsRaisedFromZero_isInSyncOnceWritesWaitForIt() throws Exception {
+    startTrio();
+    describe("node1", "", 0);
+    unawaited.add("node1");
+    run(2);
+    assertThat(topology.node("node1").isInSync()).isTrue();
+    assertThat(controller.health(topology, "node0", Set.of(), Set.of(), now).leastShardTolerance())
+        .isOne();
+
+    describe("node1", "", 1);
+    run(2);
+    assertThat(topology.node("node1").isInSync()).isFalse();
+    unawaited.clear();
+    run(1);
+    assertThat(topology.node("node1").isFailoverCandidate()).isTrue();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"90, 80, 70, node0", "70, 90, 80, node1", "80, 70, 90, node2", "90, 90, 90, node0"})
+  void afterAPowerCutOfAll_theLongestLogServes_onceAllAreBack_withALastingWarning(
+      long offset0, long offset1, long offset2, String next) throws Exception {
+    startTrio();
+    killAll();
+    restartAfterPowerCut("node0", offset0);
+    restartAfterPowerCut("node1", offset1);
+    run(50);
+    assertThat(topology.owner(0).hasFailed()).isTrue();
+    assertThat(controller.problems(topology, now)).singleElement().asString().contains("node2");
+
+    restartAfterPowerCut("node2", offset2);
+    run(3);
+    assertServes(next);
+    controller = new Controller(rules(2, false, true), LEASE, now);
+    run(50);
+    assertThat(controller.problems(topology, now))
+        .singleElement()
+        .asString()
+        .contains(next + ":1 continued", "not synced", "CLUSTER CLEARLOSSES");
+
+    topology = topology.with(new TopologyChange.ClearLosses(topology.epoch()));
+    assertThat(controller.problems(topology, now)).isEmpty();
+  }
+
+  @Test
+  void secondPowerCut_isAnnouncedAgain_andTheWarningsAreBounded() throws Exception {
+    startTrio();
+    for (int cuts = 1; cuts < 25; cuts++) {
+      killAll();
+      List.of("node0", "node1", "node2").forEach(id -> restartAfterPowerCut(id, 100));
+      run(3);
+      assertThat(topology.possibleLosses()).hasSize(Math.min(cuts, 20));
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"node0, node1", "node1, node0", "node1, node2"})
+  void intactLog_servesWithoutTheNodeThatStaysAway(String intact, String other) throws Exception {
+    startTrio();
+    killAll();
+    restart(intact, 100, true);
+    restartAfterPowerCut(other, 90);
+    run(2);
+    assertThat(topology.owner(0).hasFailed()).isTrue();
+    run(5);
+    assertServes(intact);
+    assertThat(topology.possibleLosses().values()).singleElement().asString().contains("compared");
+  }
+
+  @Test
+  void crashOfAllProcesses_withIntactLogs_causesNoWarning() throws Exception {
+    startTrio();
+    killAll();
+    restart("node0", 100, true);
+    restart("node1", 110, true);
+    restart("node2", 100, true);
+    run(3);
+    assertServes("node1");
+    assertThat(controller.problems(topology, now)).isEmpty();
+  }
+
+  @Test
+  void recovery_neitherAwaitsNorPromotesAReplicaWithPriorityZero() throws Exception {
+    startTrio();
+    describe("node1", "", 0);
+    describe("node2", "", 0);
+    run(2);
+    killAll();
+    restartAfterPowerCut("node0", 90);
+    restartAfterPowerCut("node1", 100);
+    run(3);
+    assertServes("node0");
+    assertThat(topology.possibleLosses()).hasSize(1);
+  }
+
+  @Test
+  void recovery_doesNotEmptyAReplicaWithPriorityZero_forAPrimaryWithoutALog() throws Exception {
+    startTrio();
+    describe("node1", "", 0);
+    describe("node2", "", 0);
+    run(2);
+    restart("node0", 0, false);
+    lossy.add("node0");
+    run(50);
+    assertThat(restarted).contains("node0");
+    assertThat(controller.problems(topology, now))
+        .singleElement()
+        .asString()
+        .contains("CLUSTER FAILOVER FORCE on node1:1", "may be lost");
+  }
+
   @Test
   void primaryThatRestartsEmpty_underANewLeader_leavesItsSlotsToItsReplica() throws Exception {
     start(0, 2);
     run(10);
     Node primary = topology.owner(0);
     Node replica = topology.replicas(primary.id()).getFirst();
-    Controller next =
-        new Controller(
-            new Controller.Rules(LEASE, 1, true, true, false, nodes -> true), LEASE, now);
+    Controller next = new Controller(rules(1, false, true), LEASE, now);
     Heartbeat empty =
         new Heartbeat(
             primary.id(),
@@ -896,10 +1096,12 @@ class ControllerTest {
             false,
             0,
             Set.of(),
+            Set.of(),
             false,
             true,
             false,
             true,
+            false,
             false,
             false,
             false);
@@ -916,9 +1118,11 @@ class ControllerTest {
             true,
             100,
             Set.of(),
+            Set.of(),
             false,
             false,
             true,
+            false,
             false,
             false,
             false,
@@ -934,7 +1138,7 @@ class ControllerTest {
 
   @Test
   void surplusReplicas_formANewShard_butTheOneInSyncStays() throws Exception {
-    controller.setRules(new Controller.Rules(LEASE, 3, true, true, true, nodes -> true));
+    controller.setRules(rules(3, true, true));
     start(0, 4);
     run(10);
     following.retainAll(Set.of("node3"));
@@ -945,7 +1149,7 @@ class ControllerTest {
           .hasMessageContaining("not a spare");
     }
 
-    controller.setRules(new Controller.Rules(LEASE, 1, true, true, true, nodes -> true));
+    controller.setRules(rules(1, true, true));
     run(5);
     assertThat(primaries()).isEqualTo(2);
     assertThat(topology.replicas("node0")).map(Node::id).containsExactly("node3");
@@ -967,7 +1171,7 @@ class ControllerTest {
 
   @Test
   void drainedNode_getsTimeToLeave_beforeItBecomesAReplica() throws Exception {
-    controller.setRules(new Controller.Rules(LEASE, 0, true, true, true, nodes -> true));
+    controller.setRules(rules(0, true, true));
     start(0, 2);
     run(5);
     infos.put("node1", new NodeInfo("node1", 1, 2, "", "", 0));
@@ -984,7 +1188,7 @@ class ControllerTest {
     run(5);
     for (String gone : List.of("node1", "node2")) {
       Topology smaller = topology.with(new TopologyChange.Forget(gone));
-      assertThat(controller.voters(smaller, new LinkedHashSet<>(alive), "node0", now))
+      assertThat(controller.voters().next(smaller, new LinkedHashSet<>(alive), "node0", now))
           .hasSize(2)
           .doesNotContain(gone);
     }

@@ -63,7 +63,8 @@ class HeartbeatsTest {
     NodeInfo info = new NodeInfo("127.0.0.1", 1, own.port(), "", "", 1);
     Heartbeat report =
         new Heartbeat(
-            "new", info, 0, false, 0, Set.of(), false, true, false, true, false, false, false);
+            "new", info, 0, false, 0, Set.of(), Set.of(), false, true, false, true, false, false,
+            false, false);
 
     for (int i = 0; i < 10; i++) {
       heartbeats.send(() -> report, false, List.of(), 0, 60_000, verdict -> {});

@@ -111,7 +111,7 @@ class VotersTest {
     first.remoteVoters(voter).begin("b").join();
     voter.setVoters(Set.of("a", "b")).join();
     Controller.Rules rules =
-        new Controller.Rules(AWAIT_TIMEOUT.toNanos(), 0, false, false, true, nodes -> true);
+        new Controller.Rules(AWAIT_TIMEOUT.toNanos(), 0, false, false, true, true, nodes -> true);
     NodeInfo info = new NodeInfo("127.0.0.1", 1, 2, "", "", 1);
     try (SerialExecutor loop = new SerialExecutor("loop")) {
       Leader leader =
@@ -131,8 +131,8 @@ class VotersTest {
           () -> {
             leader.onHeartbeat(
                 new Heartbeat(
-                    "b", info, 0, false, 0, Set.of(), false, true, false, false, false, false,
-                    false));
+                    "b", info, 0, false, 0, Set.of(), Set.of(), false, true, false, false, false,
+                    false, false, false));
             leader.work();
             CompletableFuture<Void> handedOver = leader.handOver();
             leader.work();
