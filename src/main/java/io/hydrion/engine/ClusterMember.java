@@ -1,6 +1,5 @@
 package io.hydrion.engine;
 
-import io.hydrion.cluster.InSyncReplicas;
 import static io.hydrion.config.Directives.APPENDFSYNC;
 import static io.hydrion.config.Directives.APPENDONLY;
 import static io.hydrion.config.Directives.CLUSTER_ACKS;
@@ -20,6 +19,7 @@ import static io.hydrion.config.Directives.TLS_CLUSTER;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.InSyncReplicas;
 import io.hydrion.cluster.agent.ClusterAgent;
 import io.hydrion.cluster.agent.ClusterAgent.Progress;
 import io.hydrion.cluster.agent.RaftQuorum;
@@ -29,7 +29,6 @@ import io.hydrion.cluster.agent.Watchdog;
 import io.hydrion.cluster.bus.PeerAuthenticator;
 import io.hydrion.cluster.controller.Heartbeat;
 import io.hydrion.cluster.gossip.Seeds;
-import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.cluster.topology.Announcement;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
@@ -52,7 +51,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.IntSummaryStatistics;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -151,7 +149,7 @@ final class ClusterMember implements AutoCloseable {
       marker.dismiss();
     }
 
-  Settings settings = engine.context.settings();
+    Settings settings = engine.context.settings();
     if (!settings.get(CLUSTER_ACKS).equals("in-sync")) {
       marker.update(null);
     } else if (!settings.get(APPENDONLY) || engine.persistence.durability().isIncomplete()) {
@@ -238,23 +236,27 @@ final class ClusterMember implements AutoCloseable {
    */
   static Progress progress(Engine engine, boolean mayHaveLostWrites) {
     Cluster cluster = engine.cluster();
-    
+
     ReplicationHistory history = engine.replication.history();
     boolean isLoading = cluster == null || !cluster.hasJoined();
+    boolean hasKeys = engine.context.keyspace().size() > 0;
     boolean isReplacingData = engine.replication.isReplacingData();
     InSyncReplicas.Report replicas =
-        cluster == null ? InSyncReplicas.Report.NONE : cluster.inSync().report(cluster.leaseEpoch());
+        cluster == null
+            ? InSyncReplicas.Report.NONE
+            : cluster.inSync().report(cluster.leaseEpoch());
     return new Progress(
         isLoading ? Heartbeat.LOADING : history.isKept() ? history.offset() : 0,
-        engine.context.keyspace().size() > 0,
-        replicas.inSync(), replicas.unawaited(),
+        hasKeys,
+        replicas.inSync(),
+        replicas.unawaited(),
         engine.replication.isStopping() || isReplacingData,
         acceptsLoss(engine),
         mayHaveLostWrites,
         engine.hasLoadedData(),
         !isLoading
             && !isReplacingData
-            && engine.hasLoadedData()
+            && (hasKeys || engine.hasLoadedData())
             && engine.context.settings().get(APPENDONLY)
             && !engine.persistence.durability().isIncomplete());
   }

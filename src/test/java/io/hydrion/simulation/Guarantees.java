@@ -73,6 +73,7 @@ final class Guarantees {
       List<Node> shard = new ArrayList<>(before.replicas(primary.id()));
       shard.add(primary);
       if (shard.stream().anyMatch(node -> loss.contains(node.info().address() + " continued"))) {
+        require(!cluster.hasLog || !loss.contains("snapshot"), () -> "A wrong warning: " + loss);
         BitSet lost = within(history.unlost, before.slots(primary.id())::get);
         if (cluster.waitsForReplicas && cluster.hasLog && !cluster.hasRestoredStale()) {
           shard.stream()

@@ -32,7 +32,12 @@ import org.jspecify.annotations.Nullable;
  */
 final class SimulatedNode {
   private static final Pattern BATCH_MARK =
-      Pattern.compile("CRC(?<sum>[0-9a-f]{8})(?<length>[0-9a-f]{8})[0-9a-f]{24}\r\n");
+      Pattern.compile(
+          "\\*2\r\n"
+              + "\\$4\r\n"
+              + "PING\r\n"
+              + "\\$43\r\n"
+              + "CRC(?<sum>[0-9a-f]{8})(?<length>[0-9a-f]{8})[0-9a-f]{24}\r\n");
   private static final Pattern CLUSTER_ID = Pattern.compile("\"cluster\":\"([^\"]*)");
 
   final Host host;
@@ -227,21 +232,26 @@ final class SimulatedNode {
   }
 
   /**
-   * Returns a file's contents up to the first batch torn by a power cut, since a key in that batch
-   * does not count as persisted even if it is readable. This does not use the server's reader,
-   * whose bugs would then go unnoticed.
+   * Returns a file's contents up to the first batch torn by a power cut, since a key in or after
+   * that batch does not count as persisted even if it is readable. This does not use the server's
+   * reader, whose bugs would then go unnoticed.
    */
   private static String withoutTornTail(byte[] file) {
     String text = new String(file, ISO_8859_1);
-    for (Matcher mark = BATCH_MARK.matcher(text); mark.find(); ) {
+    if (text.startsWith("REDIS")) {
+      return text;
+    }
+    int whole = 0;
+    for (Matcher mark = BATCH_MARK.matcher(text); mark.region(whole, file.length).lookingAt(); ) {
       long end = Math.min(file.length, mark.end() + Long.parseLong(mark.group("length"), 16));
       CRC32C checksum = new CRC32C();
       checksum.update(file, mark.end("sum"), (int) end - mark.end("sum"));
       if (checksum.getValue() != Long.parseLong(mark.group("sum"), 16)) {
-        return text.substring(0, mark.start());
+        break;
       }
+      whole = (int) end;
     }
-    return text;
+    return text.substring(0, whole);
   }
 
   @Override
