@@ -136,7 +136,9 @@ public final class ClusterAdmin extends Tool {
     }
     int status = status();
     if (status != 0 && !forgets) {
-      out.println("To serve slots without a copy empty, run hydrion cluster recover --forget.");
+      out.println(
+          "If the nodes that do not answer are lost for good, hydrion cluster recover --forget"
+              + " gives up their data.");
     }
     return status;
   }

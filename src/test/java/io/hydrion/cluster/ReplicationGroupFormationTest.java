@@ -87,7 +87,7 @@ class ReplicationGroupFormationTest extends RealNodes {
     assertThat(run(second, "INCR a")).isEqualTo("2");
     assertThat(run(first, "CLUSTER INFO")).contains("cluster_ready:0");
     disk.setFreeSpace(Long.MAX_VALUE);
-    awaitReply(second, "CLUSTER INFO", "cluster_shard_tolerance:2");
+    awaitReply(second, "CLUSTER INFO", "cluster_replicas_in_sync:2");
 
     servers.parallelStream().forEach(Hydrion::close);
     servers.clear();

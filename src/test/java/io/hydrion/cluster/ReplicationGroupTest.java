@@ -572,6 +572,19 @@ class ReplicationGroupTest {
   }
 
   @Test
+  @Integration
+  void primaryThatCannotWriteEvents_handsOver() throws IOException {
+    form();
+    Path events = TestServers.engine(primary.server).context().settings().resolve("events");
+    Files.createDirectories(events.resolve("events.lock")); // which must be a file
+    assertThat(primary.run("EVENT.APPEND orders placed")).startsWith("-IOERR");
+
+    awaitInfo(replica, "role:master");
+
+    assertThat(replica.run("EVENT.APPEND orders placed")).isEqualTo("[0, 0]");
+  }
+
+  @Test
   void possibleLoss_isCounted_untilItIsCleared() throws IOException {
     form();
     change(new TopologyChange.Recover(primary.id, primary.id, 0, "some writes"));

@@ -13,6 +13,7 @@ import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.rdb.RdbWriter;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
+import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.RandomCommands;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.TestSeed;
@@ -189,6 +190,25 @@ class SavingTest {
     try (Hydrion server = start()) {
       assertThat(run(server.client(), "DEBUG", "RELOAD", "NOSAVE"))
           .isEqualTo("-ERR Error trying to load the RDB dump");
+    }
+  }
+
+  @Test
+  void failedSaveThatStopsWrites_isRepeated_althoughNoSavePointIsDue() throws Exception {
+    ManualClock clock = new ManualClock();
+    Config config = KeptServers.config(directory, "save", "100000 1");
+    try (Hydrion server = TestServers.start(config, clock, new SplittableRandom(1), disk)) {
+      disk.gate.release(10);
+      HydrionClient client = server.client();
+      disk.fails = true;
+      run(client, "BGSAVE");
+      awaitSaved(client);
+      assertThat(run(client, "SET", "a", "1")).startsWith("-MISCONF");
+
+      disk.fails = false;
+      clock.advanceMillis(6000);
+
+      await().until(() -> run(client, "SET", "a", "1").equals("OK"));
     }
   }
 

@@ -27,6 +27,11 @@ public interface MigratingStreams {
     return null;
   }
 
+  /** False while events cannot be appended because of the disk. Does not block. */
+  default boolean isWritable() {
+    return true;
+  }
+
   /** Waits until all event appends accepted so far have completed. */
   default void awaitAppends() {}
 

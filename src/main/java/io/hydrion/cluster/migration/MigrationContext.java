@@ -27,4 +27,9 @@ public record MigrationContext(
     AppendLogService durability,
     Replication replication,
     MigratingStreams streams,
-    Scheduler timers) {}
+    Scheduler timers) {
+  /** Whether this node refuses keys or events because of its disk, or would as a primary. */
+  boolean refusesWrites() {
+    return context.flags().diskError() != null || !streams.isWritable();
+  }
+}

@@ -322,7 +322,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
 
   @Override
   public boolean refusesWrites() {
-    return server.context().flags().diskError() != null;
+    return server.refusesWrites();
   }
 
   @Override

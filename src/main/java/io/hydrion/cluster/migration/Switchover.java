@@ -147,7 +147,7 @@ public final class Switchover {
    * Starts a handover if this primary keeps refusing writes because of its disk. Does not block.
    */
   void checkDisk() {
-    if (isLeavingDisk || server.context().flags().diskError() == null || !servesSlots()) {
+    if (isLeavingDisk || !server.refusesWrites() || !servesSlots()) {
       diskDeadlineMillis = now() + DISK_ERROR_MILLIS;
     } else if (now() >= diskDeadlineMillis) {
       isLeavingDisk = true;
@@ -240,7 +240,7 @@ public final class Switchover {
     if (server.replication().isStopping()) {
       return "it is shutting down";
     }
-    return server.context().flags().diskError() == null ? null : "it cannot write to its disk";
+    return server.refusesWrites() ? "it cannot write to its disk" : null;
   }
 
   /**

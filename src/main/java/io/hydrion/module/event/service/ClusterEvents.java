@@ -162,6 +162,11 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
   }
 
   @Override
+  public boolean isWritable() {
+    return events.isWritable();
+  }
+
+  @Override
   public void awaitAppends() {
     EventStore store = events.ifOpen();
     if (store != null) {
