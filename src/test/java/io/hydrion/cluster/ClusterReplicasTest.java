@@ -57,9 +57,9 @@ class ClusterReplicasTest extends RealNodes {
 
   @ParameterizedTest
   @CsvSource({"appendonly, yes, true", "save, 3600 1, true", "save, '', false"})
-  void inSyncShard_resumesAfterARestart_onlyIfItsFilesHaveAllWrites(
+  void withoutAutoRecovery_inSyncShardResumesAfterARestart_onlyIfItsFilesHaveAllWrites(
       String setting, String value, boolean resumes) throws Exception {
-    String[] settings = {"cluster-acks", "in-sync", setting, value};
+    String[] settings = {"cluster-acks", "in-sync", "cluster-auto-recovery", "no", setting, value};
     Hydrion node = start("node", new FileDisk(), settings);
     awaitReply(node, "CLUSTER ADDSLOTSRANGE 0 16383", "OK");
     awaitReply(node, "SET a 1", "OK");
