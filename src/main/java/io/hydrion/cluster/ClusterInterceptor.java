@@ -61,6 +61,12 @@ abstract sealed class ClusterInterceptor implements CommandInterceptor
   abstract @Nullable String refuseWaiting(Session session, int slot);
 
   @Override
+  public boolean isPrimary() {
+    Node self = cluster.view().self();
+    return self != null && self.isPrimary();
+  }
+
+  @Override
   public @Nullable String refuse(Request request) {
     TopologyView view = cluster.view();
     if (!(request.session().cluster().forwarding() instanceof Forwarder forwarder)) {

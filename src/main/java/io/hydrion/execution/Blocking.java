@@ -176,7 +176,7 @@ public final class Blocking {
           break;
         }
         waiters.timed().remove(waiter);
-        end(waiter, waiter.timeoutReply);
+        timeOut(waiter);
       }
       for (Map.Entry<DatabaseKey, Long> attempt : attempts.entrySet()) {
         if (attempt.getValue() <= now && attempts.remove(attempt.getKey(), attempt.getValue())) {
@@ -199,9 +199,10 @@ public final class Blocking {
       return false;
     }
     if (!withError) {
-      return end(waiter, waiter.timeoutReply);
+      return timeOut(waiter);
     }
-    boolean ended = end(waiter, out -> out.error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
+    boolean ended =
+        end(waiter, out -> out.error("UNBLOCKED client unblocked via CLIENT UNBLOCK"), false);
     if (ended) {
       worker.stats().failed[waiter.command.command().id()]++;
     }
@@ -211,7 +212,7 @@ public final class Blocking {
   /** Ends the wait of a client, if it is blocked, with an error. */
   public void refuse(Session session, String error) {
     BlockedClient waiter = session.waiting().waiter();
-    if (waiter != null && end(waiter, out -> out.error(error))) {
+    if (waiter != null && end(waiter, out -> out.error(error), false)) {
       countFailure(waiter);
     }
   }
@@ -227,11 +228,16 @@ public final class Blocking {
   public void timeOut(Session session) {
     BlockedClient waiter = session.waiting().waiter();
     if (waiter != null) {
-      end(waiter, waiter.timeoutReply);
+      timeOut(waiter);
     }
   }
 
-  private boolean end(BlockedClient waiter, Consumer<RespWriter> reply) {
+  /** The reply to a timeout says that the keys are empty, so it waits for replicas like a read. */
+  private boolean timeOut(BlockedClient waiter) {
+    return end(waiter, waiter.timeoutReply, waiter.command.command().revealsData());
+  }
+
+  private boolean end(BlockedClient waiter, Consumer<RespWriter> reply, boolean revealsData) {
     if (!finish(waiter)) {
       return false;
     }
@@ -240,7 +246,12 @@ public final class Blocking {
     out.setResp3(waiter.session.isResp3());
     reply.accept(out);
     waiter.session.waiting().setWaiter(null);
-    release(waiter.session, out.toBytes(), 0, null);
+    PendingReplies pending = null;
+    if (revealsData && context.flags().holds(waiter.session, false)) {
+      pending = new PendingReplies();
+      pending.add(0, out.length(), context.journal().changedOffset(), false, true);
+    }
+    release(waiter.session, out.toBytes(), 0, pending);
     return true;
   }
 

@@ -27,6 +27,11 @@ public interface CommandInterceptor {
    */
   default void replied(Request request, RespWriter out, int from) {}
 
+  /** Whether this server is a primary, so that a failover can take back what it shows. */
+  default boolean isPrimary() {
+    return false;
+  }
+
   /** The error to reply in place of running a command; null when it may run. */
   @Nullable String refuse(Request request);
 

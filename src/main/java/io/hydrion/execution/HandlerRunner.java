@@ -130,9 +130,8 @@ final class HandlerRunner {
         && !request.session().isPrimary()) {
       executor.localExpiries().track(request);
     }
-    boolean isChange = worker.stats().dirty != changes;
-    if (serverFlags.mayHold(isChange) && !worker.isNested() && hasRun) {
-      hold(worker, request, out, written, isChange);
+    if (!worker.isNested()) {
+      hold(worker, request.session(), out, written, worker.stats().dirty != changes);
     }
   }
 
@@ -216,17 +215,23 @@ final class HandlerRunner {
     }
   }
 
-  /** Makes the reply to a command wait for replicas, if it has to. */
+  /**
+   * Makes a reply wait for replicas if it can show a write that they have not confirmed: its
+   * command has changed data, or has read some. This is the one rule for all commands. A read waits
+   * for all changes so far, since nothing records which of them it has seen.
+   */
   private void hold(
-      Worker worker, Request request, RespWriter out, long written, boolean isChange) {
-    if (out.drained() + out.length() > written
-        // A read waits for replicas only if it accessed keys, which is the case if it holds a shard
-        // lock.
-        && (isChange || worker.locks().held() != 0)
-        && serverFlags.holds(request.session(), isChange)) {
+      Worker worker, Session session, RespWriter out, long written, boolean isChange) {
+    // A read that began on a primary waits, and then fails, even if the node has been demoted
+    // since.
+    boolean waits =
+        isChange
+            ? serverFlags.mayHold(true) && serverFlags.holds(session, true)
+            : worker.hasReadAsPrimary && serverFlags.needsAll(session, false);
+    worker.hasReadAsPrimary = false;
+    if (waits && !session.isPrimary() && out.drained() + out.length() > written) {
       long offset = context.journal().changedOffset();
-      worker.holdReply(
-          out, written, offset, isChange, serverFlags.needsAll(request.session(), isChange));
+      worker.holdReply(out, written, offset, isChange, serverFlags.needsAll(session, isChange));
     }
   }
 
@@ -367,6 +372,12 @@ final class HandlerRunner {
       refuse(request, refusal, out);
       return false;
     }
+    if (interceptor != null
+        && serverFlags.holdsReplies()
+        && revealsData(request)
+        && interceptor.isPrimary()) {
+      request.worker().hasReadAsPrimary = true;
+    }
     if (stores.isUsed()) {
       request.worker().storeRules().begin(request);
     }
@@ -386,6 +397,13 @@ final class HandlerRunner {
       interceptor.replied(request, out, length);
     }
     return true;
+  }
+
+  /** EXEC itself reveals data only if it fails because a watched key has changed. */
+  private static boolean revealsData(Request request) {
+    CommandSpec command = request.command();
+    return command.revealsData()
+        || (command.has(CommandFlags.LOCKS_QUEUED) && request.session().watched().isDirty());
   }
 
   /**

@@ -111,6 +111,12 @@ public final class Worker implements MessageSender {
   public CommandInterceptor.@Nullable Admission admission;
 
   /**
+   * Whether the running command, or one nested in it, has read the data of a cluster's primary. Its
+   * reply may then show a write that a failover would lose.
+   */
+  boolean hasReadAsPrimary;
+
+  /**
    * The current client's batch of long-running commands that is about to be handed to another
    * thread, or null.
    */

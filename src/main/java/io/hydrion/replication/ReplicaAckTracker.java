@@ -7,6 +7,7 @@ import static io.hydrion.config.Directives.MIN_REPLICAS_SYNC_TIMEOUT;
 
 import io.hydrion.config.Settings;
 import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.session.InternalSession;
 import io.hydrion.execution.session.PendingReplies;
 import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.util.Scheduler;
@@ -147,6 +148,16 @@ public final class ReplicaAckTracker {
                 && replicas.count(offset, r -> r.knowsEvents() ? r.acknowledged() : -1)
                     >= settings.get(MIN_REPLICAS_SYNC),
         listener);
+  }
+
+  /** Whether reads that belong to no connection have to wait for replicas just now. */
+  public boolean holdsReads() {
+    return flags.holds(InternalSession.SESSION, false);
+  }
+
+  /** Notifies the listener when all in-sync replicas have acknowledged a replication offset. */
+  public void awaitInSync(long offset, Listener listener) {
+    await(offset, () -> inSync.getAsLong() >= offset, listener);
   }
 
   private void end(Wait wait, boolean isConfirmed) {

@@ -257,6 +257,31 @@ class ClusterSafetyTest extends TwoNodes {
   }
 
   @Test
+  void readOfAllShards_waitsForTheReplicasOfEach() {
+    call(first, "FT.CREATE index SCHEMA t TEXT");
+    awaitReply(second, "FT._LIST", "index");
+    addSilentReplica(second);
+    for (Hydrion node : List.of(first, second)) {
+      try (Jedis client = connect(node)) {
+        call(client, "CLIENT ACKS IN-SYNC");
+        for (String read : List.of("DBSIZE", "KEYS *", "FT.SEARCH index *", "TS.MGET FILTER a=b")) {
+          assertThat(call(client, read)).as(read).startsWith("UNCONFIRMED");
+        }
+      }
+    }
+  }
+
+  @Test
+  void nodeThatHasLeft_waitsForNoReplica() throws IOException {
+    Hydrion third = join();
+    authority.propose(new TopologyChange.Forget(id(third))).join();
+    try (Jedis client = direct(third)) {
+      call(client, "CLIENT ACKS IN-SYNC");
+      assertThat(call(client, "DBSIZE")).isEqualTo("0");
+    }
+  }
+
+  @Test
   void refusal_waitsForNoReplica() {
     addSilentReplica(first);
     try (Jedis client = direct(first)) {

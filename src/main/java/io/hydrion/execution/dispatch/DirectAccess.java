@@ -176,7 +176,7 @@ public final class DirectAccess {
     Worker worker = caller.worker;
     long position;
     PostCommandTasks changes = null;
-    PendingReplies pending = null;
+    PendingReplies pending;
     try {
       if (keyspace.stores().isUsed()) {
         worker.storeRules().finish(worker.request());
@@ -188,13 +188,7 @@ public final class DirectAccess {
       }
       worker.publishChanges();
       position = worker.appender().takePosition();
-      ServerFlags flags = context.flags();
-      if (flags.mayHold(isChange) && flags.holds(InternalSession.SESSION, isChange)) {
-        pending = new PendingReplies();
-        long offset = context.journal().changedOffset();
-        boolean needsAll = flags.needsAll(InternalSession.SESSION, isChange);
-        pending.add(0, 0, offset, isChange, needsAll);
-      }
+      pending = pending(isChange);
       if (!worker.changes().isEmpty()) {
         changes = new PostCommandTasks(context.budget().work());
         changes.takeOver(worker.changes());
@@ -214,6 +208,18 @@ public final class DirectAccess {
     if (pending != null) {
       awaitReplicas.accept(pending);
     }
+  }
+
+  /** Returns what the result of a call must wait for from replicas, or null if nothing. */
+  private @Nullable PendingReplies pending(boolean isChange) {
+    ServerFlags flags = context.flags();
+    if (!flags.mayHold(isChange) || !flags.holds(InternalSession.SESSION, isChange)) {
+      return null;
+    }
+    PendingReplies pending = new PendingReplies();
+    long offset = context.journal().changedOffset();
+    pending.add(0, 0, offset, isChange, flags.needsAll(InternalSession.SESSION, isChange));
+    return pending;
   }
 
   private void settle(PostCommandTasks changes) {
@@ -327,6 +333,11 @@ public final class DirectAccess {
   }
 
   public long size() {
-    return keyspace.countKeys(0);
+    long size = keyspace.countKeys(0);
+    PendingReplies pending = pending(false);
+    if (pending != null) {
+      awaitReplicas.accept(pending);
+    }
+    return size;
   }
 }

@@ -53,6 +53,7 @@ public final class CommandSpec {
   private final boolean oneKey;
   private final boolean namesKeys;
   private final boolean readsUnknownKeys;
+  private final boolean revealsData;
   private int id = -1;
 
   /** A version in which a command's behaviour changed, and how. */
@@ -112,6 +113,13 @@ public final class CommandSpec {
         keySpecs.stream()
             .anyMatch(
                 spec -> spec.begin() == KeySpec.Begin.UNKNOWN && spec.flags().contains("ACCESS"));
+    revealsData =
+        (namesKeys
+                || has(CommandFlags.READONLY | CommandFlags.WRITE | CommandFlags.UNDECLARED_KEYS)
+                || has(CommandTrait.READS_STORES)
+                || has(CommandTrait.READS_FUNCTIONS))
+            && !has(CommandFlags.PUBSUB)
+            && !has(CommandTrait.MONITORING);
     oneKey =
         first == 1
             && last == 1
@@ -421,6 +429,14 @@ public final class CommandSpec {
   /** Whether the command can read keys whose names it builds from patterns, as SORT does. */
   public boolean readsUnknownKeys() {
     return readsUnknownKeys;
+  }
+
+  /**
+   * Whether the command's reply, even an error, can depend on replicated data: keys, indexes,
+   * functions or stores. Status reports and subscriptions do not count.
+   */
+  public boolean revealsData() {
+    return revealsData;
   }
 
   /** Whether the first argument is the only key that the command can touch. */

@@ -18,6 +18,7 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -37,6 +38,11 @@ public final class EventReplication implements ReplicatedState {
 
   public static final String AUX_FIELD = "hydrion-events";
   private static final byte[] COMMAND = Bytes.of("*3\r\n$8\r\nREPLCONF\r\n$6\r\nEVENTS\r\n$");
+
+  /** The refusals of a write that depend on earlier writes. */
+  private static final Set<Reason> CONFLICTS =
+      Set.of(
+          Reason.WRONG_VERSION, Reason.STREAM_EXISTS, Reason.STREAM_NOT_FOUND, Reason.DUPLICATE_ID);
 
   private final EventService events;
   private final Journal journal;
@@ -67,6 +73,7 @@ public final class EventReplication implements ReplicatedState {
     hooks.refuse(this::refusal);
     hooks.setListener(this::propagate);
     hooks.confirm(this::confirm);
+    hooks.confirmReads(() -> confirmRead(store));
   }
 
   private @Nullable AppendException refusal() {
@@ -86,10 +93,50 @@ public final class EventReplication implements ReplicatedState {
 
   /**
    * Makes a write wait for replicas if the settings require it. Duplicates wait too, since they are
-   * retries.
+   * retries. A conflict reveals a stream's state, so it waits like a read.
    */
   private CompletableFuture<AppendResult> confirm(CompletableFuture<AppendResult> written) {
-    return replication.ackTracker().isWanted() ? written.thenCompose(this::whenConfirmed) : written;
+    if (!replication.ackTracker().isWanted()) {
+      return written;
+    }
+    return written
+        .exceptionallyCompose(
+            failure ->
+                failure instanceof AppendException refusal
+                        && CONFLICTS.contains(refusal.reason())
+                        && replication.ackTracker().holdsReads()
+                    ? whenInSync()
+                        .thenCompose(
+                            isConfirmed ->
+                                isConfirmed
+                                    ? written
+                                    : CompletableFuture.failedFuture(unconfirmed()))
+                    : written)
+        .thenCompose(this::whenConfirmed);
+  }
+
+  /** Blocks until no failover can lose what a reader has just found in the store. */
+  private void confirmRead(EventStore store) {
+    if (replication.ackTracker().holdsReads()) {
+      if (!hasReached(store.end())) {
+        // Events become readable just before they are propagated.
+        new StoreReplication(store).awaitEnd();
+      }
+      if (!whenInSync().join()) {
+        throw unconfirmed();
+      }
+    }
+  }
+
+  /** Yields whether all in-sync replicas have confirmed the changes so far in time. */
+  private CompletableFuture<Boolean> whenInSync() {
+    CompletableFuture<Boolean> isConfirmed = new CompletableFuture<>();
+    replication.ackTracker().awaitInSync(journal.changedOffset(), isConfirmed::complete);
+    return isConfirmed;
+  }
+
+  private static AppendException unconfirmed() {
+    return new AppendException(Reason.UNCONFIRMED, PendingReplies.ERROR, -1);
   }
 
   private CompletableFuture<AppendResult> whenConfirmed(AppendResult where) {
@@ -102,8 +149,7 @@ public final class EventReplication implements ReplicatedState {
               if (isConfirmed && replication.link() == null) {
                 result.complete(where);
               } else {
-                result.completeExceptionally(
-                    new AppendException(Reason.UNCONFIRMED, PendingReplies.ERROR, -1));
+                result.completeExceptionally(unconfirmed());
               }
             });
     return result;

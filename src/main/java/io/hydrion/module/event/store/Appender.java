@@ -215,8 +215,11 @@ final class Appender {
     }
     // A forwarded request does not wait for local replicas, since the node that appended it has
     // waited for its own.
-    return request.future.thenCompose(
-        where -> request.where == null ? request.future : confirmation.apply(request.future));
+    return request
+        .future
+        .handle((where, failure) -> failure == null && request.where == null)
+        .thenCompose(
+            wasForwarded -> wasForwarded ? request.future : confirmation.apply(request.future));
   }
 
   private void refuseAll() {

@@ -45,6 +45,10 @@ final class EventReader {
   private static final int POSITIONS_MAX = 1024;
 
   final Retentions retentions;
+
+  /** See {@link StoreReplication#confirmReads}. */
+  volatile Runnable confirmation = () -> {};
+
   private final EventIndex index;
   private final EventSegments segments;
   private final LongSupplier end;
@@ -105,16 +109,22 @@ final class EventReader {
   /** Runs a read, and reports damage that it meets, also in the index. */
   private Page reporting(long bytesMax, PageRead read) throws IOException {
     try {
-      return OpenFiles.read(
-          () -> {
-            try (RecordCursor cursor = new RecordCursor(segments, end(), bytesMax)) {
-              return read.with(cursor);
-            }
-          });
+      return confirmed(
+          OpenFiles.read(
+              () -> {
+                try (RecordCursor cursor = new RecordCursor(segments, end(), bytesMax)) {
+                  return read.with(cursor);
+                }
+              }));
     } catch (IOException e) {
       segments.health().readFailed(e);
       throw e;
     }
+  }
+
+  private <T> T confirmed(T result) {
+    confirmation.run();
+    return result;
   }
 
   /** Adds a record's size to a page's size, and throws if that exceeds the read's memory limit. */
@@ -367,13 +377,14 @@ final class EventReader {
 
   StreamVersions versions(String name) throws IOException {
     Digest stream = key(name);
-    return OpenFiles.read(
-        () -> {
-          long deleted = index.deletedBefore(stream);
-          long first = Math.max(deleted, firstRetained(stream));
-          return new StreamVersions(
-              first, Math.max(first, nextVersion(stream)), deleted, retentions.of(stream));
-        });
+    return confirmed(
+        OpenFiles.read(
+            () -> {
+              long deleted = index.deletedBefore(stream);
+              long first = Math.max(deleted, firstRetained(stream));
+              return new StreamVersions(
+                  first, Math.max(first, nextVersion(stream)), deleted, retentions.of(stream));
+            }));
   }
 
   /** The position and version of a stream's last visible event; both are -1 if there is none. */
@@ -430,7 +441,8 @@ final class EventReader {
 
   @Nullable StoredSnapshot snapshot(String name, long bytesMax) throws IOException {
     Digest stream = key(name);
-    return OpenFiles.read(() -> Optional.ofNullable(snapshot(name, stream, bytesMax))).orElse(null);
+    return confirmed(OpenFiles.read(() -> Optional.ofNullable(snapshot(name, stream, bytesMax))))
+        .orElse(null);
   }
 
   private @Nullable StoredSnapshot snapshot(String name, Digest stream, long bytesMax)

@@ -66,6 +66,14 @@ public final class StoreReplication {
   }
 
   /**
+   * Sets a task that runs after each read for a client, before the result is returned. It may
+   * block, and refuses the result by throwing {@link AppendException}.
+   */
+  public void confirmReads(Runnable confirmation) {
+    store.reader.confirmation = confirmation;
+  }
+
+  /**
    * Sets a check that is called for each event. It returns the reason to reject appends, or null to
    * allow them. Records from another store are exempt.
    */
