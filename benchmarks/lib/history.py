@@ -3,7 +3,6 @@ import contextlib
 import glob
 import pathlib
 import random
-import re
 import resource
 import shutil
 import signal
@@ -12,7 +11,7 @@ import threading
 import time
 
 from common import fail, say
-from nodes import PRIMARY_NAME, PROXY_PORT, SENTINEL_PORT, Cluster, Group, Node, slot_of
+from nodes import PRIMARY_NAME, PROXY_PORT, SENTINEL_PORT, Cluster, Group, GroupClient, Node, slot_of
 
 WRITERS, KEYS = 4, 8
 NODES_MAX = 8
@@ -45,6 +44,9 @@ RAISE = "if tonumber(redis.call('GET', KEYS[1]) or 0) < tonumber(ARGV[1]) then r
 TRANSFER = "redis.call('DECR', KEYS[1]) for i = 1, ARGV[1] do redis.call('GET', KEYS[1]) end redis.call('INCR', KEYS[2])"
 TRANSFER_READS = 20_000
 TRANSFER_PAUSES = 20 # a transfer costs much more than a write
+
+# New keys are made, and scanned for, at this interval. A scan looks for the newest batch only, which keeps its reply short.
+SCAN_PAUSE_S, BATCH_KEYS = 0.05, 50
 
 # With cluster-acks async, a fault may cost the writes of the second before it, and those of the time
 # for which a primary that is cut off still serves.
@@ -148,6 +150,58 @@ class Teller(threading.Thread):
             self.problems.add(f"{key} and its other account have the sum {total}")
 
 
+class Creator(threading.Thread):
+    """Creates keys for scanners to find. It sends each only once, so a key that is lost stays missing."""
+
+    def __init__(self, client, round_number):
+        super().__init__(daemon=True)
+        self.client, self.round_number, self.is_over = client, round_number, False
+        self.sent = {} # key: when
+        self.prefix = self.newest = "new:"
+
+    def run(self):
+        while not self.is_over:
+            self.prefix = f"new:{self.round_number}:{len(self.sent) // BATCH_KEYS}:"
+            key = self.newest = f"{self.prefix}{len(self.sent)}"
+            self.sent[key] = time.monotonic()
+            try:
+                self.client.call(key, "SET", key, 1)
+            except (OSError, RuntimeError):
+                self.client.learn()
+            time.sleep(SCAN_PAUSE_S)
+        self.client.close()
+
+
+class Scanner(threading.Thread):
+    """Lists the creator's newest keys with SCAN. A key that it has seen must last, even if its write was never acknowledged."""
+
+    def __init__(self, client, creator, may_reach_replica):
+        super().__init__(daemon=True)
+        self.may_reach_replica = may_reach_replica
+        self.client, self.creator, self.is_over = client, creator, False
+        self.seen = {} # key: when it was first listed
+        self.scans = 0
+
+    def run(self):
+        cursor = 0
+        while not self.is_over:
+            try:
+                newest = self.creator.newest # its owner is the most likely to have an unconfirmed write
+                cursor, keys = self.client.call(newest, "SCAN", cursor, "MATCH", self.creator.prefix + "*", "COUNT", 100_000)
+                if self.may_reach_replica and self.client.call(newest, "ROLE")[0] != b"master":
+                    raise RuntimeError("a replica may show writes that are lost later")
+                self.scans += 1
+                for key in keys:
+                    self.seen.setdefault(key.decode(), time.monotonic())
+            except (OSError, RuntimeError):
+                self.client.close()
+                self.client.learn()
+                cursor = 0
+            if int(cursor) == 0:
+                time.sleep(SCAN_PAUSE_S)
+        self.client.close()
+
+
 class History:
     def __init__(self, command, options):
         seed, acks, kind = options.seed, options.acks, options.faults
@@ -198,7 +252,10 @@ class History:
         writers = [Writer(self.client(i), i, self.seed + i, latest, self.round_number, self.pause_s) for i in range(WRITERS)]
         tellers = [Teller(self.client(i), self.seed + i, TRANSFER_PAUSES * self.pause_s, has_tags=not self.is_group)
                    for i in range(2 if self.is_group else 1)]
-        clients = writers + tellers
+        creator = Creator(self.client(0), self.round_number)
+        scanners = [Scanner(self.client(0), creator, may_reach_replica=not self.is_group),
+                    Scanner(GroupClient(c.nodes, 1.0, PROXY_PORT), creator, may_reach_replica=False)]
+        clients = [*writers, *tellers, creator, *scanners]
         for each in clients:
             each.start()
         while time.monotonic() < end_s and not self.problems:
@@ -214,16 +271,22 @@ class History:
                 self.check(writer, client)
                 for key in writer.sent:
                     self.insist(client, "DEL", key)
+            self.check_scans(creator, scanners, client)
+            for key in creator.sent:
+                self.insist(client, "DEL", key)
             for one, other in tellers[0].pairs:
                 tellers[0].check(self.insist(client, "MGET", one, other), one)
         self.problems += {problem for t in tellers for problem in t.problems}
         transfers = sum(t.transfers for t in tellers)
         writes = sum(len(a) for w in writers for a in w.acknowledged.values())
         reads = sum(len(w.reads) for w in writers)
-        self.operations += writes + reads + transfers
+        scans = sum(s.scans for s in scanners)
+        self.operations += writes + reads + scans + transfers
         if not writes:
             self.problems.append("no write was acknowledged")
-        say(f"round {self.round_number}: {len(self.faults)} faults, {writes} writes, {reads} reads, "
+        if not any(s.seen for s in scanners):
+            self.problems.append("no scan found a key")
+        say(f"round {self.round_number}: {len(self.faults)} faults, {writes} writes, {reads} reads, {scans} scans, "
             f"{transfers} transfers, {sum(w.failures for w in writers)} errors; {self.lost} writes lost within the promise; "
             f"the checker has {resource.getrusage(resource.RUSAGE_SELF).ru_maxrss // 1024} MB")
 
@@ -362,20 +425,6 @@ class History:
         yield
         time.sleep(8)
         primary.start()
-        self.accept_loss()
-
-    def accept_loss(self):
-        """Slots that may have lost confirmed writes stay down until an operator does what the warning says."""
-        nodes = {node.address: node for node in self.cluster.nodes}
-
-        def serves():
-            for node in nodes.values():
-                if advice := re.search(r"It has restarted (?:from|with) .*? FAILOVER FORCE on ([0-9.]+):", str(node.call("INFO.WARNINGS"))):
-                    nodes[advice[1]].call("CLUSTER", "FAILOVER", "FORCE")
-                    return False
-            return all(b"cluster_state:ok" in node.call("CLUSTER", "INFO") for node in nodes.values())
-
-        self.cluster.until(serves, "the slots are served, or a warning says how to accept the loss")
 
     def kill_successor(self, _):
         """A replica is killed as soon as it has taken over. It returns first, and has less than its predecessor has saved."""
@@ -390,7 +439,6 @@ class History:
         yield
         time.sleep(4)
         primary.start()
-        self.accept_loss()
 
     def failover(self, _):
         with contextlib.suppress(RuntimeError): # it may have fallen behind
@@ -483,6 +531,12 @@ class History:
         for key, began_s, (when, n), value in writer.reads:
             if value < n and not self.may_lose(when) and not self.may_lose(began_s):
                 self.problems.append(f"{key} was {value} when {n} had been acknowledged")
+
+    def check_scans(self, creator, scanners, client):
+        for key, sent_s in creator.sent.items():
+            seen = [s.seen[key] for s in scanners if key in s.seen]
+            if seen and not self.insist(client, "EXISTS", key) and not any(map(self.may_lose, (sent_s, min(seen)))):
+                self.problems.append(f"SCAN listed {key}, which was lost afterwards")
 
     def check_list(self, key, acknowledged, sent, values):
         if len(set(values)) < len(values):
