@@ -230,8 +230,7 @@ final class HandlerRunner {
             : worker.hasReadAsPrimary && serverFlags.needsAll(session, false);
     worker.hasReadAsPrimary = false;
     if (waits && !session.isPrimary() && out.drained() + out.length() > written) {
-      long offset = context.journal().changedOffset();
-      worker.holdReply(out, written, offset, isChange, serverFlags.needsAll(session, isChange));
+      worker.holdReply(out, written, isChange, serverFlags.needsAll(session, isChange));
     }
   }
 

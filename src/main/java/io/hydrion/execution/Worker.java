@@ -487,11 +487,11 @@ public final class Worker implements MessageSender {
   // ---- replies that wait for replicas
 
   /**
-   * Marks the latest reply as held until replicas have acknowledged the given replication offset.
+   * Marks the latest reply as held until replicas have acknowledged all changes so far.
    *
    * @param written where the reply begins, counted from the writer's first byte
    */
-  void holdReply(RespWriter to, long written, long offset, boolean isChange, boolean needsAll) {
+  void holdReply(RespWriter to, long written, boolean isChange, boolean needsAll) {
     boolean isServed = to == servingOut;
     PendingReplies held = isServed ? servedUnconfirmed : pendingReplies;
     if (held == null) {
@@ -502,7 +502,7 @@ public final class Worker implements MessageSender {
         pendingReplies = held;
       }
     }
-    held.add((int) (written - to.drained()), to.length(), offset, isChange, needsAll);
+    held.add((int) (written - to.drained()), to.length(), 0, isChange, needsAll);
   }
 
   /**
@@ -514,13 +514,24 @@ public final class Worker implements MessageSender {
     if (taken != null) {
       pendingReplies = null;
     }
-    return taken;
+    return withOffset(taken);
   }
 
   @Nullable PendingReplies takeServedUnconfirmed() {
     PendingReplies taken = servedUnconfirmed;
     servedUnconfirmed = null;
-    return taken;
+    return withOffset(taken);
+  }
+
+  /**
+   * Sets the replication offset that held replies wait for. Reading it flushes the journal, so this
+   * is done once for all replies of a pipeline, and not after each command.
+   */
+  private @Nullable PendingReplies withOffset(@Nullable PendingReplies replies) {
+    if (replies != null) {
+      replies.include(context.journal().changedOffset());
+    }
+    return replies;
   }
 
   // ---- messages

@@ -89,6 +89,11 @@ public final class PendingReplies {
     isInSync |= others.isInSync;
   }
 
+  /** Makes these replies also wait for the given replication offset. */
+  public void include(long upTo) {
+    offset = Math.max(offset, upTo);
+  }
+
   /** How much of the replication stream replicas must have, in bytes. */
   public long offset() {
     return offset;
