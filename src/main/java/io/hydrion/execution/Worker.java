@@ -111,6 +111,12 @@ public final class Worker implements MessageSender {
   public CommandInterceptor.@Nullable Admission admission;
 
   /**
+   * Whether the running command, or one nested in it, has read the data of a cluster's primary. Its
+   * reply may then show a write that a failover would lose.
+   */
+  boolean hasReadAsPrimary;
+
+  /**
    * The current client's batch of long-running commands that is about to be handed to another
    * thread, or null.
    */
@@ -481,11 +487,11 @@ public final class Worker implements MessageSender {
   // ---- replies that wait for replicas
 
   /**
-   * Marks the latest reply as held until replicas have acknowledged the given replication offset.
+   * Marks the latest reply as held until replicas have acknowledged all changes so far.
    *
    * @param written where the reply begins, counted from the writer's first byte
    */
-  void holdReply(RespWriter to, long written, long offset, boolean isChange, boolean needsAll) {
+  void holdReply(RespWriter to, long written, boolean isChange, boolean needsAll) {
     boolean isServed = to == servingOut;
     PendingReplies held = isServed ? servedUnconfirmed : pendingReplies;
     if (held == null) {
@@ -496,7 +502,7 @@ public final class Worker implements MessageSender {
         pendingReplies = held;
       }
     }
-    held.add((int) (written - to.drained()), to.length(), offset, isChange, needsAll);
+    held.add((int) (written - to.drained()), to.length(), 0, isChange, needsAll);
   }
 
   /**
@@ -508,13 +514,24 @@ public final class Worker implements MessageSender {
     if (taken != null) {
       pendingReplies = null;
     }
-    return taken;
+    return withOffset(taken);
   }
 
   @Nullable PendingReplies takeServedUnconfirmed() {
     PendingReplies taken = servedUnconfirmed;
     servedUnconfirmed = null;
-    return taken;
+    return withOffset(taken);
+  }
+
+  /**
+   * Sets the replication offset that held replies wait for. Reading it flushes the journal, so this
+   * is done once for all replies of a pipeline, and not after each command.
+   */
+  private @Nullable PendingReplies withOffset(@Nullable PendingReplies replies) {
+    if (replies != null) {
+      replies.include(context.journal().changedOffset());
+    }
+    return replies;
   }
 
   // ---- messages
