@@ -36,7 +36,7 @@ once() {
 
 # The Debian packages that the steps need. A script may add its own.
 packages=(redis-server redis-tools tcl tcl-tls openssl dpkg-dev shellcheck lua5.1 g++ libfaketime nftables
-  iproute2 procps python3 python3-yaml e2fsprogs chromium chromium-driver curl prometheus)
+  iproute2 procps python3 python3-yaml e2fsprogs chromium chromium-driver curl prometheus haproxy)
 
 install_programs() {
   local missing=() package as_root=()
@@ -49,7 +49,7 @@ install_programs() {
     "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}"
   fi
   # Debian starts the services that it has just installed. Only their programs are wanted.
-  for package in redis-server prometheus; do
+  for package in redis-server prometheus haproxy; do
     [[ " ${missing[*]} " != *" $package "* ]] || "${as_root[@]}" service "$package" stop || true
   done
   src/test/compat/reference # what the tests compare with

@@ -72,6 +72,8 @@ final class GroupInterceptor extends ClusterInterceptor {
     request.worker().admission = serves && request.worker().locks().held() == 0 ? UNLOCKED : null;
     if (!serves && settings.get(CLUSTER_WITNESS) && needsReplication(request)) {
       return WITNESS;
+    } else if (!serves && failsHealthCheck(request)) {
+      return Errors.CLUSTER_DOWN;
     } else if (serves
         || !usesData(request)
         || (request.suspension().isRetry() && request.command().has(CommandTrait.EXTERNAL_STATE))) {
@@ -82,6 +84,14 @@ final class GroupInterceptor extends ClusterInterceptor {
       return HELD;
     }
     return session.isRespClient() ? checkClient(request, view) : route(request, view);
+  }
+
+  /** Whether a client asks for the health of a primary that refuses all commands on data. */
+  private boolean failsHealthCheck(Request request) {
+    return request.command().has(CommandTrait.HEALTH_CHECK)
+        && request.session().isRespClient()
+        && cluster.hasJoined()
+        && NodeRole.isStalePrimary(cluster);
   }
 
   /**

@@ -1,9 +1,12 @@
 package io.hydrion.cluster;
 
 import static io.hydrion.config.Directives.CLUSTER_SECRET;
+import static io.hydrion.config.Directives.REQUIREPASS;
 
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.config.Directive;
+import io.hydrion.config.Directives;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.session.Session;
 import io.hydrion.security.acl.AclRules;
@@ -74,11 +77,28 @@ public final class SharedState {
     return !settings.get(CLUSTER_SECRET).isEmpty();
   }
 
+  /**
+   * Applies the last known users and settings, and from now on each change, also while the data is
+   * loading. The server must not accept clients before this returns.
+   */
+  public void start() {
+    settings.excludeFromRewrite(this::overrides);
+    cluster.quorum().fetchSharedState();
+    cluster.quorum().onChange(topology -> adopt());
+    adopt();
+  }
+
+  /** Whether the cluster, rather than this node's configuration, decides a directive's value. */
+  private boolean overrides(Directive<?> directive) {
+    String key = directive == REQUIREPASS ? USER + users.defaultUser().name() : directive.name();
+    return directive == Directives.USER || cluster.quorum().lastKnown().shared().containsKey(key);
+  }
+
   /** Applies the shared users and settings that have changed in the topology. */
   synchronized void adopt() {
     Map<String, String> before = applied;
-    applied = cluster.view().topology().shared();
-    if (isOn()) {
+    applied = cluster.quorum().lastKnown().shared();
+    if (isOn() && !cluster.isClosed()) {
       applied.forEach(
           (key, value) -> {
             if (!value.equals(before.get(key))) {
@@ -106,7 +126,11 @@ public final class SharedState {
   }
 
   private @Nullable String share(Map<String, String> values, Map<String, String> expected) {
-    return share(cluster, new TopologyChange.Share(values, expected));
+    String error = share(cluster, new TopologyChange.Share(values, expected));
+    if (error == null) {
+      cluster.quorum().saveEverywhere();
+    }
+    return error;
   }
 
   /**
@@ -173,6 +197,8 @@ public final class SharedState {
               && (!author.cluster().isDirect() || settings.isReplicationGroup()))) {
         values.put(name, pairs.get(i + 1));
       } else if (name.equals("requirepass")) {
+        // An unchanged setting runs no hook, but another node may have changed the password.
+        users.applyPassword();
         User user = users.defaultUser();
         values.put(USER + user.name(), user.rules().definition());
       }

@@ -50,20 +50,21 @@ final class ConfigRewriter implements Kind.RewriteSink {
     ConfigRewriter rewriter = new ConfigRewriter(all);
     rewriter.read(file);
     for (Directive<?> directive : Directive.all()) {
-      if (directive == Directives.DIR && values.isDirectoryTemporary()) {
+      Object value = values.valueToSave(directive);
+      if (value == null || (directive == Directives.DIR && values.isDirectoryTemporary())) {
         continue;
       }
       if (directive.kind().overridesIncludes() && rewriter.linesOf.containsKey("include")) {
         rewriter.overrideIncludes(directive, values);
       }
-      directive
-          .kind()
-          .rewrite(directive.name(), values.value(directive), directive.defaultValue(), rewriter);
+      directive.kind().rewrite(directive.name(), value, directive.defaultValue(), rewriter);
     }
     lineOwners.forEach(
         (statement, owner) -> {
-          owner.get().forEach(line -> rewriter.line(statement, line, true));
-          rewriter.drop(statement);
+          if (values.valueToSave(Directive.of(statement)) != null) {
+            owner.get().forEach(line -> rewriter.line(statement, line, true));
+            rewriter.drop(statement);
+          }
         });
     rewriter.blankOrphanedLines();
     AtomicFile.write(file, rewriter.content().getBytes(StandardCharsets.ISO_8859_1));

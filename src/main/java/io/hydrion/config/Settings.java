@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -43,6 +44,7 @@ public final class Settings implements SettingsView {
   private final Map<Directive<?>, List<ApplyHook>> hooks = new HashMap<>();
   private final Map<String, Supplier<List<String>>> lineOwners = new HashMap<>();
   private final @Nullable Path temporaryDirectory;
+  private Predicate<Directive<?>> excludedFromRewrite = directive -> false;
   private volatile Object[] values;
   private volatile Object[] typed;
 
@@ -461,6 +463,31 @@ public final class Settings implements SettingsView {
     } finally {
       lock.unlock();
     }
+  }
+
+  /**
+   * Keeps CONFIG REWRITE from saving the current values of the matching directives, because they
+   * are the state of a cluster. The file keeps what the server has started with.
+   */
+  public void excludeFromRewrite(Predicate<Directive<?>> directives) {
+    lock.lock();
+    try {
+      excludedFromRewrite = excludedFromRewrite.or(directives);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The value that CONFIG REWRITE saves; null if the directive's lines stay as they are. */
+  @Nullable Object valueToSave(Directive<?> directive) {
+    if (!excludedFromRewrite.test(directive)) {
+      return value(directive);
+    }
+    // An option or a variable is saved as usual, so that the file is enough for the next start.
+    Origin origin = config.origins[directive.index()];
+    return origin == null || origin.file() != null || directive.statement()
+        ? null
+        : config.values[directive.index()];
   }
 
   /**

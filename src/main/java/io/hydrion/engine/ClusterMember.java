@@ -86,7 +86,7 @@ final class ClusterMember implements AutoCloseable {
   }
 
   /**
-   * Makes a server that is already listening a cluster node.
+   * Makes a server whose ports are already bound a cluster node.
    *
    * @param server the server's RESP listeners
    */

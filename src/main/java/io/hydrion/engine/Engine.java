@@ -19,6 +19,7 @@ import static java.util.Objects.requireNonNull;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.NodeRole;
 import io.hydrion.cluster.ReplicationGroup;
 import io.hydrion.cluster.SharedState;
 import io.hydrion.cluster.migration.MigrationContext;
@@ -531,6 +532,13 @@ public final class Engine implements AutoCloseable {
     Cluster joined =
         new Cluster(id, quorum, announcement, context, executor, replication, transport);
     cluster = joined;
+    Settings settings = context.settings();
+    replication.setServesAsPrimary(() -> NodeRole.servesAsPrimary(joined, settings));
+    settings.excludeFromRewrite(directive -> NodeRole.determines(directive, settings));
+    SharedState shared = joined.shared();
+    if (shared != null) {
+      shared.start();
+    }
     migrations =
         new SlotMigrations(
             new MigrationContext(

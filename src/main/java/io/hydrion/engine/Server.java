@@ -292,6 +292,7 @@ public final class Server implements AutoCloseable {
       } else if (settings.get(CLUSTER_ENABLED)) {
         hydrion.member = ClusterMember.join(engine, server, disk);
       }
+      server.startAccepting(); // only now does a node have the users of its cluster
       listens = true;
       return hydrion;
     } catch (IOException e) {

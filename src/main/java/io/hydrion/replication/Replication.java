@@ -1,5 +1,6 @@
 package io.hydrion.replication;
 
+import static io.hydrion.config.Directives.CLUSTER_WITNESS;
 import static io.hydrion.config.Directives.MAXMEMORY;
 import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
 import static io.hydrion.config.Directives.REPLICAOF;
@@ -78,6 +79,7 @@ public final class Replication implements AutoCloseable {
   private volatile Consumer<Boolean> onRole = isReplica -> {};
   private volatile @Nullable NodePair nodes;
   private volatile BooleanSupplier mayTakeOver = () -> false;
+  private volatile BooleanSupplier servesAsPrimary = () -> true;
   private volatile boolean hasDroppedKeys;
   private volatile boolean isSynced;
   private volatile boolean isStopping;
@@ -540,6 +542,24 @@ public final class Replication implements AutoCloseable {
    */
   public void setMayTakeOver(BooleanSupplier value) {
     mayTakeOver = value;
+  }
+
+  /** Sets the check for whether the cluster lets this node serve as a primary. */
+  public void setServesAsPrimary(BooleanSupplier value) {
+    servesAsPrimary = value;
+  }
+
+  /**
+   * Whether this server may tell clients that it is a primary. Every reply that names the role must
+   * ask this, because a cluster node may neither follow a primary nor serve as one.
+   */
+  public boolean servesAsPrimary() {
+    return link == null && servesAsPrimary.getAsBoolean();
+  }
+
+  /** The role as INFO and the metrics name it. */
+  public String roleName() {
+    return settings.get(CLUSTER_WITNESS) ? "witness" : servesAsPrimary() ? "master" : "slave";
   }
 
   /**

@@ -103,8 +103,8 @@ class ReplicationGroupFormationTest extends RealNodes {
 
   @Test
   void nodeWithData_orOfAnotherMode_doesNotJoinAGroup() throws IOException {
-    Hydrion first = node("a");
-    node("b");
+    Hydrion first = node("a", "cluster-bootstrap-expect", "2");
+    node("b", "cluster-bootstrap-expect", "2");
     awaitReply(first, "CLUSTER INFO", "cluster_ready:1");
     try (Hydrion sharded = node("c", "cluster-shards", "0")) {
       awaitReply(sharded, "CLUSTER PROBLEMS", "another value of cluster-shards");
@@ -141,6 +141,24 @@ class ReplicationGroupFormationTest extends RealNodes {
     awaitReply(returned, "CLUSTER INFO", "cluster_quorum_tolerance:1");
   }
 
+  @Test
+  void twoSeedsThatHaveLostTheirDisks_waitForTheThird() throws IOException {
+    standalone("a", "SET a 1");
+    List<Hydrion> nodes = List.of(node("a"), node("b"), node("c"));
+    nodes.forEach(node -> awaitReply(node, "CLUSTER INFO", "cluster_ready:1"));
+    nodes.parallelStream().forEach(Hydrion::close);
+    FileDisk.deleteTemporary(directory.resolve("b"));
+    FileDisk.deleteTemporary(directory.resolve("c"));
+
+    for (Hydrion empty : List.of(node("b"), node("c"))) {
+      awaitReply(
+          empty,
+          "CLUSTER PROBLEMS",
+          "2 of 3 answer. There is no answer from 127.0.0.1:" + busPorts.get("a"));
+      assertThat(run(empty, "ROLE")).doesNotContain("master");
+    }
+  }
+
   /** An operator who reads a stale tolerance may stop a primary that has no successor yet. */
   @Test
   void shardTolerance_afterAFailover_countsOnlyReplicasInSync() throws IOException {
@@ -175,6 +193,8 @@ class ReplicationGroupFormationTest extends RealNodes {
         node -> awaitReply(node, "CLUSTER PROBLEMS", "Only one node of a new group may have data"));
 
     both.getLast().close();
+    FileDisk.deleteTemporary(directory.resolve("b"));
+    node("b");
 
     awaitReply(empty, "CLUSTER INFO", "cluster_ready:1");
     assertThat(run(empty, "KEYS *")).isEqualTo("[a]");

@@ -2,6 +2,7 @@ package io.hydrion.cluster;
 
 import static io.hydrion.cluster.TwoNodes.AWAIT_TIMEOUT;
 import static io.hydrion.cluster.TwoNodes.call;
+import static java.util.Objects.requireNonNullElse;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -10,12 +11,14 @@ import io.hydrion.TestServers;
 import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.cluster.topology.LocalQuorum;
 import io.hydrion.cluster.topology.MetadataQuorum;
+import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
 import io.hydrion.engine.EngineParts;
 import io.hydrion.protocol.Errors;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
+import io.hydrion.testing.Program;
 import io.hydrion.testing.TestPorts;
 import io.hydrion.testing.TestSocket;
 import io.hydrion.testing.WireClient;
@@ -41,6 +44,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -51,6 +55,7 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.SslOptions;
 import redis.clients.jedis.SslVerifyMode;
 import redis.clients.jedis.exceptions.JedisConnectionException;
+import redis.clients.jedis.exceptions.JedisException;
 
 /**
  * Tests the three client ports of a replication group. The test itself assigns the nodes' roles and
@@ -72,6 +77,9 @@ class ReplicationGroupTest {
     final int port;
     final String id;
     volatile boolean hasLease = true;
+
+    /** The last topology that this node has heard of; null unless it is cut off. */
+    volatile @Nullable Topology frozen;
 
     Member(String... lines) throws IOException {
       Config.Builder config =
@@ -95,12 +103,20 @@ class ReplicationGroupTest {
                       getClass().getClassLoader(),
                       new Class<?>[] {MetadataQuorum.class},
                       (self, method, args) ->
-                          method.getName().equals("hasLease")
-                              ? hasLease
-                              : method.invoke(quorum, args)));
+                          switch (method.getName()) {
+                            case "hasLease" -> hasLease;
+                            case "topology", "lastKnown" ->
+                                requireNonNullElse(frozen, quorum.topology());
+                            default -> method.invoke(quorum, args);
+                          }));
       members.add(this);
       port = server.port();
       id = run("CLUSTER MYID");
+    }
+
+    void cutOff() {
+      frozen = quorum.topology();
+      hasLease = false;
     }
 
     /** Runs a command as an embedding application does. */
@@ -201,6 +217,74 @@ class ReplicationGroupTest {
     assertThat(call(jedis(witness.port), "SET a 1")).startsWith("ERR This node is a witness");
     assertThat(call(jedis(witness.port), "SYNC")).startsWith("NOMASTERLINK");
     assertThat(witness.run("INFO")).contains("role:witness").doesNotContain("db3:");
+  }
+
+  @Test
+  void onlyTheServingPrimary_saysThatItIsOne() throws IOException {
+    form();
+    Member witness = new Member("cluster-witness yes");
+    Member withoutRole = new Member();
+    assertThat(roles(primary)).contains("role:master", "[master", "role, master");
+
+    primary.hasLease = false;
+
+    for (Member member : List.of(primary, replica, witness, withoutRole)) {
+      assertThat(roles(member)).doesNotContain("role:master", "[master", "role, master");
+    }
+    assertThat(roles(primary)).contains("role:slave", "master_link_status:down");
+    assertThat(withoutRole.run("PING")).isEqualTo("PONG");
+    primary.hasLease = true;
+    assertThat(roles(primary)).contains("role:master");
+  }
+
+  private static String roles(Member member) {
+    return member.run("INFO replication") + member.run("ROLE") + member.run("HELLO");
+  }
+
+  @Test
+  @Integration
+  void haproxy_sendsAllClientsToTheServingPrimary() throws IOException {
+    directives.put("requirepass", "pass word");
+    form();
+    Member third = new Member();
+    int port = TestPorts.free();
+    Path file =
+        Files.writeString(
+            directory.resolve("haproxy.cfg"),
+            Files.readString(Path.of("conf/haproxy.cfg"))
+                .replace("bind :6379", "bind 127.0.0.1:" + port)
+                .replace("10.0.0.1:6379", "127.0.0.1:" + primary.port)
+                .replace("10.0.0.2:6379", "127.0.0.1:" + replica.port)
+                .replace("10.0.0.3:6379", "127.0.0.1:" + third.port));
+    ProcessBuilder command = Program.HAPROXY.command("-f", file.toString());
+    command.environment().put("PASSWORD", "pass word");
+    Process haproxy = command.redirectError(directory.resolve("haproxy.log").toFile()).start();
+    clients.add(() -> haproxy.destroyForcibly().waitFor());
+    awaitOnlyBackend(port, primary);
+
+    // The old primary is cut off: it has no lease, and does not hear of its successor.
+    primary.cutOff();
+    change(new TopologyChange.Promote(replica.id, true, 0));
+
+    awaitOnlyBackend(port, replica);
+    assertThat(primary.run("CLUSTER MEMBERS")).contains("myself,master,fail");
+  }
+
+  /** Waits until as many connections in a row as there are nodes all lead to the given one. */
+  private void awaitOnlyBackend(int balancerPort, Member member) {
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .ignoreExceptionsInstanceOf(JedisException.class)
+        .untilAsserted(
+            () -> {
+              for (int i = 0; i < members.size(); i++) {
+                try (Jedis client = new Jedis("127.0.0.1", balancerPort)) {
+                  client.auth("pass word");
+                  assertThat(client.info("server")).contains("tcp_port:" + member.port);
+                  assertThat(client.set("a", "1")).isEqualTo("OK");
+                }
+              }
+            });
   }
 
   @Test
@@ -541,6 +625,7 @@ class ReplicationGroupTest {
     assertThat(events.isClosed()).isTrue();
     for (String command :
         List.of(
+            "PING",
             "GET a",
             "SCAN 0",
             "FLUSHALL",

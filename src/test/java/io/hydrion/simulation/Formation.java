@@ -155,7 +155,10 @@ final class Formation {
    */
   private void startRivals() {
     addHosts();
+    // Rivals are more likely if a majority of the seeds is enough, instead of all.
+    int expected = random.nextBoolean() ? 2 : 0;
     for (SimulatedNode node : cluster.nodes) {
+      node.expectSeeds(expected);
       node.host.dropsGossip = true;
       node.host.delayNanos = 100 * MILLI;
       node.start();

@@ -66,6 +66,11 @@ final class SimulatedNode {
     }
   }
 
+  /** Sets how many seeds must answer before this node founds a cluster; 0 means all. */
+  void expectSeeds(int count) {
+    config.set("cluster-bootstrap-expect", Integer.toString(count));
+  }
+
   void startWithoutSeeds() {
     config.set("cluster-seeds", "");
     start();

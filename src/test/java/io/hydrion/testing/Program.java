@@ -27,6 +27,7 @@ public enum Program {
   CHROMIUM("chromium", "chromium"),
   CHROMEDRIVER("chromedriver", "chromium-driver"),
   GXX("g++", "g++"),
+  HAPROXY("haproxy", "haproxy"),
   KILL("kill", "procps"),
   LUA("lua5.1", "lua5.1"),
   OPENSSL("openssl", "openssl"),
@@ -85,11 +86,12 @@ public enum Program {
 
   public Path path() {
     FirstTierGuard.requireOtherTier(file);
+    // Debian installs daemons in a folder that is only on root's PATH.
+    String searched = System.getenv().getOrDefault("PATH", "") + File.pathSeparator + "/usr/sbin";
     Stream<Path> folders =
         debianPackage == null
             ? Stream.of(referenceFolder().resolve("bin"))
-            : Arrays.stream(System.getenv().getOrDefault("PATH", "").split(File.pathSeparator))
-                .map(Path::of);
+            : Arrays.stream(searched.split(File.pathSeparator)).map(Path::of);
     String remedy =
         debianPackage == null
             ? "src/test/compat/reference fetches it into " + referenceFolder()

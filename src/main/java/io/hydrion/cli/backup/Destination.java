@@ -79,7 +79,8 @@ final class Destination {
   }
 
   private static void requirePrimary(Member node, NodeClient client) throws IOException {
-    if (!"master".equals(client.fields("INFO", "replication").get("role"))) {
+    // A primary that is waiting for a new lease calls itself a replica, but names no primary.
+    if (!client.fields("INFO", "replication").getOrDefault("master_port", "0").equals("0")) {
       throw new TransferException(node.address() + " of the target is a replica now");
     }
   }

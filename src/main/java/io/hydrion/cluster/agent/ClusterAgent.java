@@ -150,6 +150,7 @@ public final class ClusterAgent implements AutoCloseable {
   private final MembershipChanges changes;
   private final HeartbeatSender sender;
   private final StallGuard stalls;
+  private final SharedStateSync sharedState;
 
   /** When gossip last announced this node's metadata. Confined to the agent's thread. */
   private long announcedNanos;
@@ -280,6 +281,8 @@ public final class ClusterAgent implements AutoCloseable {
             watchdog,
             clock);
     stalls = new StallGuard(state, watchdog, leadership, clock);
+    sharedState =
+        new SharedStateSync(id, bus, membership, state, topologyFile, addresses, this::learn);
     bus.serve(
         Kind.HELLO,
         question -> CompletableFuture.completedFuture(ClusterJson.write(local.metadata())));
@@ -340,6 +343,15 @@ public final class ClusterAgent implements AutoCloseable {
 
   private void followSuccessor(String successor, Topology known) {
     changes.followSuccessor(successor, known);
+  }
+
+  SharedStateSync sharedState() {
+    return sharedState;
+  }
+
+  /** Asks other nodes for the users and settings that this node may have missed. Blocks briefly. */
+  void fetchSharedState() {
+    sharedState.fetch(() -> membership.usesSeeds() ? Seeds.busAddresses(settings) : Set.of());
   }
 
   Meetings meetings() {

@@ -149,6 +149,21 @@ public final class RaftQuorum implements MetadataQuorum {
   }
 
   @Override
+  public Topology lastKnown() {
+    return current.sharedState().lastKnown();
+  }
+
+  @Override
+  public void fetchSharedState() {
+    current.fetchSharedState();
+  }
+
+  @Override
+  public void saveEverywhere() {
+    current.sharedState().saveEverywhere();
+  }
+
+  @Override
   public CompletableFuture<Topology> propose(TopologyChange change) {
     return current.propose(change);
   }

@@ -3,6 +3,7 @@ package io.hydrion.cluster.agent;
 import io.hydrion.cluster.bus.SerialExecutor;
 import io.hydrion.cluster.topology.Topology;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -35,6 +36,11 @@ final class TopologyFeed {
   /** Schedules delivery of the newest topology to the listeners. */
   void signal() {
     delivery.execute(this::deliver);
+  }
+
+  /** Completes once the deliveries that are scheduled have ended. */
+  CompletableFuture<Boolean> flush() {
+    return delivery.call(() -> true);
   }
 
   /** Whether the listeners have applied the newest topology. */

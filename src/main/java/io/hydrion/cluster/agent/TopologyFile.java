@@ -9,6 +9,7 @@ import io.hydrion.util.Uninterruptibles;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -16,7 +17,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The newest topology that a node has seen. It is saved in the background, because a node that does
- * not vote has no Raft log, and may be the only survivor. Thread-safe.
+ * not vote has no Raft log, and may be the only survivor. A node also starts with the users and
+ * settings in it. Thread-safe.
  */
 final class TopologyFile {
   private static final Logger LOG = LoggerFactory.getLogger(TopologyFile.class);
@@ -84,6 +86,11 @@ final class TopologyFile {
         writer.execute(this::save);
       }
     }
+  }
+
+  /** Completes once the saves that are scheduled have ended. */
+  CompletableFuture<Boolean> flush() {
+    return writer.call(() -> true);
   }
 
   private void save() {

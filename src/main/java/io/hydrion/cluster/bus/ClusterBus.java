@@ -107,6 +107,8 @@ public final class ClusterBus implements AutoCloseable {
     MEET(11),
     RECOVER(13),
     SEED(14),
+    LAST_KNOWN(15),
+    SAVE(16),
     /**
      * The first message in each direction, {@code id oldest newest @recipient}: the sender's ID,
      * its {@link ClusterVersions}, and a prefix of the intended recipient's ID. Further fields are

@@ -168,12 +168,14 @@ public final class Seeds {
     return new Resolved(found, unresolved);
   }
 
+  /** The bus addresses of the seeds at this moment. It may block. */
+  public static Set<String> busAddresses(Settings settings) {
+    return resolve(settings.get(CLUSTER_SEEDS)).addresses;
+  }
+
   /** The IP addresses of the seeds at this moment. */
   public static List<InetAddress> hosts(Settings settings) {
-    return resolve(settings.get(CLUSTER_SEEDS)).addresses.stream()
-        .map(Addresses::ip)
-        .filter(Objects::nonNull)
-        .toList();
+    return busAddresses(settings).stream().map(Addresses::ip).filter(Objects::nonNull).toList();
   }
 
   private static int busPort(String ports) {
@@ -256,11 +258,16 @@ public final class Seeds {
   }
 
   /**
-   * Whether enough seeds answer to create a cluster: a majority, and at least {@code
-   * cluster-bootstrap-expect}.
+   * How many seeds must answer before a cluster is created. By default that is all of them, because
+   * a silent one may hold the data of a cluster whose other seeds have lost their disks.
    */
+  private int needed() {
+    int expected = settings.get(CLUSTER_BOOTSTRAP_EXPECT);
+    return Math.max(expected > 0 ? expected : count(), count() / 2 + 1);
+  }
+
   boolean areEnoughReached() {
-    return reached.size() > count() / 2 && reached.size() >= settings.get(CLUSTER_BOOTSTRAP_EXPECT);
+    return reached.size() >= needed();
   }
 
   boolean areAllReached() {
@@ -293,7 +300,10 @@ public final class Seeds {
             count(),
             silent.isEmpty()
                 ? "Start the others, or lower cluster-bootstrap-expect."
-                : "There is no answer from " + String.join(", ", silent) + ".");
+                : "There is no answer from "
+                    + String.join(", ", silent)
+                    + ". Start what is missing, or correct cluster-seeds. A cluster that forms"
+                    + " without a seed does not have that seed's data.");
   }
 
   /**

@@ -15,6 +15,20 @@ public interface MetadataQuorum extends AutoCloseable {
   Topology topology();
 
   /**
+   * Like {@link #topology}, but a starting node has the one that it has saved or fetched, and never
+   * goes back to an older one while it replays its Raft log. No slot may be served by it.
+   */
+  default Topology lastKnown() {
+    return topology();
+  }
+
+  /** Lets a starting node update {@link #lastKnown} from other nodes. Blocks briefly. */
+  default void fetchSharedState() {}
+
+  /** Waits until all nodes that answer promptly have applied and saved this node's topology. */
+  default void saveEverywhere() {}
+
+  /**
    * Proposes a change.
    *
    * @return a future that completes with the resulting topology as soon as this node has applied

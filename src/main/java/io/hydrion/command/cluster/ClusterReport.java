@@ -1,6 +1,7 @@
 package io.hydrion.command.cluster;
 
 import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.NodeRole;
 import io.hydrion.cluster.migration.SlotExport;
 import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.cluster.topology.ClusterHealth;
@@ -128,8 +129,9 @@ final class ClusterReport {
 
   void nodes(Cluster cluster, Request request, RespWriter out) {
     StringBuilder text = new StringBuilder();
-    for (Node node : cluster.view().topology().nodes()) {
-      text.append(line(cluster.view(), node, isEncrypted(request))).append('\n');
+    TopologyView view = cluster.view();
+    for (Node node : view.topology().nodes()) {
+      text.append(line(cluster, view, node, isEncrypted(request))).append('\n');
     }
     out.verbatim("txt", Bytes.of(text.toString()));
   }
@@ -143,7 +145,8 @@ final class ClusterReport {
     } else {
       List<Node> replicas = cluster.view().topology().replicas(primary.id());
       out.array(replicas.size());
-      replicas.forEach(replica -> out.bulk(line(cluster.view(), replica, isEncrypted(request))));
+      replicas.forEach(
+          replica -> out.bulk(line(cluster, cluster.view(), replica, isEncrypted(request))));
     }
   }
 
@@ -152,7 +155,7 @@ final class ClusterReport {
   }
 
   /** A node as a line of CLUSTER NODES. */
-  private static String line(TopologyView view, Node node, boolean isEncrypted) {
+  private static String line(Cluster cluster, TopologyView view, Node node, boolean isEncrypted) {
     Topology topology = view.topology();
     NodeInfo info = node.info();
     Node primary = node.primary() == null ? null : topology.node(node.primary());
@@ -164,7 +167,7 @@ final class ClusterReport {
     }
     line.append(isSelf ? " myself," : " ")
         .append(info.isWitness() ? "witness" : node.isPrimary() ? "master" : "slave")
-        .append(node.hasFailed() ? ",fail" : "")
+        .append(hasFailed(cluster, node) ? ",fail" : "")
         .append(info.refusesFailover() ? ",nofailover " : " ")
         .append(primary == null ? "-" : primary.id())
         .append(" 0 0 ")
@@ -336,7 +339,12 @@ final class ClusterReport {
    */
   private static String health(Cluster cluster, Node node) {
     boolean isWhole = node.isPrimary() || cluster.quorum().isSynced(node);
-    return node.hasFailed() ? "fail" : isWhole ? "online" : "loading";
+    return hasFailed(cluster, node) ? "fail" : isWhole ? "online" : "loading";
+  }
+
+  /** A primary that is cut off cannot learn that it has been marked as failed, so it assumes so. */
+  private static boolean hasFailed(Cluster cluster, Node node) {
+    return node.hasFailed() || (cluster.view().isSelf(node) && NodeRole.isStalePrimary(cluster));
   }
 
   void links(Cluster cluster, Request request, RespWriter out) {

@@ -299,7 +299,7 @@ public final class ConnectionCommands {
     } else {
       out.bulk(context.settings().isSharded() ? "cluster" : "standalone");
       out.bulk("role");
-      out.bulk(replication.link() == null ? "master" : "replica");
+      out.bulk(replication.servesAsPrimary() ? "master" : "replica");
     }
     out.bulk("modules");
     ModuleList.write(context.commands(), out);

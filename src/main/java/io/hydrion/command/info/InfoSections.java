@@ -238,7 +238,7 @@ public final class InfoSections {
         Metric.INSTANCE_INFO,
         1,
         "role",
-        sources.replication().link() == null ? "master" : "slave",
+        sources.replication().roleName(),
         "redis_version",
         Version.REDIS,
         "redis_build_id",

@@ -1,6 +1,5 @@
 package io.hydrion.command.replication;
 
-import static io.hydrion.config.Directives.CLUSTER_WITNESS;
 import static io.hydrion.config.Directives.MIN_REPLICAS_MAX_LAG;
 import static io.hydrion.config.Directives.MIN_REPLICAS_TO_WRITE;
 import static io.hydrion.config.Directives.REPLICA_ANNOUNCED;
@@ -25,6 +24,12 @@ import java.util.Locale;
 
 /** The state of replication as INFO and ROLE show it. */
 public final class ReplicationReport {
+  /**
+   * The primary's host for a cluster node that neither serves as a primary nor follows one. It
+   * reports itself as a disconnected replica, because client libraries know no third role.
+   */
+  private static final String NO_HOST = "?";
+
   private final ServerContext context;
   private final DatasetLoader loading;
   private final Settings settings;
@@ -40,10 +45,14 @@ public final class ReplicationReport {
   /** Reports the fields of INFO's replication section. */
   public void info(MetricSink out) {
     PrimaryLink link = replication.link();
-    out.field(
-        "role", settings.get(CLUSTER_WITNESS) ? "witness" : link == null ? "master" : "slave");
+    String role = replication.roleName();
+    out.field("role", role);
     if (link != null) {
       primary(link, out);
+    } else if (role.equals("slave")) {
+      out.field("master_host", NO_HOST);
+      out.field("master_port", 0);
+      out.field("master_link_status", "down");
     }
     replicas(out);
     ReplicationHistory history = replication.history();
@@ -144,7 +153,7 @@ public final class ReplicationReport {
   void role(RespWriter out) {
     PrimaryLink link = replication.link();
     long offset = replication.history().offset();
-    if (link == null) {
+    if (replication.servesAsPrimary()) {
       out.array(3);
       out.bulk("master");
       out.integer(offset);
@@ -161,9 +170,9 @@ public final class ReplicationReport {
     }
     out.array(5);
     out.bulk("slave");
-    out.bulk(link.host());
-    out.integer(link.port());
-    out.bulk(Bytes.lower(link.state().name()));
-    out.integer(link.isUp() ? offset : -1);
+    out.bulk(link == null ? NO_HOST : link.host());
+    out.integer(link == null ? 0 : link.port());
+    out.bulk(link == null ? "none" : Bytes.lower(link.state().name()));
+    out.integer(link != null && link.isUp() ? offset : -1);
   }
 }

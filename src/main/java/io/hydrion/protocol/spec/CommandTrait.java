@@ -35,7 +35,7 @@ public enum CommandTrait {
 
   /**
    * Clients use the command to check the server's health, so it fails while changes cannot be
-   * persisted.
+   * persisted, and on the primary of a replication group that is cut off.
    */
   HEALTH_CHECK,
 

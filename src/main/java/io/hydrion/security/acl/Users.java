@@ -163,7 +163,7 @@ public final class Users {
   }
 
   /** Gives the default user the password from {@code requirepass}. */
-  private synchronized void applyPassword() {
+  public synchronized void applyPassword() {
     String password = settings.getOrNull(REQUIREPASS);
     AclRules rules = defaultUser.rules().copy();
     applyKnown(rules, "resetpass");

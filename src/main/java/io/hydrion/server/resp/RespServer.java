@@ -123,11 +123,12 @@ public final class RespServer implements AutoCloseable {
   private @Nullable Channel unixListener;
   private @Nullable Path unixSocket;
   private volatile int port;
+  private volatile boolean isAccepting;
   private volatile long nextPingMillis = Long.MAX_VALUE;
   private final AtomicLong pings = new AtomicLong();
 
   /**
-   * Creates the event loops. Connections are accepted only after {@link #listen}.
+   * Creates the event loops. Connections are accepted only after {@link #startAccepting}.
    *
    * @param localThreads how many of the loops serve clients on this machine
    */
@@ -200,7 +201,10 @@ public final class RespServer implements AutoCloseable {
     }
   }
 
-  /** Accepts connections on all configured addresses, the ports and the Unix socket. */
+  /**
+   * Binds all configured addresses, the ports and the Unix socket. Clients that connect wait in the
+   * kernel's backlog until {@link #startAccepting}.
+   */
   public void listen() throws IOException {
     listenTcp(settings.isEphemeral(PORT));
     String path = settings.getOrNull(UNIXSOCKET);
@@ -217,6 +221,15 @@ public final class RespServer implements AutoCloseable {
     settings.onChange(TLS_PORT, portHook);
     backend.timers().every(CHECK_MILLIS, this::checkClients);
     nextPingMillis = Long.MIN_VALUE;
+  }
+
+  /** Starts accepting connections, also on listeners that are bound later. */
+  public synchronized void startAccepting() {
+    isAccepting = true;
+    listeners.forEach(listener -> listener.config().setAutoRead(true));
+    if (unixListener != null) {
+      unixListener.config().setAutoRead(true);
+    }
   }
 
   /**
@@ -378,6 +391,7 @@ public final class RespServer implements AutoCloseable {
         new ServerBootstrap()
             .group(acceptor, loops)
             .channel(type)
+            .option(ChannelOption.AUTO_READ, isAccepting)
             .handler(
                 new ChannelInboundHandlerAdapter() {
                   @Override

@@ -1,0 +1,150 @@
+package io.hydrion.cluster;
+
+import static io.hydrion.cluster.TwoNodes.AWAIT_TIMEOUT;
+import static io.hydrion.cluster.TwoNodes.call;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.KeptServers;
+import io.hydrion.testing.TestPorts;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import redis.clients.jedis.Jedis;
+
+/** Tests what a node takes from its configuration file, and what from its cluster, at a start. */
+@Integration
+class SharedStateRestartTest extends RealNodes {
+  private final List<Integer> busPorts = Stream.generate(TestPorts::free).limit(3).toList();
+  private int shards = 1;
+
+  private Path file(int number) {
+    return directory.resolve(number + ".conf");
+  }
+
+  /** Starts a node from its configuration file, which is written at the first start. */
+  private Hydrion node(int number, String... options) throws IOException {
+    if (!Files.exists(file(number))) {
+      Files.writeString(
+          file(number),
+          """
+          dir %s
+          bind 127.0.0.1
+          port %d
+          save ""
+          repl-diskless-sync-delay 0
+          requirepass old
+          user reader on >reads +@all
+          cluster-enabled yes
+          cluster-shards %d
+          cluster-replicas 2
+          cluster-secret s3cret
+          cluster-port %d
+          cluster-seeds "%s"
+          """
+              .formatted(
+                  Files.createDirectories(directory.resolve("node" + number)),
+                  TestPorts.free(),
+                  shards,
+                  number < busPorts.size() ? busPorts.get(number) : TestPorts.free(),
+                  busPorts.stream()
+                      .map(port -> "127.0.0.1:1@" + port)
+                      .collect(Collectors.joining(" "))));
+    }
+    List<String> arguments = new ArrayList<>(List.of(file(number).toString()));
+    arguments.addAll(List.of(options));
+    servers.add(Hydrion.start(Config.load(arguments, Map.of(), InputStream.nullInputStream())));
+    return servers.getLast();
+  }
+
+  private List<Hydrion> form() throws IOException {
+    List<Hydrion> nodes = List.of(node(0), node(1), node(2));
+    nodes.forEach(SharedStateRestartTest::awaitReady);
+    return nodes;
+  }
+
+  private static void awaitReady(Hydrion node) {
+    await().atMost(AWAIT_TIMEOUT).until(() -> run(node, "CLUSTER INFO").contains("ready:1"));
+  }
+
+  private static String run(Hydrion node, String command) {
+    return KeptServers.run(node.client(), command.split(" "));
+  }
+
+  private static void assertNewUsers(Hydrion node) {
+    try (Jedis client = TwoNodes.direct(node)) {
+      assertThat(call(client, "AUTH old")).startsWith("WRONGPASS");
+      assertThat(call(client, "AUTH reader reads")).startsWith("WRONGPASS");
+      assertThat(call(client, "AUTH new")).isEqualTo("OK");
+    }
+  }
+
+  private static void changeUsers(Hydrion node) {
+    assertThat(run(node, "ACL DELUSER reader")).isEqualTo("1");
+    assertThat(run(node, "CONFIG SET requirepass new min-replicas-sync 1")).isEqualTo("OK");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1})
+  void acknowledgedChange_isInEachNodesDirectory_andNotInItsConfiguration(int clusterShards)
+      throws IOException {
+    shards = clusterShards;
+    List<Hydrion> nodes = form();
+    changeUsers(nodes.getFirst());
+    // This is what a kill directly after the reply would leave.
+    Path saved = directory.resolve("node2/cluster/topology.json");
+    byte[] atReply = Files.readAllBytes(saved);
+    nodes.forEach(SharedStateRestartTest::assertNewUsers);
+
+    for (int i = 0; i < nodes.size(); i++) {
+      assertThat(run(nodes.get(i), "CONFIG SET maxmemory-samples 7")).isEqualTo("OK");
+      assertThat(run(nodes.get(i), "CONFIG REWRITE")).isEqualTo("OK");
+      assertThat(Files.readString(file(i)))
+          .contains("maxmemory-samples 7", "requirepass old", "user reader on >reads")
+          .doesNotContain("replicaof", "min-replicas-sync", "user default");
+    }
+    nodes.parallelStream().forEach(Hydrion::close);
+    Files.write(saved, atReply);
+
+    Hydrion alone = node(2);
+    assertNewUsers(alone);
+    assertThat(run(alone, "CONFIG GET min-replicas-sync")).contains("1");
+    assertThat(run(alone, "INFO replication")).doesNotContain("role:master");
+    assertNewUsers(node(1));
+    assertNewUsers(node(0));
+  }
+
+  @Test
+  void nodesThatMissedAChange_fetchItFirst_andALostPasswordCanBeReplaced() throws IOException {
+    List<Hydrion> nodes = form();
+    nodes.getLast().close();
+    changeUsers(nodes.getFirst());
+
+    Hydrion returned = node(2, "--user", "rescue", "on", ">temporary", "+@all");
+    assertNewUsers(returned);
+    assertNewUsers(node(3));
+
+    awaitReady(returned);
+    try (Jedis client = TwoNodes.direct(returned)) {
+      assertThat(call(client, "AUTH rescue temporary")).isEqualTo("OK");
+      // The password equals this node's own setting, but must still replace the shared one.
+      assertThat(call(client, "CONFIG SET requirepass old")).isEqualTo("OK");
+      try (Jedis other = TwoNodes.direct(nodes.getFirst())) {
+        assertThat(call(other, "AUTH old")).isEqualTo("OK");
+      }
+      assertThat(call(client, "ACL DELUSER rescue")).isEqualTo("1");
+    }
+  }
+}
