@@ -7,7 +7,7 @@ import static io.hydrion.config.Directives.CLUSTER_WEIGHT;
 import static io.hydrion.config.Directives.REPLICAOF;
 
 import io.hydrion.cluster.topology.Node;
-import io.hydrion.cluster.topology.TopologyView;
+import io.hydrion.cluster.topology.Topology;
 import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
 
@@ -23,15 +23,17 @@ public final class NodeRole {
    * even without slots, unless it is waiting for the cluster to give it a role.
    */
   public static boolean servesAsPrimary(Cluster cluster, Settings settings) {
-    TopologyView view = cluster.view();
-    Node self = view.self();
-    if (self == null || !self.isPrimary() || self.hasFailed() || !cluster.hasLease()) {
-      return false;
+    Topology known = cluster.quorum().lastKnown();
+    Node self = known.node(cluster.id());
+    if (self != null && known.hasSlots(self.id())) {
+      return !self.hasFailed()
+          && cluster.hasLease()
+          && cluster.view().topology().hasSlots(self.id());
     }
     boolean getsRoleAssigned =
         settings.isReplicationGroup()
             || (!settings.get(CLUSTER_SEEDS).isBlank() && settings.get(CLUSTER_REBALANCE));
-    return view.topology().hasSlots(self.id()) || !getsRoleAssigned;
+    return !getsRoleAssigned && (self == null || self.isPrimary());
   }
 
   /**

@@ -91,7 +91,9 @@ public final class SharedState {
   /** Whether the cluster, rather than this node's configuration, decides a directive's value. */
   private boolean overrides(Directive<?> directive) {
     String key = directive == REQUIREPASS ? USER + users.defaultUser().name() : directive.name();
-    return directive == Directives.USER || cluster.quorum().lastKnown().shared().containsKey(key);
+    return directive == Directives.USER
+        || SETTINGS.contains(key)
+        || cluster.quorum().lastKnown().shared().containsKey(key);
   }
 
   /** Applies the shared users and settings that have changed in the topology. */

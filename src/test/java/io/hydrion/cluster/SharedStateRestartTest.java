@@ -141,10 +141,11 @@ class SharedStateRestartTest extends RealNodes {
       assertThat(call(client, "AUTH rescue temporary")).isEqualTo("OK");
       // The password equals this node's own setting, but must still replace the shared one.
       assertThat(call(client, "CONFIG SET requirepass old")).isEqualTo("OK");
-      try (Jedis other = TwoNodes.direct(nodes.getFirst())) {
-        assertThat(call(other, "AUTH old")).isEqualTo("OK");
-      }
-      assertThat(call(client, "ACL DELUSER rescue")).isEqualTo("1");
+    }
+    try (Jedis client = TwoNodes.direct(nodes.getFirst())) {
+      assertThat(call(client, "AUTH old")).isEqualTo("OK");
+      call(client, "ACL DELUSER rescue");
+      assertThat(run(returned, "ACL USERS")).isEqualTo("[default]");
     }
   }
 }
