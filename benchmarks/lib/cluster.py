@@ -88,7 +88,7 @@ def planned(c):
         time.sleep(1)
         first = len(acknowledged) - 1
         old.call("SENTINEL", "FAILOVER", PRIMARY_NAME, port=SENTINEL_PORT)
-        c.until(lambda: old.call("ROLE")[0] == b"slave", "the old primary is a replica")
+        c.until(lambda: old.call("ROLE")[3:4] not in ([], [b"none"]), "the old primary is a replica")
         demoted_s = time.monotonic()
         c.until(lambda: acknowledged[-1] > demoted_s + 1, "the client writes again")
     finally:
