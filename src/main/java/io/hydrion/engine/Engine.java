@@ -20,6 +20,7 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.ReplicationGroup;
+import io.hydrion.cluster.ReportedRole;
 import io.hydrion.cluster.SharedState;
 import io.hydrion.cluster.migration.MigrationContext;
 import io.hydrion.cluster.migration.SlotMigrations;
@@ -531,6 +532,13 @@ public final class Engine implements AutoCloseable {
     Cluster joined =
         new Cluster(id, quorum, announcement, context, executor, replication, transport);
     cluster = joined;
+    Settings settings = context.settings();
+    replication.setServesAsPrimary(() -> ReportedRole.servesAsPrimary(joined, settings));
+    settings.excludeFromRewrite(directive -> ReportedRole.determines(directive, settings));
+    SharedState shared = joined.shared();
+    if (shared != null) {
+      shared.start();
+    }
     migrations =
         new SlotMigrations(
             new MigrationContext(
@@ -612,7 +620,9 @@ public final class Engine implements AutoCloseable {
           "A witness holds no data, but its directory has some. Use an empty one.");
     }
     DeclaredStores.check(context.settings());
-    group.start(() -> DeclaredStores.apply(context), requireNonNull(migrations).switchover()::spreadTopology);
+    group.start(
+        () -> DeclaredStores.apply(context),
+        requireNonNull(migrations).switchover()::spreadTopology);
   }
 
   /**

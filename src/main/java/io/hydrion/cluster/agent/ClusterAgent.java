@@ -1,8 +1,8 @@
 package io.hydrion.cluster.agent;
 
-import static io.hydrion.config.Directives.CLUSTER_AUTO_RECOVERY;
 import static io.hydrion.config.Directives.BIND;
 import static io.hydrion.config.Directives.CLUSTER_ACKS;
+import static io.hydrion.config.Directives.CLUSTER_AUTO_RECOVERY;
 import static io.hydrion.config.Directives.CLUSTER_FILE;
 import static io.hydrion.config.Directives.CLUSTER_REBALANCE;
 import static io.hydrion.config.Directives.CLUSTER_REPLICAS;
@@ -115,10 +115,13 @@ public final class ClusterAgent implements AutoCloseable {
   public record Progress(
       long offset,
       boolean hasKeys,
-      Set<String> inSync, Set<String> unawaited, boolean isSuspect,
+      Set<String> inSync,
+      Set<String> unawaited,
+      boolean isSuspect,
       boolean acceptsLoss,
       boolean mayHaveLostWrites,
-      boolean hasLoadedData, boolean hasAppendLog) {}
+      boolean hasLoadedData,
+      boolean hasAppendLog) {}
 
   private final Settings settings;
   private final Clock clock;
@@ -152,6 +155,7 @@ public final class ClusterAgent implements AutoCloseable {
   private final MembershipChanges changes;
   private final HeartbeatSender sender;
   private final StallGuard stalls;
+  private final SharedStateSync sharedState;
 
   /** When gossip last announced this node's metadata. Confined to the agent's thread. */
   private long announcedNanos;
@@ -282,6 +286,8 @@ public final class ClusterAgent implements AutoCloseable {
             watchdog,
             clock);
     stalls = new StallGuard(state, watchdog, leadership, clock);
+    sharedState =
+        new SharedStateSync(id, bus, membership, state, topologyFile, addresses, this::learn);
     bus.serve(
         Kind.HELLO,
         question -> CompletableFuture.completedFuture(ClusterJson.write(local.metadata())));
@@ -344,6 +350,15 @@ public final class ClusterAgent implements AutoCloseable {
     changes.followSuccessor(successor, known);
   }
 
+  SharedStateSync sharedState() {
+    return sharedState;
+  }
+
+  /** Asks other nodes for the users and settings that this node may have missed. Blocks briefly. */
+  void fetchSharedState() {
+    sharedState.fetch(() -> membership.usesSeeds() ? Seeds.busAddresses(settings) : Set.of());
+  }
+
   Meetings meetings() {
     return meetings;
   }
@@ -376,7 +391,8 @@ public final class ClusterAgent implements AutoCloseable {
         settings.get(CLUSTER_REPLICAS),
         membership.usesSeeds() && !discovery.awaitsFounders(state.topology(), clock.nanos()),
         settings.get(CLUSTER_REBALANCE),
-        !settings.get(CLUSTER_ACKS).equals("in-sync"), settings.get(CLUSTER_AUTO_RECOVERY),
+        !settings.get(CLUSTER_ACKS).equals("in-sync"),
+        settings.get(CLUSTER_AUTO_RECOVERY),
         nodes -> !membership.usesSeeds() || seeds.haveMajorityAmong(nodes));
   }
 
