@@ -97,13 +97,15 @@ class Server:
     :param tls: whether load comes to a TLS port
     :param is_redis: whether it knows Redis's directives for persistence
     :param is_cold: whether it is used at once; else Hydrion's warm-up ends first
+    :param port: the port it listens on; None: any
     """
 
-    def __init__(self, name, command, core=None, args=(), start_limit_s=300, directory=None, tls=False, is_redis=True, is_cold=False):
+    def __init__(self, name, command, core=None, args=(), start_limit_s=300, directory=None, tls=False, is_redis=True, is_cold=False,
+                 port=None):
         self.name, self.label = name, name
         self.is_kept = directory is not None
         self.dir = directory or tempfile.mkdtemp(prefix=f"bench-{name}-")
-        self.port = free_port()
+        self.port = port or free_port()
         no_files = ["--save", "", "--appendonly", "no"] if is_redis else []
         line = [*command, "--port", str(self.port), "--dir", self.dir, *no_files, *args]
         self.load_args = ["-p", str(self.port)]

@@ -13,23 +13,12 @@ import tempfile
 import threading
 import time
 
-from common import Load, Server, alternate, commands, cores, fail, free_port, load, median, need_tools, report, say, spread, table
+import rejoin
+from common import Load, Server, alternate, commands, cores, free_port, load, median, need_tools, report, say, spread, table
+from rejoin import PATIENCE_S, is_up, wait_until
 
 KEYS = 1_000_000
 CALM = ("--repl-diskless-sync-delay", "0", "--repl-timeout", "600")
-PATIENCE_S = 600
-
-
-def wait_until(condition, what):
-    end_s = time.monotonic() + PATIENCE_S
-    while not condition():
-        if time.monotonic() > end_s:
-            fail(f"gave up waiting until {what}")
-        time.sleep(0.005)
-
-
-def is_up(replica):
-    return replica.info("replication").get("master_link_status") == "up"
 
 
 def offset(server):
@@ -259,8 +248,14 @@ def main():
     p.add_argument("--seconds", type=float, default=2.0, help="length of one measurement (2)")
     p.add_argument("--keys", type=int, default=5_000_000, help="keys of the first copy (5,000,000)")
     p.add_argument("--away", type=float, default=15, help="for how many seconds of full load a replica is away (15)")
-    p.add_argument("--out", help="write the report there (default: results/replication.md)")
+    p.add_argument("--full-sync", action="store_true", help="only time a full sync and SAVE, against valkey-server")
+    p.add_argument("--crash", action="store_true", help="only time the return of a killed node to its replication group")
+    p.add_argument("--megabytes", type=int, default=1000, help="the data for these two, in values of 1 KB (1000)")
+    p.add_argument("--out", help="write the report there (default: results/replication.md, full-sync.md or crash.md)")
     a = p.parse_args()
+    if a.full_sync or a.crash:
+        (rejoin.full_sync if a.full_sync else rejoin.crash)(a)
+        return
     need_tools("redis-server", "redis-benchmark", "redis-cli")
     start, begun_s, servers = commands(), time.monotonic(), []
     costs, shares, waited, lagged, gone, copies, saves, synced = {}, {}, {}, {}, {}, {}, {}, []

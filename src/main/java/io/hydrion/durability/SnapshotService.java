@@ -285,8 +285,16 @@ public final class SnapshotService {
     assert snapshot != null : "more snapshots than permits";
     snapshot.setReplicationOffset(at[0]);
     snapshot.setFunctions(libraries);
+    snapshot.yieldTo(this::keyAccesses);
     snapshot.delayKeys(() -> settings.get(RDB_KEY_SAVE_DELAY));
     return snapshot;
+  }
+
+  private long keyAccesses() {
+    return context
+        .telemetry()
+        .counters()
+        .sinceStart(of -> of.keyspaceHits + of.keyspaceMisses + of.dirty);
   }
 
   /**

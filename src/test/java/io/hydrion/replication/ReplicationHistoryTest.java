@@ -3,6 +3,7 @@ package io.hydrion.replication;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.engine.Engine;
+import io.hydrion.engine.EngineParts;
 import io.hydrion.persistence.log.ReplicationOffsetMarker;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestClient;
@@ -38,6 +39,18 @@ class ReplicationHistoryTest {
       replicas.check(true);
       assertThat(history.isKept()).isFalse();
       assertThat(history.ids().id()).isNotEqualTo(id);
+    }
+  }
+
+  /** A cluster node starts as a primary, and only then learns whose stream it continues. */
+  @Test
+  void restoredStream_keepsItsSelectedDatabase_onAPrimary() {
+    try (Engine engine = TestClient.newEngine(new ManualClock())) {
+      ReplicationHistory history = engine.backend().replication().history();
+      BacklogFile none = new BacklogFile(new FileDisk(), directory.resolve("none"));
+      history.restore(new ReplicationOffsetMarker(ID, 50, 7, 14), true, false, none);
+      assertThat(EngineParts.journal(engine).database()).isEqualTo(7);
+      assertThat(history.changedOffset()).isEqualTo(36);
     }
   }
 

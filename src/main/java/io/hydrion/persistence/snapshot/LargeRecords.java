@@ -59,7 +59,7 @@ final class LargeRecords {
   private final AtomicBoolean imaging;
   private final RdbOutput out;
   private final RdbKeyWriter keys;
-  private final Snapshot.Pace pace = new Snapshot.Pace();
+  private final Snapshot.Pace pace;
   private final Entry lookup = new Entry();
   private final List<DeferredKey> deferredKeys = new ArrayList<>();
   private final AtomicLong stringCopiesLeft;
@@ -96,6 +96,7 @@ final class LargeRecords {
 
   LargeRecords(Snapshot snapshot, Keyspace keyspace, int number, boolean compresses) {
     this.snapshot = snapshot;
+    pace = snapshot.pace();
     this.number = number;
     stringCopiesLeft =
         new AtomicLong(

@@ -49,7 +49,7 @@ public final class Snapshot {
    *
    * The walker and the file's thread pause for as long as they work: without a spare core, the
    * scheduler then runs them promptly, and does not preempt them in the middle of a step while they
-   * hold a lock.
+   * hold a lock. That only matters to clients, so they do not pause while no key is being accessed.
    *
    * Up to Keyspace.SNAPSHOTS_MAX snapshots can be made at the same time; each has a bit of its own
    * in every record.
@@ -90,6 +90,9 @@ public final class Snapshot {
   private static final long WORK_NANOS = 200_000;
 
   private static final long REST_NANOS_MAX = 1_000_000;
+
+  /** For how long after the last access to a key the snapshot's threads keep pausing. */
+  private static final long ACTIVE_NANOS = 100_000_000;
 
   /**
    * What a snapshot is made for.
@@ -151,6 +154,10 @@ public final class Snapshot {
   private volatile @Nullable Throwable failure;
   private volatile @Nullable Thread walker;
   private LongSupplier keyDelayMicros = () -> 0;
+  private LongSupplier accesses = () -> 0;
+
+  /** The pace of the walker. */
+  private final Pace pace = new Pace();
 
   private Snapshot(
       Keyspace keyspace, int number, boolean compresses, Usage usage, @Nullable BitSet slots) {
@@ -331,6 +338,13 @@ public final class Snapshot {
     keyDelayMicros = micros;
   }
 
+  /**
+   * Makes {@link #write} leave half of the time to clients while this count of key accesses grows.
+   */
+  public void yieldTo(LongSupplier keyAccesses) {
+    accesses = keyAccesses;
+  }
+
   /** Makes {@link #write} leave out what the disk tier cannot read, instead of failing. */
   public void skipDamage() {
     skipsDamage = true;
@@ -364,6 +378,10 @@ public final class Snapshot {
 
   Usage usage() {
     return usage;
+  }
+
+  Pace pace() {
+    return pace;
   }
 
   SnapshotQueue queue() {
@@ -441,7 +459,6 @@ public final class Snapshot {
     }
     Part writer = new Part(cold.shard);
     writer.keys.setDialect(dialect);
-    Pace pace = new Pace();
     try {
       cold.keys.forEach(
           disk,
@@ -470,7 +487,7 @@ public final class Snapshot {
 
   /** The loop of the thread that writes the file. */
   private void append(RdbFileWriter file) {
-    Pace pace = new Pace();
+    Pace filePace = new Pace();
     try {
       for (int db = 0; db < keysOf.length; db++) {
         if (keysOf[db] > 0) {
@@ -481,7 +498,7 @@ public final class Snapshot {
         file.append(chunk.bytes, 0, chunk.length());
         queue.recycle(chunk);
         if (queue.size() < QUEUED_BUSY) {
-          pace.pauseIfDue();
+          filePace.pauseIfDue();
         }
       }
     } catch (IOException | RuntimeException | Error e) {
@@ -489,18 +506,28 @@ public final class Snapshot {
     }
   }
 
-  /** Makes a thread pause for about half of its time. */
-  static final class Pace {
+  /** Makes a thread pause for about half of its time while clients are active. */
+  final class Pace {
     private long began = System.nanoTime();
+    private long seen = accesses.getAsLong();
+    private long activeUntil = began + ACTIVE_NANOS;
 
     /**
      * Pauses for as long as the thread has worked since its last pause, once that reaches {@code
      * WORK_NANOS}.
      */
     void pauseIfDue() {
-      long worked = System.nanoTime() - began;
+      long now = System.nanoTime();
+      long worked = now - began;
       if (worked >= WORK_NANOS) {
-        LockSupport.parkNanos(Math.min(worked, REST_NANOS_MAX));
+        long count = accesses.getAsLong();
+        if (count != seen) {
+          seen = count;
+          activeUntil = now + ACTIVE_NANOS;
+        }
+        if (activeUntil - now > 0) {
+          LockSupport.parkNanos(Math.min(worked, REST_NANOS_MAX));
+        }
         began = System.nanoTime();
       }
     }
@@ -614,7 +641,6 @@ public final class Snapshot {
       int slot = shard.firstSlot();
       int end = slot + shard.slots();
       long cursor = 0;
-      Pace pace = new Pace();
       while (slot < end) {
         while (queue.size() > QUEUED_BUSY) {
           LockSupport.parkNanos(WAIT_NANOS);

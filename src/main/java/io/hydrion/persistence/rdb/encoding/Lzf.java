@@ -1,6 +1,7 @@
 package io.hydrion.persistence.rdb.encoding;
 
 import io.hydrion.util.Buffers;
+import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 
 /**
@@ -24,7 +25,46 @@ final class Lzf {
    * @throws RdbFormatException when the input does not yield them
    */
   static void expand(byte[] in, int off, int len, byte[] out, int outLength) {
-    expand(in, off, len, ByteBuffer.wrap(out, 0, outLength), true);
+    int end = off + len;
+    int i = off;
+    int o = 0;
+    // Most runs and references are short. While there is room behind them, copy whole words.
+    while (i < end - LITERALS_MAX && o <= outLength - LITERALS_MAX) {
+      int control = in[i] & 0xff;
+      if (control < LITERALS_MAX) {
+        copyWords(in, i + 1, out, o, control + 1);
+        i += control + 2;
+        o += control + 1;
+        continue;
+      }
+      int n = (control >> 5) + 2;
+      if (control >= 7 << 5) {
+        n += in[++i] & 0xff;
+      }
+      int from = o - ((control & 0x1f) << 8 | in[i + 1] & 0xff) - 1;
+      i += 2;
+      check(from >= 0 && n <= outLength - o);
+      if (n <= LITERALS_MAX && o - from >= Long.BYTES) {
+        copyWords(out, from, out, o, n);
+        o += n;
+      } else {
+        for (int last = o + n, piece; o < last; o += piece) {
+          piece = Math.min(last - o, o - from);
+          System.arraycopy(out, from, out, o, piece);
+        }
+      }
+    }
+    expand(in, i, end - i, ByteBuffer.wrap(out, o, outLength - o), true);
+  }
+
+  /** Copies at least {@code n} bytes and at most {@link #LITERALS_MAX}, eight at a time. */
+  private static void copyWords(byte[] from, int off, byte[] to, int at, int n) {
+    Bytes.putLong(to, at, Bytes.getLong(from, off));
+    Bytes.putLong(to, at + 8, Bytes.getLong(from, off + 8));
+    if (n > 16) {
+      Bytes.putLong(to, at + 16, Bytes.getLong(from, off + 16));
+      Bytes.putLong(to, at + 24, Bytes.getLong(from, off + 24));
+    }
   }
 
   /**

@@ -9,14 +9,32 @@ import java.util.Arrays;
 /** Compresses strings into the {@link Lzf} format, reusing one table. For one thread. */
 final class LzfCompressor {
   /*
-   * The hash table holds the last position of each three-byte sequence. Positions keep increasing
-   * across strings, and those at or below `base` belong to earlier strings, so the table never
-   * needs clearing.
+   * The search for repetitions is that of LZ4. The hash table holds the last position of each
+   * four-byte sequence. The longer no repetition is found, the more bytes are skipped between two
+   * lookups, and literals are copied only once their end is known. So a string that does not compress
+   * costs few lookups and no output.
+   *
+   * A string is copied to an array one block at a time, because arrays are read faster than buffers.
+   * Positions keep increasing across blocks, and those at or below `base` belong to earlier blocks, so
+   * the table never needs clearing.
    */
+
   private static final int LITERALS_MAX = 32;
   private static final int REFERENCE_MAX = 264;
+  private static final int REFERENCE_BYTES_MAX = 3;
+
+  /** How many bytes shorter a result must be, to pay for its longer header in an RDB file. */
+  private static final int OVERHEAD = 4;
+
   private static final int DISTANCE_MAX = 8192;
   private static final int HASH_BITS = 13;
+
+  /** After each 2^4 failed lookups in a row, one more byte is skipped between two lookups. */
+  private static final int SKIP_BITS = 4;
+
+  /** The number of bytes that may be read or overwritten after the end of a block or its result. */
+  private static final int SLACK = 2 * Long.BYTES;
+
   private static final int KEPT_MAX = 64 * 1024;
 
   /** A sample is long enough to contain the most distant reference. */
@@ -26,6 +44,7 @@ final class LzfCompressor {
 
   private int[] last = {};
   private int base;
+  private byte[] block = Bytes.EMPTY;
   private byte[] out = Bytes.EMPTY;
 
   /** The result of the last compression. */
@@ -67,48 +86,70 @@ final class LzfCompressor {
     if (!prepare(len)) {
       return 0;
     }
-    int shift = base + 1 - off;
-    base += len;
-    int end = off + len;
-    int i = off;
-    int o = 1; // Reserve output byte 0 for the control byte of the first LZF literal run.
-    int literals = 0;
-    while (i < end) {
-      int n = 0;
-      int from = 0;
-      if (i + 2 < end) {
-        int h = hash(in, i);
-        from = last[h] - shift;
-        last[h] = i + shift;
-        if (from >= off && i - from <= DISTANCE_MAX) {
-          n = matching(in, from, i, Math.min(REFERENCE_MAX, end - i));
-        }
-      }
-      if (o + 4 >= len) {
-        return 0;
-      }
-      if (n < 3) {
-        out[o++] = Buffers.get(in, i++);
-        if (++literals == LITERALS_MAX) {
-          out[o - literals - 1] = LITERALS_MAX - 1;
-          literals = 0;
-          o++;
-        }
+    int o = 0;
+    for (int done = 0, n; done < len && o >= 0; done += n) {
+      n = Math.min(len - done, KEPT_MAX);
+      Buffers.copy(in, off + done, block, 0, n);
+      o = encodeBlock(n, o, len - OVERHEAD);
+    }
+    return Math.max(o, 0);
+  }
+
+  /**
+   * Appends the compressed block to the output.
+   *
+   * @return the new length of the output; -1 if it would exceed {@code limit}
+   */
+  private int encodeBlock(int end, int at, int limit) {
+    byte[] in = block;
+    int[] table = last;
+    int shift = base + 1;
+    base += end;
+    int o = at;
+    int literalsFrom = 0;
+    int misses = 0;
+    for (int i = 0; i <= end - Integer.BYTES; ) {
+      int word = Bytes.getInt(in, i);
+      int h = word * 0x9e3779b1 >>> 32 - HASH_BITS;
+      int from = table[h] - shift;
+      table[h] = i + shift;
+      if (from < 0 || i - from > DISTANCE_MAX || Bytes.getInt(in, from) != word) {
+        i += 1 + (misses++ >> SKIP_BITS);
         continue;
       }
-      if (literals > 0) {
-        out[o - literals - 1] = (byte) (literals - 1);
-        literals = 0;
-      } else {
-        o--;
+      o = putLiterals(literalsFrom, i, o, limit - REFERENCE_BYTES_MAX);
+      if (o < 0) {
+        return -1;
       }
-      o = putReference(out, o, i - from - 1, n - 2) + 1;
+      int n = matching(in, from, i, Math.min(REFERENCE_MAX, end - i));
+      o = putReference(out, o, i - from - 1, n - 2);
       i += n;
+      literalsFrom = i;
+      misses = 0;
     }
-    if (literals == 0) {
-      return o - 1;
+    return putLiterals(literalsFrom, end, o, limit);
+  }
+
+  /**
+   * Appends a range of the block as it is. Returns the length of the output, as {@link
+   * #encodeBlock} does.
+   */
+  private int putLiterals(int from, int to, int at, int limit) {
+    if (to - from + (to - from + LITERALS_MAX - 1) / LITERALS_MAX > limit - at) {
+      return -1;
     }
-    out[o - literals - 1] = (byte) (literals - 1);
+    int o = at;
+    for (int i = from, n; i < to; i += n) {
+      n = Math.min(to - i, LITERALS_MAX);
+      out[o++] = (byte) (n - 1);
+      if (n <= SLACK) {
+        Bytes.putLong(out, o, Bytes.getLong(block, i));
+        Bytes.putLong(out, o + Long.BYTES, Bytes.getLong(block, i + Long.BYTES));
+      } else {
+        System.arraycopy(block, i, out, o, n);
+      }
+      o += n;
+    }
     return o;
   }
 
@@ -122,8 +163,12 @@ final class LzfCompressor {
     if (len > Integer.MAX_VALUE - 64) {
       return false;
     }
-    if (out.length < len) {
-      byte[] larger = BufferPool.tryTake(len > KEPT_MAX ? len : Math.min(KEPT_MAX, 2 * len));
+    int kept = (int) Math.min(KEPT_MAX, 2L * len) + SLACK;
+    if (block.length < Math.min(len, KEPT_MAX) + SLACK) {
+      block = new byte[kept];
+    }
+    if (out.length < len + SLACK) {
+      byte[] larger = BufferPool.tryTake(Math.max(len + SLACK, kept));
       if (larger == null) {
         return false;
       }
@@ -145,22 +190,14 @@ final class LzfCompressor {
     return o;
   }
 
-  private static int hash(ByteBuffer in, int at) {
-    int firstTwo = Integer.reverseBytes(Buffers.getShort(in, at)) >>> 16;
-    int three = firstTwo << 8 | Buffers.get(in, at + 2) & 0xff;
-    return three * 0x9e3779b1 >>> 32 - HASH_BITS;
-  }
-
   /** Returns how many bytes are equal from two positions on, up to {@code most}. */
-  private static int matching(ByteBuffer in, int from, int at, int most) {
-    int n = 0;
-    while (n < most && Buffers.get(in, from + n) == Buffers.get(in, at + n)) {
-      n++;
-      // Skip through a long match eight bytes at a time.
-      while (n <= most - 8 && Buffers.getLong(in, from + n) == Buffers.getLong(in, at + n)) {
-        n += 8;
+  private static int matching(byte[] in, int from, int at, int most) {
+    for (int n = Integer.BYTES; n < most; n += Long.BYTES) {
+      long difference = Bytes.getLong(in, from + n) ^ Bytes.getLong(in, at + n);
+      if (difference != 0) {
+        return Math.min(most, n + (Long.numberOfTrailingZeros(difference) >>> 3));
       }
     }
-    return n;
+    return most;
   }
 }

@@ -83,7 +83,7 @@ class LzfTest {
   void damaged_isRefusedOrExpandsWithinBounds() {
     Random random = new Random(7);
     for (int round = 0; round < 20_000; round++) {
-      byte[] in = new byte[random.nextInt(40)];
+      byte[] in = new byte[random.nextInt(80)];
       random.nextBytes(in);
       byte[] out = new byte[random.nextInt(100)];
       try {
@@ -95,6 +95,17 @@ class LzfTest {
     byte[] tooShort = Bytes.of("\0a");
     assertThatThrownBy(() -> Lzf.expand(tooShort, 0, 2, new byte[5], 5))
         .isInstanceOf(RdbFormatException.class);
+  }
+
+  @Test
+  void crc64_ofWholeWords_equalsThatOfSingleBytes() {
+    byte[] a = new byte[1000];
+    new Random(TestSeed.get()).nextBytes(a);
+    long sum = 0;
+    for (int i = 3; i < a.length; i++) {
+      sum = Crc64.update(sum, a, i, 1);
+      assertThat(Crc64.update(0, a, 3, i - 2)).isEqualTo(sum);
+    }
   }
 
   @Test
