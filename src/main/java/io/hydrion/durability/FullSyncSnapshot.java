@@ -5,6 +5,8 @@ import static java.util.Objects.requireNonNull;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.Session;
+import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
@@ -35,7 +37,7 @@ final class FullSyncSnapshot {
   /**
    * How much of the file is sent at once, and how much may be waiting for the client to read it.
    */
-  private static final int PIECE = 64 * 1024;
+  private static final int PIECE = 256 * 1024;
 
   private static final int SENT_MAX = 1024 * 1024;
 
@@ -366,12 +368,12 @@ final class FullSyncSnapshot {
         } else if (clock.nanos() - movedNanos > timeoutNanos) {
           throw new IOException("the receiver has stopped reading");
         }
-        byte[] piece = pending > SENT_MAX ? null : next();
+        OwnedBytes piece = pending > SENT_MAX ? null : next();
         if (piece == null) {
           pause(to);
         } else {
-          clientOutput.send(piece);
-          sent += piece.length;
+          sent += piece.length();
+          clientOutput.send(piece, () -> true);
         }
       }
       requireUnbroken();
@@ -382,21 +384,22 @@ final class FullSyncSnapshot {
     }
 
     /** Returns the next chunk of the snapshot, or null if it has not been written yet. */
-    private byte @Nullable [] next() throws IOException {
+    private @Nullable OwnedBytes next() throws IOException {
       // Read diskError before the size: after a disk error, the file no longer grows.
       boolean hasFileEnded = diskError != null;
       long left = written - sent;
       if (left > 0) {
-        byte[] piece = new byte[(int) Math.min(PIECE, left)];
-        int n = requireNonNull(file).in.read(sent, piece, 0, piece.length);
+        int length = (int) Math.min(PIECE, left);
+        byte[] piece = BufferPool.take(length);
+        int n = requireNonNull(file).in.read(sent, piece, 0, length);
         if (n < 0) {
           throw new EOFException("the file of the copy is too short");
         }
-        return n == piece.length ? piece : Bytes.copy(piece, 0, n);
+        return new OwnedBytes(piece, n, true);
       }
       byte[] piece = hasFileEnded ? relayed.poll() : null;
       relayedBytes.addAndGet(piece == null ? 0 : -piece.length);
-      return piece;
+      return piece == null ? null : OwnedBytes.wrap(piece);
     }
 
     private void pause(Session to) throws IOException {

@@ -10,7 +10,7 @@ import java.util.Arrays;
 final class LzfCompressor {
   /*
    * The search for repetitions is that of LZ4. The hash table holds the last position of each
-   * four-byte sequence. The longer no repetition is found, the more bytes are skipped between two
+   * five-byte sequence. The longer no repetition is found, the more bytes are skipped between two
    * lookups, and literals are copied only once their end is known. So a string that does not compress
    * costs few lookups and no output.
    *
@@ -28,6 +28,11 @@ final class LzfCompressor {
 
   private static final int DISTANCE_MAX = 8192;
   private static final int HASH_BITS = 13;
+
+  /**
+   * Shorter repetitions are not looked for: they save little, and each takes as long as a long one.
+   */
+  private static final int HASHED_BYTES = 5;
 
   /** After each 2^4 failed lookups in a row, one more byte is skipped between two lookups. */
   private static final int SKIP_BITS = 4;
@@ -102,27 +107,34 @@ final class LzfCompressor {
    */
   private int encodeBlock(int end, int at, int limit) {
     byte[] in = block;
+    byte[] to = out;
     int[] table = last;
     int shift = base + 1;
     base += end;
     int o = at;
     int literalsFrom = 0;
     int misses = 0;
-    for (int i = 0; i <= end - Integer.BYTES; ) {
-      int word = Bytes.getInt(in, i);
-      int h = word * 0x9e3779b1 >>> 32 - HASH_BITS;
+    for (int i = 0; i <= end - Long.BYTES; ) {
+      long word = Bytes.getLong(in, i);
+      int h = (int) ((word << 64 - 8 * HASHED_BYTES) * 0x9e3779b97f4a7c15L >>> 64 - HASH_BITS);
       int from = table[h] - shift;
       table[h] = i + shift;
-      if (from < 0 || i - from > DISTANCE_MAX || Bytes.getInt(in, from) != word) {
+      if ((from | DISTANCE_MAX - (i - from)) < 0 || Bytes.getInt(in, from) != (int) word) {
         i += 1 + (misses++ >> SKIP_BITS);
         continue;
       }
-      o = putLiterals(literalsFrom, i, o, limit - REFERENCE_BYTES_MAX);
-      if (o < 0) {
+      int literals = i - literalsFrom;
+      if (literals <= SLACK && o + 1 + SLACK + REFERENCE_BYTES_MAX <= limit) {
+        // The usual case has no branch that depends on the data.
+        to[o] = (byte) (literals - 1);
+        Bytes.putLong(to, o + 1, Bytes.getLong(in, literalsFrom));
+        Bytes.putLong(to, o + 1 + Long.BYTES, Bytes.getLong(in, literalsFrom + Long.BYTES));
+        o += literals + (-literals >>> 31);
+      } else if ((o = putLiterals(literalsFrom, i, o, limit - REFERENCE_BYTES_MAX)) < 0) {
         return -1;
       }
       int n = matching(in, from, i, Math.min(REFERENCE_MAX, end - i));
-      o = putReference(out, o, i - from - 1, n - 2);
+      o = putReference(to, o, i - from - 1, n - 2);
       i += n;
       literalsFrom = i;
       misses = 0;
@@ -142,12 +154,7 @@ final class LzfCompressor {
     for (int i = from, n; i < to; i += n) {
       n = Math.min(to - i, LITERALS_MAX);
       out[o++] = (byte) (n - 1);
-      if (n <= SLACK) {
-        Bytes.putLong(out, o, Bytes.getLong(block, i));
-        Bytes.putLong(out, o + Long.BYTES, Bytes.getLong(block, i + Long.BYTES));
-      } else {
-        System.arraycopy(block, i, out, o, n);
-      }
+      System.arraycopy(block, i, out, o, n);
       o += n;
     }
     return o;
@@ -179,15 +186,11 @@ final class LzfCompressor {
   }
 
   private static int putReference(byte[] out, int at, int distance, int n) {
-    int o = at;
-    if (n < 7) {
-      out[o++] = (byte) (n << 5 | distance >> 8);
-    } else {
-      out[o++] = (byte) (7 << 5 | distance >> 8);
-      out[o++] = (byte) (n - 7);
-    }
-    out[o++] = (byte) distance;
-    return o;
+    int isLong = 6 - n >>> 31;
+    out[at] = (byte) (Math.min(n, 7) << 5 | distance >> 8);
+    out[at + 1] = (byte) (n - 7); // overwritten if the length fits into the first byte
+    out[at + 1 + isLong] = (byte) distance;
+    return at + 2 + isLong;
   }
 
   /** Returns how many bytes are equal from two positions on, up to {@code most}. */
