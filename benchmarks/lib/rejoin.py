@@ -3,26 +3,29 @@ import concurrent.futures
 import contextlib
 import os
 import random
+import re
 import signal
 import socket
 import tempfile
 import threading
 import time
 
-from common import Server, alternate, commands, encode, fail, need_tools, pipe, report, say, spread, table
+from common import Server, alternate, commands, fail, need_tools, pipe, report, say, spread, table
+from nodes import Connection
 
 PATIENCE_S = 600
+SLOW_POLL_S = 0.05 # leaves the cores to the servers
 VALUE_BYTES = 1000
 WRITES_PER_S = 10_000
 BUS_PORT_DISTANCE = 10_000
 
 
-def wait_until(condition, what):
+def wait_until(condition, what, poll_s=0.005):
     end_s = time.monotonic() + PATIENCE_S
     while not condition():
         if time.monotonic() > end_s:
             fail(f"gave up waiting until {what}")
-        time.sleep(0.005)
+        time.sleep(poll_s)
 
 
 def is_up(replica):
@@ -70,7 +73,7 @@ def sync_new_replica(primary, command):
     with Server(primary.name, command) as replica:
         def follow():
             replica.call("REPLICAOF", "127.0.0.1", primary.port)
-            wait_until(lambda: is_up(replica), "the replica is connected")
+            wait_until(lambda: is_up(replica), "the replica is connected", SLOW_POLL_S)
 
         took = timed([primary, replica], follow)
         if replica.call("DBSIZE") != primary.call("DBSIZE"):
@@ -132,16 +135,20 @@ def write_until(is_over, port, keys):
         time.sleep(0.1)
 
 
+def ask(port, *command):
+    """The reply of a node as text, or nothing. Each question has its own connection, since a change of role closes them."""
+    with contextlib.suppress(OSError, RuntimeError), contextlib.closing(Connection("127.0.0.1", 30, port)) as connection:
+        return connection.call(*command).decode()
+    return ""
+
+
+def full_syncs(port):
+    return int(re.search(r"sync_full:(\d+)", ask(port, "INFO", "stats"))[1])
+
+
 def await_loaded(port):
     """Returns the time at which a starting server has loaded its files."""
-    def is_loaded():
-        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port), 30) as s:
-            s.sendall(encode("INFO", "persistence"))
-            time.sleep(0.02)
-            return b"\nloading:0" in s.recv(1 << 16)
-        return False
-
-    wait_until(is_loaded, "the node has loaded its files")
+    wait_until(lambda: "\nloading:0" in ask(port, "INFO", "persistence"), "the node has loaded its files", SLOW_POLL_S)
     return time.monotonic()
 
 
@@ -157,17 +164,17 @@ def crash(a):
         stack.callback(is_over.set)
 
         def start(port):
-            args = ("--appendonly", "yes", "--cluster-shards", "1", "--cluster-proxy-port", str(proxy_ports[port]),
+            args = ("--bind", "127.0.0.1", "--appendonly", "yes", "--cluster-shards", "1", "--cluster-proxy-port", str(proxy_ports[port]),
                     "--cluster-seeds", " ".join(f"127.0.0.1:{p}" for p in proxy_ports))
             nodes[port] = Server("hydrion", command, args=args, directory=homes[port], is_cold=True, port=port)
 
         def with_role(role):
-            return [node for node in nodes.values() if node.info("replication")["role"] == role]
+            return [node for node in nodes.values() if f"role:{role}" in ask(node.port, "INFO", "replication")]
 
         def await_tolerance(count):
-            line = b"cluster_shard_tolerance:%d" % count
-            wait_until(lambda: time.sleep(0.05) or any(line in node.call("CLUSTER", "INFO") for node in with_role("master")),
-                       f"{count} replicas are in sync")
+            line = "cluster_shard_tolerance:%d" % count
+            wait_until(lambda: any(line in ask(node.port, "CLUSTER", "INFO") for node in with_role("master")),
+                       f"{count} replicas are in sync", SLOW_POLL_S)
 
         list(threads.map(start, proxy_ports))
         await_tolerance(2)
@@ -185,13 +192,13 @@ def crash(a):
                 nodes.pop(victim.port).stop()
                 await_tolerance(1)
                 primary = with_role("master")[0]
-                before, started_s = int(primary.info("stats")["sync_full"]), time.monotonic()
+                before, started_s = full_syncs(primary.port), time.monotonic()
                 loaded = threads.submit(await_loaded, victim.port)
                 start(victim.port)
                 await_tolerance(2)
                 joining.append(time.monotonic() - loaded.result())
                 loading.append(loaded.result() - started_s)
-                copies += int(primary.info("stats")["sync_full"]) - before
+                copies += full_syncs(primary.port) - before
                 is_over.set()
                 writer.result()
             rows.append([f"the {name}" if role == "master" else f"a {name}", spread(loading), spread(joining), copies])
