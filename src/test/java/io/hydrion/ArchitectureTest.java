@@ -307,6 +307,7 @@ class ArchitectureTest {
             "CommandTable",
             // These interpret a replication stream.
             "IndexCommands",
+            "LogReplay",
             "ReplicationApplier",
             "SlotFilter",
             // These implement a part of specific commands.

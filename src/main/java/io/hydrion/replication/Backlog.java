@@ -225,6 +225,10 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     hasMargin = value;
   }
 
+  private long margin() {
+    return hasMargin ? Math.min(MARGIN_MAX, share.getAsLong() / 4) : 0;
+  }
+
   @Override
   public void take(byte[] a, int off, int len, long offset) {
     synchronized (this) {
@@ -257,7 +261,10 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     while (piece.hasRemaining()) {
       int at = (int) (end % BLOCK);
       int n = Math.min(piece.remaining(), BLOCK - at);
-      if (span != null && at == 0 && piece.remaining() - BLOCK >= size && !isClosed) {
+      if (span != null
+          && at == 0
+          && piece.remaining() - BLOCK >= Math.max(size, margin())
+          && !isClosed) {
         addBlock(new Block(piece.slice(piece.position(), BLOCK), span.retain()));
         sharedBlocks++;
         piece.position(piece.position() + BLOCK);
@@ -382,7 +389,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     if (needed <= first) {
       return;
     }
-    long margin = hasMargin ? Math.min(MARGIN_MAX, share.getAsLong() / 4) : 0;
+    long margin = margin();
     needed = Math.min(needed, end - margin);
     for (Position position : positions) {
       long inFlight = Math.clamp(position.offset - position.acknowledged, 0, UNACKNOWLEDGED_MAX);

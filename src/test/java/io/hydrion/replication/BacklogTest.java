@@ -83,6 +83,21 @@ class BacklogTest {
   }
 
   @Test
+  void margin_isKeptBeforeAReaderThatHasStopped_andNoMore() {
+    int margin = 2 * Backlog.BLOCK;
+    backlog.share(() -> 4L * margin);
+    backlog.keepMargin(true);
+    backlog.take(bytes, 0, 3 * margin, 3L * margin);
+    assertThat(backlog.first()).isEqualTo(2L * margin);
+
+    Backlog.Position stopped = backlog.open(3L * margin);
+    backlog.take(bytes, 0, margin, 4L * margin);
+    assertThat(backlog.first()).isEqualTo(2L * margin);
+    backlog.close(stopped);
+    assertThat(backlog.first()).isEqualTo(3L * margin);
+  }
+
+  @Test
   @Integration
   void positionFarBehind_readsFromDisk() throws Exception {
     backlog.diskLimit(LENGTH);
