@@ -146,7 +146,7 @@ final class SlotImport {
         }
       }
       case DROP -> end(false);
-      case CEDE, SUCCEED, LEARN, STREAM, STORES, KEYS_LEFT ->
+      case CEDE, SUCCEED, LEARN, STREAM, STORES, KEYS_LEFT, PROBE ->
           throw new IOException("not a slot migration message");
     }
   }

@@ -186,7 +186,10 @@ public final class Switchover {
         .completeOnTimeout(null, HEALTHY_MILLIS, TimeUnit.MILLISECONDS)
         .join();
     List<Node> healthy =
-        probes.keySet().stream().filter(node -> probes.get(node).isDone()).toList();
+        probes.entrySet().stream()
+            .filter(probe -> probe.getValue().isDone())
+            .map(Map.Entry::getKey)
+            .toList();
     List<Node> ranked = new ArrayList<>(probes.keySet());
     ranked.sort(Successors.ranking(primary, healthy::contains, replica -> 0));
     String error = NO_REPLICA;
