@@ -91,10 +91,10 @@ public final class SharedState {
 
   /** Whether the cluster, rather than this node's configuration, decides a directive's value. */
   private boolean overrides(Directive<?> directive) {
-    String key = directive == REQUIREPASS ? USER + users.defaultUser().name() : directive.name();
     return directive == Directives.USER
-        || SETTINGS.contains(key)
-        || cluster.quorum().lastKnown().shared().containsKey(key);
+        || directive == REQUIREPASS
+        || SETTINGS.contains(directive.name())
+        || cluster.quorum().lastKnown().shared().containsKey(directive.name());
   }
 
   /** Applies the shared users and settings that have changed in the topology. */
@@ -212,6 +212,8 @@ public final class SharedState {
   /** Propagates the settings returned by {@link #entries} to all nodes. */
   public @Nullable String publish(Map<String, String> entries) {
     String error = share(entries, Map.of());
-    return error == null ? null : error + "; the new value may hold on this node only";
+    return error == null
+        ? null
+        : error + "; repeat the command, or the new value may hold on this node only";
   }
 }
