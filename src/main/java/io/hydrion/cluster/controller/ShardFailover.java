@@ -3,22 +3,11 @@ package io.hydrion.cluster.controller;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.topology.Node;
-import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
-import io.hydrion.util.Slots;
-import java.util.ArrayList;
-import java.util.BitSet;
-import java.util.Collection;
-import java.util.Collections;
 import java.util.Comparator;
-import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
-import java.util.Set;
 import java.util.function.Predicate;
-import java.util.function.ToIntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -74,16 +63,15 @@ final class ShardFailover {
       return null;
     }
     boolean isSilent = nodes.isSilent(primary.id(), nowNanos, 1);
-    if (isSilent || hasLostWrites()) {
-      Node next = successor();
-      if (next != null) {
-        return promote(next);
-      }
-    } else if (awaited().isEmpty()) {
-      return null;
-    }
     List<Node> missing = isSilent ? members().filter(this::isMissing).toList() : awaited();
-    if (missing.isEmpty()) {
+    if (!hasLostWrites()
+        && missing.stream().noneMatch(node -> nodes.isSilent(node.id(), nowNanos, 1))) {
+      return null; // the primary serves, or the nodes that it waits for are about to report
+    }
+    Node next = successor();
+    if (next != null) {
+      return promote(next);
+    } else if (missing.isEmpty()) {
       return afterComparison();
     }
     Node late = lateSuccessor();
@@ -125,7 +113,7 @@ final class ShardFailover {
                 node ->
                     nodes.isResponsive(node.id(), nowNanos)
                         || nodes.isSilent(node.id(), nowNanos, 1));
-    if (!nodes.rules().recovers() || !isSettled || isRecovered()) {
+    if (!nodes.rules().recovers() || !isSettled || nodes.offset(next.id()) == Heartbeat.LOADING) {
       return null;
     }
     String loss =
@@ -283,7 +271,9 @@ final class ShardFailover {
    */
   private long sharedOffset(Node replica) {
     long offset = nodes.offset(replica.id());
-    return replica.isPrimary() || replica.isInSync() ? offset : Math.min(offset, replica.departureOffset());
+    return replica.isPrimary() || replica.isInSync()
+        ? offset
+        : Math.min(offset, replica.departureOffset());
   }
 
   // ---- choosing a replica
@@ -368,7 +358,8 @@ final class ShardFailover {
           + force(fuller);
     }
     return hasLostWrites() && !nodes.rules().recovers()
-        ? "It has restarted, no node is known to have all writes, and cluster-auto-recovery is off. "
+        ? "It has restarted, no node is known to have all writes, and cluster-auto-recovery is off."
+            + " "
             + force(fuller != null ? fuller : primary)
         : null;
   }
@@ -383,7 +374,8 @@ final class ShardFailover {
     } else if (nodes.rules().recovers() && members().anyMatch(this::hasIntactLog)) {
       return "It has failed. Unless it returns soon, a replica with an intact log takes over.";
     }
-    return "It has failed, and may have writes that no replica has. Start it again. If it is lost for good: "
+    return "It has failed, and may have writes that no replica has. Start it again. If it is lost"
+        + " for good: "
         + force(best);
   }
 

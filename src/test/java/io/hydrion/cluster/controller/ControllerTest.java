@@ -1040,6 +1040,35 @@ class ControllerTest {
   }
 
   @Test
+  void restartedPrimary_doesNotWaitForASilentReplica_whileAnotherHasKeptRunning() throws Exception {
+    startTrio();
+    alive.retainAll(Set.of("node1"));
+    restart("node0", 100, true);
+    run(3);
+    assertServes("node1");
+    assertThat(topology.possibleLosses()).isEmpty();
+  }
+
+  @Test
+  void primaryWithoutReplicas_recoversOnceItHasLoadedItsFiles() throws Exception {
+    controller.setRules(rules(0, false, true));
+    start(0, 1);
+    run(5);
+    killAll();
+    restartAfterPowerCut("node0", Heartbeat.LOADING);
+    run(3);
+    assertThat(topology.possibleLosses()).isEmpty();
+
+    data.put("node0", new Data(0, true));
+    run(3);
+    assertServes("node0");
+    assertThat(topology.possibleLosses().values())
+        .singleElement()
+        .asString()
+        .contains("append log");
+  }
+
+  @Test
   void crashOfAllProcesses_withIntactLogs_causesNoWarning() throws Exception {
     startTrio();
     killAll();
