@@ -137,6 +137,9 @@ final class CoroutineThread {
   private static Message answer(Supplier<Object> request) {
     try {
       return new Message(request.get(), null, null);
+    } catch (Abandoned e) {
+      // The asking thread has been abandoned too, and the state may belong to the next program.
+      throw e;
     } catch (Throwable e) {
       // The exception is rethrown in the coroutine thread that made the request.
       return new Message(null, e, null);

@@ -6,6 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.hydrion.script.lua.stdlib.BaseLibrary;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -148,6 +151,23 @@ class LuaLimitsTest {
     small.forgetHeldBytes();
     String oneAtATime = "for i = 1, 200 do local c = coroutine.wrap(f) c(140) c() end return 1";
     assertThat(small.run(LuaFiles.parse(recursion + oneAtATime, "=p").load(small))).isEqualTo(1.0);
+  }
+
+  /** A thread that outlived its program would change the state of the next one. */
+  @Test
+  void run_programThatLeavesACoroutineInADeepCall_endsItsThread() throws InterruptedException {
+    LuaState own = BaseLibrary.newState(new LuaMemory(() -> 64 << 20));
+    List<Thread> threads = new ArrayList<>();
+    own.globals()
+        .put(
+            LuaString.of("note"), LuaFunction.of((s, args) -> threads.add(Thread.currentThread())));
+    String source =
+        "local function f(n) if n == 0 then coroutine.yield() return 0 end return 1 + f(n - 1) end"
+            + " coroutine.wrap(function() note() return 1 + f(5000) end)()";
+
+    own.run(LuaFiles.parse(source, "=p").load(own));
+
+    assertThat(threads.getFirst().join(Duration.ofSeconds(10))).isTrue();
   }
 
   @Test
