@@ -65,8 +65,8 @@ class ArchitectureTest {
           execution.session execution.pubsub execution.state execution.change execution.tracking execution.metrics
           execution execution.query execution.eviction execution.expiry execution.tier execution.replay execution.dispatch
           script durability replication
-          cluster.topology cluster.proxy cluster
-          cluster.controller cluster.migration
+          cluster.topology cluster.controller cluster.proxy cluster
+          cluster.migration
           cluster.bus cluster.gossip cluster.raft cluster.agent
           server server.resp server.http server.http.routes tool
           command command.string command.hash command.list command.set command.zset command.stream

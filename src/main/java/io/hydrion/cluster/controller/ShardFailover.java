@@ -374,13 +374,13 @@ final class ShardFailover {
     } else if (nodes.rules().recovers() && members().anyMatch(this::hasIntactLog)) {
       return "It has failed. Unless it returns soon, a replica with an intact log takes over.";
     }
-    return "It has failed, and may have writes that no replica has. Start it again. If it is lost"
-        + " for good: "
+    return "It has failed, and may have writes that no replica has. Start it again, unless it is"
+               + " lost for good. "
         + force(best);
   }
 
   private String force(Node node) {
-    return "CLUSTER FAILOVER FORCE on %s continues with the data of that node. The acknowledged writes that may be lost: %s."
+    return "With CLUSTER FAILOVER FORCE on %s, the slots are served from the data of that node. The acknowledged writes that may be lost: %s."
         .formatted(node.info().address(), atStake(node));
   }
 }
