@@ -1,9 +1,8 @@
 package io.hydrion.cluster;
 
-import io.hydrion.cluster.controller.Successors;
-import java.util.function.ToLongFunction;
 import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
 
+import io.hydrion.cluster.controller.Successors;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
@@ -13,6 +12,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -132,7 +132,7 @@ public final class ClusterRecovery {
                       .thenComparing(Successors.ranking(node, replica -> true, offset)))
               .orElse(null);
 
-  if (heir != null) {
+      if (heir != null) {
         return new TopologyChange.Promote(heir.id(), true, offset.applyAsLong(heir));
       }
     }

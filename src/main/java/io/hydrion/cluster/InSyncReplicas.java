@@ -1,6 +1,5 @@
 package io.hydrion.cluster;
 
-import java.util.stream.Collectors;
 import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
 
 import io.hydrion.cluster.topology.Node;
@@ -20,6 +19,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** The replicas of this node that have all acknowledged changes, and may take over. Thread-safe. */
@@ -113,8 +113,7 @@ public final class InSyncReplicas {
   }
 
   /**
-   * Finds the replicas that keep up. Call this several times per
-   * lease period.
+   * Finds the replicas that keep up. Call this several times per lease period.
    *
    * @param leaseEpoch see {@link Cluster#leaseEpoch}. Until this node has applied that topology, it
    *     may not know that the cluster considers a replica in sync.
@@ -164,7 +163,8 @@ public final class InSyncReplicas {
                     && now - e.getValue().heardNanos > graceNanos
                     && !view.replicasInSync().contains(e.getKey()));
     updateLagDeadline(now);
-    return new Report(told, told.stream().filter(id -> refusesFailover(view, id)).collect(Collectors.toSet()));
+    return new Report(
+        told, told.stream().filter(id -> refusesFailover(view, id)).collect(Collectors.toSet()));
   }
 
   private boolean isInSync(Member member, long acknowledged, long offset, long now) {

@@ -639,7 +639,8 @@ public final class Directives {
           .alias("cluster-slave-validity-factor");
   public static final Directive<Boolean> CLUSTER_UNCLEAN_FAILOVER =
       bool("cluster-unclean-failover", "no").hiddenName();
-  public static final Directive<Boolean> CLUSTER_AUTO_RECOVERY = bool("cluster-auto-recovery", "yes").hiddenName();
+  public static final Directive<Boolean> CLUSTER_AUTO_RECOVERY =
+      bool("cluster-auto-recovery", "yes").hiddenName();
   public static final Directive<Integer> CLUSTER_QUARANTINE_SECONDS =
       integer("cluster-quarantine-seconds", 0, INT_MAX, 604_800).hiddenName();
   public static final Directive<Long> CLUSTER_QUARANTINE_SIZE =

@@ -124,13 +124,16 @@ final class HeartbeatSender {
         state.topology().epoch(),
         state.lease().isHeld(clock.nanos()),
         current.offset(),
-        inSync, current.unawaited(), state.phase().isShuttingDown(),
+        inSync,
+        current.unawaited(),
+        state.phase().isShuttingDown(),
         !state.phase().hasServed(),
         current.hasKeys(),
         isSuspect || current.isSuspect(),
         current.acceptsLoss(),
         current.mayHaveLostWrites(),
-        current.hasLoadedData(), current.hasAppendLog());
+        current.hasLoadedData(),
+        current.hasAppendLog());
   }
 
   private void applyVerdict(long askedNanos, Heartbeats.Verdict verdict) {

@@ -1,18 +1,11 @@
 package io.hydrion.cluster.controller;
 
-import static java.util.Objects.requireNonNull;
-
 import io.hydrion.cluster.topology.ClusterHealth;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
-import io.hydrion.util.Slots;
 import java.util.ArrayList;
-import java.util.BitSet;
-import java.util.Collection;
-import java.util.Collections;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -21,8 +14,6 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Predicate;
-import java.util.function.ToIntFunction;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,17 +31,6 @@ import org.jspecify.annotations.Nullable;
 public final class Controller {
   /** The heartbeat reply that tells a node to stop serving. */
   public static final long STOP = -1;
-
-
-
-
-
-
-
-
-
-
-
 
   /**
    * The settings that govern the leader's decisions.
@@ -70,11 +50,9 @@ public final class Controller {
       int replicas,
       boolean places,
       boolean rebalances,
-      boolean mayLose, boolean recovers,
+      boolean mayLose,
+      boolean recovers,
       Predicate<Set<String>> isSeedMajority) {}
-
-
-
 
   private final NodeStates nodes;
   private final VoterSelection voters;
@@ -116,9 +94,6 @@ public final class Controller {
     nodes.get(id).refusesWrites = value;
   }
 
-
-
-
   /**
    * Processes a node's heartbeat.
    *
@@ -145,7 +120,8 @@ public final class Controller {
     seen.report = heartbeat;
     if (heartbeat.isRestarted() && !seen.isRestarted) {
       seen.isRestarted = true;
-      seen.restartedNanos = nowNanos; seen.restartedEpoch = topology.epoch();
+      seen.restartedNanos = nowNanos;
+      seen.restartedEpoch = topology.epoch();
     }
     if (heartbeat.isLeaving()) {
       seen.leaseEndNanos = nowNanos;
@@ -167,7 +143,8 @@ public final class Controller {
       // holds a lease from the previous leader.
       return 0;
     }
-    if (seen.isRevoked || (node != null && failover(node, topology, nowNanos).hasLostWrites())) { return STOP;
+    if (seen.isRevoked || (node != null && failover(node, topology, nowNanos).hasLostWrites())) {
+      return STOP;
     }
     boolean isUpToDate = heartbeat.hasLease() || heartbeat.epoch() >= topology.epoch();
     long left = confirmedNanos + nodes.rules().leaseNanos() - nowNanos;
@@ -180,7 +157,9 @@ public final class Controller {
       return 0;
     }
     seen.isRestarted = false;
-    seen.leaseEndNanos = Math.max(seen.leaseEndNanos, confirmedNanos + NodeStates.withDrift(nodes.rules().leaseNanos()));
+    seen.leaseEndNanos =
+        Math.max(
+            seen.leaseEndNanos, confirmedNanos + NodeStates.withDrift(nodes.rules().leaseNanos()));
     return left;
   }
 
@@ -221,16 +200,6 @@ public final class Controller {
         && !last.info().busAddress().equals(heartbeat.info().busAddress())
         && !nodes.isSilent(heartbeat.id(), nowNanos, 1);
   }
-
-
-
-
-
-
-
-
-
-
 
   /**
    * Whether a promotion may be written to the Raft log, which requires that the old primary has
@@ -284,7 +253,7 @@ public final class Controller {
     }
     roles.observe(topology, nowNanos);
 
-  if (!changes.isEmpty()) {
+    if (!changes.isEmpty()) {
       return changes;
     }
     // Failovers come first, because clients are waiting for them.
@@ -295,8 +264,9 @@ public final class Controller {
       }
     }
 
-  for (Node node : topology.nodes()) {
-      boolean isDown = nodes.isGone(node, nowNanos) || failover(node, topology, nowNanos).isHeldBack();
+    for (Node node : topology.nodes()) {
+      boolean isDown =
+          nodes.isGone(node, nowNanos) || failover(node, topology, nowNanos).isHeldBack();
       if (isDown != node.hasFailed()) {
         changes.add(new TopologyChange.Failed(node.id(), isDown));
       } else if (node.isPrimary() && !isDown) {
@@ -310,10 +280,6 @@ public final class Controller {
     }
     return changes;
   }
-
-
-
-
 
   /** The replication offsets that the nodes have last reported, by id. */
   public Map<String, Long> offsets(Topology topology) {
@@ -342,7 +308,8 @@ public final class Controller {
       // A report from before the replica's priority was raised from 0 proves nothing.
       boolean isReported =
           heartbeat.inSync().contains(replica.id())
-              && (replica.info().refusesFailover() || !heartbeat.unawaited().contains(replica.id()));
+              && (replica.info().refusesFailover()
+                  || !heartbeat.unawaited().contains(replica.id()));
       if (isReported && isProven && !nodes.isSuspect(replica.id())) {
         actual.add(replica.id());
       } else if (replica.isInSync()) {
@@ -363,14 +330,6 @@ public final class Controller {
       nodes.get(primary.id()).proposedInSync = actual;
     }
   }
-
-
-
-
-
-
-
-
 
   /**
    * Describes the cluster's problems that persist until an operator acts or a node returns, each
@@ -408,11 +367,9 @@ public final class Controller {
         .values()
         .forEach(
             loss ->
-                problems.add(
-                    loss + " Once you have checked your data, send CLUSTER CLEARLOSSES."));
+                problems.add(loss + " Once you have checked your data, send CLUSTER CLEARLOSSES."));
     return problems;
   }
-
 
   /**
    * Whether the cluster would survive the loss of any one node, as far as its size allows. Only
@@ -463,7 +420,9 @@ public final class Controller {
   public ClusterHealth health(
       Topology topology, String leader, Set<String> voters, Set<String> unable, long nowNanos) {
     long alive =
-        voters.stream().filter(id -> !unable.contains(id) && !nodes.isSilent(id, nowNanos, 1)).count();
+        voters.stream()
+            .filter(id -> !unable.contains(id) && !nodes.isSilent(id, nowNanos, 1))
+            .count();
     Map<String, Integer> shards = new TreeMap<>();
     for (String id : topology.slots().keySet()) {
       long successors =
@@ -481,16 +440,4 @@ public final class Controller {
         shards,
         problems(topology, nowNanos));
   }
-
-
-
-
-
-
-
-
-
-
-
-
 }

@@ -19,7 +19,8 @@ import java.util.Set;
  *     files in a full sync
  * @param acceptsLoss whether its settings prefer serving with lost writes to not serving
  * @param mayHaveLostWrites whether it has started from files that may lack writes which it has
- *     acknowledged under synchronous replication, and has neither got them back nor been allowed to serve without them
+ *     acknowledged under synchronous replication, and has neither got them back nor been allowed to
+ *     serve without them
  * @param hasLoadedData whether its files had anything at its start: keys, events or definitions
  * @param hasAppendLog whether it has started from an append log with data, and still has that data
  */
@@ -29,14 +30,16 @@ public record Heartbeat(
     long epoch,
     boolean hasLease,
     long offset,
-    Set<String> inSync, Set<String> unawaited,
+    Set<String> inSync,
+    Set<String> unawaited,
     boolean isLeaving,
     boolean isRestarted,
     boolean hasKeys,
     boolean isSuspect,
     boolean acceptsLoss,
     boolean mayHaveLostWrites,
-    boolean hasLoadedData, boolean hasAppendLog) {
+    boolean hasLoadedData,
+    boolean hasAppendLog) {
   /** The offset of a node that is still loading its files. */
   public static final long LOADING = -1;
 }

@@ -1,26 +1,7 @@
 package io.hydrion.cluster.controller;
 
-import static java.util.Objects.requireNonNull;
-
-import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.NodeInfo;
-import io.hydrion.cluster.topology.Topology;
-import io.hydrion.cluster.topology.TopologyChange;
-import io.hydrion.util.Slots;
-import java.util.ArrayList;
-import java.util.BitSet;
-import java.util.Collection;
-import java.util.Collections;
-import java.util.Comparator;
-import java.util.HashMap;
-import java.util.HashSet;
-import java.util.List;
-import java.util.Map;
 import java.util.Set;
-import java.util.function.Predicate;
-import java.util.function.ToIntFunction;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The leader's state for one node, derived from its heartbeats. */
@@ -82,4 +63,3 @@ final class NodeState {
 
   long duplicateNanos;
 }
-

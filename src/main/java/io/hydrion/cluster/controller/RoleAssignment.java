@@ -3,24 +3,18 @@ package io.hydrion.cluster.controller;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.topology.Node;
-import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.util.Slots;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;
-import java.util.Collections;
 import java.util.Comparator;
-import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.Predicate;
 import java.util.function.ToIntFunction;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Decides which nodes are primaries and which are replicas, and forgets nodes that are gone. */
@@ -91,7 +85,8 @@ final class RoleAssignment {
     } else if (topology.nodes().stream().noneMatch(node -> topology.hasSlots(node.id()))) {
       form(topology, alive, nowNanos, changes);
       return;
-    } else if (alive.stream().anyMatch(node -> nodes.get(node.id()).heardNanos - joinedNanos <= 0)) {
+    } else if (alive.stream()
+        .anyMatch(node -> nodes.get(node.id()).heardNanos - joinedNanos <= 0)) {
       // Assign no roles until every node has sent a heartbeat since the last join, because the new
       // node may replace one whose failure is still undetected.
       return;
@@ -184,7 +179,8 @@ final class RoleAssignment {
             .filter(node -> node.isPrimary() && !primaries.contains(node))
             .filter(node -> topology.replicas(node.id()).isEmpty())
             .toList();
-    TopologyChange next = Placement.nextReplica(topology, idle, primaries, node -> nodes.rules().replicas());
+    TopologyChange next =
+        Placement.nextReplica(topology, idle, primaries, node -> nodes.rules().replicas());
     if (next != null) {
       changes.add(next);
       return;
@@ -269,5 +265,4 @@ final class RoleAssignment {
             && nodes.isOverdue(node.id(), nowNanos, FORGET_LEASES)
             && (primary == null || topology.replicas(primary).stream().anyMatch(Node::isInSync)));
   }
-
 }

@@ -375,7 +375,7 @@ final class ShardFailover {
       return "It has failed. Unless it returns soon, a replica with an intact log takes over.";
     }
     return "It has failed, and may have writes that no replica has. Start it again, unless it is"
-               + " lost for good. "
+        + " lost for good. "
         + force(best);
   }
 

@@ -15,8 +15,8 @@ public final class Successors {
   private Successors() {}
 
   /**
-   * Orders the replicas of a primary, best first: healthy ones, then those that are in sync, then by
-   * priority, then by offset, and then those in the primary's zone, where its clients may be.
+   * Orders the replicas of a primary, best first: healthy ones, then those that are in sync, then
+   * by priority, then by offset, and then those in the primary's zone, where its clients may be.
    *
    * @param offset how much of the replication stream a replica has. A switchover passes the same
    *     value for all, because its successor gets the rest.

@@ -1,27 +1,13 @@
 package io.hydrion.cluster.controller;
 
-import static java.util.Objects.requireNonNull;
-
 import io.hydrion.cluster.topology.Node;
-import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
-import io.hydrion.cluster.topology.TopologyChange;
-import io.hydrion.util.Slots;
-import java.util.ArrayList;
-import java.util.BitSet;
-import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
-import java.util.function.Predicate;
-import java.util.function.ToIntFunction;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /** Chooses the Raft voters, and the next leader among them. */
 public final class VoterSelection {
@@ -75,8 +61,10 @@ public final class VoterSelection {
     Set<String> wanted = Placement.voters(able, current, self, count);
     lacksVoters = !current.containsAll(wanted) && current.size() < VOTERS_FOR_A_FAILURE;
     if (topology.slots().isEmpty()
-        && !nodes.rules().isSeedMajority().test(
-            topology.nodes().stream().map(Node::id).collect(Collectors.toSet()))) {
+        && !nodes
+            .rules()
+            .isSeedMajority()
+            .test(topology.nodes().stream().map(Node::id).collect(Collectors.toSet()))) {
       return current; // the founder may still dissolve this cluster; see ClusterMerger
     }
     Set<String> next = new HashSet<>(current);
@@ -105,7 +93,8 @@ public final class VoterSelection {
   }
 
   private boolean hasMajorityWithout(String voter, Set<String> voters, long nowNanos) {
-    long alive = voters.stream().filter(id -> !id.equals(voter) && nodes.answers(id, nowNanos)).count();
+    long alive =
+        voters.stream().filter(id -> !id.equals(voter) && nodes.answers(id, nowNanos)).count();
     return alive > (voters.size() - 1) / 2;
   }
 
@@ -123,7 +112,8 @@ public final class VoterSelection {
 
   private long warmUpNanosLeft(NodeState node, long nowNanos) {
     Long since = node.isRestarted ? Long.valueOf(nowNanos) : node.restartedNanos;
-    return since == null ? 0 : Math.max(0, since + WARM_UP_LEASES * nodes.rules().leaseNanos() - nowNanos);
+    return since == null
+        ? 0
+        : Math.max(0, since + WARM_UP_LEASES * nodes.rules().leaseNanos() - nowNanos);
   }
-
 }

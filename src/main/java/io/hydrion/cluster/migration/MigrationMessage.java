@@ -49,8 +49,8 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
     STREAM(9),
 
     /**
-     * Asks a replica to take over from its primary. The response is empty on
-     * success, or the reason for refusing.
+     * Asks a replica to take over from its primary. The response is empty on success, or the reason
+     * for refusing.
      */
     SUCCEED(10),
 

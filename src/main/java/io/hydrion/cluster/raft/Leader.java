@@ -1,6 +1,5 @@
 package io.hydrion.cluster.raft;
 
-import java.time.Instant;
 import io.hydrion.cluster.controller.Controller;
 import io.hydrion.cluster.controller.Heartbeat;
 import io.hydrion.cluster.topology.ClusterHealth;
@@ -9,6 +8,7 @@ import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -221,7 +221,8 @@ public final class Leader {
     return others.isEmpty()
         ? CompletableFuture.completedFuture(null)
         : drained.thenCompose(
-            idle -> voter.transferLeadership(controller.voters().nextLeader(others, clock.nanos())));
+            idle ->
+                voter.transferLeadership(controller.voters().nextLeader(others, clock.nanos())));
   }
 
   /** Runs pending work; called several times per lease. */
@@ -331,7 +332,7 @@ public final class Leader {
     }
     Node replica = topology.get().node(promoted);
 
-  String old = replica == null ? null : replica.primary();
+    String old = replica == null ? null : replica.primary();
     if (controller.mayPromote(promoted, insists, topology.get(), clock.nanos())) {
       return voter
           .propose(change)

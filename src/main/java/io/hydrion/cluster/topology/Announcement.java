@@ -52,7 +52,7 @@ public final class Announcement {
   public NodeInfo info() {
     int plainPort = portOr(CLUSTER_ANNOUNCE_PORT, settings, settings.get(PORT));
     int tlsPort = portOr(CLUSTER_ANNOUNCE_TLS_PORT, settings, settings.get(TLS_PORT));
-    
+
     NodeInfo info =
         new NodeInfo(
             host(),

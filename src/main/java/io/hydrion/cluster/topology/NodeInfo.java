@@ -95,47 +95,17 @@ public record NodeInfo(
 
   public NodeInfo withBusPort(int value) {
     return new NodeInfo(
-        host,
-        port,
-        plainPort,
-        tlsPort,
-        value,
-        hostname,
-        zone,
-        weight,
-        priority,
-        versions,
-        group);
+        host, port, plainPort, tlsPort, value, hostname, zone, weight, priority, versions, group);
   }
 
   public NodeInfo withWeight(int value) {
     return new NodeInfo(
-        host,
-        port,
-        plainPort,
-        tlsPort,
-        busPort,
-        hostname,
-        zone,
-        value,
-        priority,
-        versions,
-        group);
+        host, port, plainPort, tlsPort, busPort, hostname, zone, value, priority, versions, group);
   }
 
   public NodeInfo withGroup(GroupMember value) {
     return new NodeInfo(
-        host,
-        port,
-        plainPort,
-        tlsPort,
-        busPort,
-        hostname,
-        zone,
-        weight,
-        priority,
-        versions,
-        value);
+        host, port, plainPort, tlsPort, busPort, hostname, zone, weight, priority, versions, value);
   }
 
   /** Whether, as a replica, it takes over only when an operator says so. */

@@ -1,6 +1,5 @@
 package io.hydrion.cluster.topology;
 
-import java.util.NavigableMap;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.util.Slots;
@@ -11,6 +10,7 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.stream.Stream;
@@ -256,8 +256,8 @@ public final class Topology {
   }
 
   /**
-   * Describes the latest unclean recoveries that no operator has cleared, by the epoch at which each
-   * took place.
+   * Describes the latest unclean recoveries that no operator has cleared, by the epoch at which
+   * each took place.
    */
   public NavigableMap<Long, String> possibleLosses() {
     NavigableMap<Long, String> losses = new TreeMap<>();
@@ -716,10 +716,16 @@ public final class Topology {
     }
 
     private void clearLosses(long lastEpoch) {
-      before.possibleLosses().headMap(lastEpoch, true).keySet().forEach(at -> shared.remove(LOSS + at));
+      before
+          .possibleLosses()
+          .headMap(lastEpoch, true)
+          .keySet()
+          .forEach(at -> shared.remove(LOSS + at));
     }
 
-    /** Makes a node the primary of a cluster shard, with no replica in sync. It may be the old one. */
+    /**
+     * Makes a node the primary of a cluster shard, with no replica in sync. It may be the old one.
+     */
     private void replace(String old, Node node, long offset) {
       for (Node other : List.copyOf(nodes.values())) {
         if (other.id().equals(old) || old.equals(other.primary())) {

@@ -1,8 +1,8 @@
 package io.hydrion.cluster.topology;
 
-import java.time.temporal.ChronoUnit;
-import java.time.Instant;
 import io.hydrion.util.Slots;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.BitSet;
 import java.util.Map;
 import java.util.Set;
@@ -29,10 +29,10 @@ public sealed interface TopologyChange {
           "Node " + c.from + " has migrated " + count(c.slots) + " to " + c.to;
       case Promote c -> "Replica " + c.id + " has been promoted" + (c.isForced ? " by force" : "");
       case Recover c -> "Unclean recovery: " + c.loss;
- case SwitchOver c ->
+      case SwitchOver c ->
           "Primary " + c.primary + " has switched over to its replica " + c.replica;
       case ClearLosses c -> "An operator has cleared the warnings about lost writes";
- case Configure c -> "The cluster file has been replaced";
+      case Configure c -> "The cluster file has been replaced";
       case Receive c -> "Node " + c.id + " is importing " + count(c.slots);
       case Abandon c -> "Node " + c.id + " has stopped importing " + count(c.slots);
       case Share c -> "The shared settings have changed";
