@@ -101,6 +101,8 @@ final class WarmUpTraffic implements Closeable {
     this.password = password;
     COMMANDS.lines().forEach(line -> commands.add(encode(line.replace("$", VALUE))));
     commands.add(Bytes.of("PING\r\n"));
+    // This pipeline exceeds one read, so it fills a batch and leaves an incomplete command.
+    commands.add(encode("SET long:## " + VALUE.repeat(12)));
     for (byte[] command : commands) {
       pipelines.add(pipeline(Bytes.string(command).repeat(PIPELINE)));
     }
@@ -125,7 +127,9 @@ final class WarmUpTraffic implements Closeable {
    */
   void step(int number) throws IOException {
     if (!sockets.isEmpty()) {
-      sockets.removeFirst().close();
+      Socket oldest = sockets.removeFirst();
+      oldest.setSoLinger(number % 4 == 0, 0); // some clients end with a reset
+      oldest.close();
     }
     while (sockets.size() < CONNECTIONS) {
       connect();

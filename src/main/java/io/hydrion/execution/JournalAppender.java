@@ -21,11 +21,18 @@ public final class JournalAppender {
   /** Whether small records are only staged in the journal, until {@link #endStaging}. */
   private boolean isStaging;
 
-  // The journal's tickets for the last staged record, the last one that a reply waits for, and the
-  // last committed one.
+  /** Whether staging continues from one client to the next, until {@link #endBatch}. */
+  private boolean isInBatch;
+
+  /** Whether a reply must wait for a staged record, which {@link #position} does not cover yet. */
+  private boolean awaitsStaged;
+
+  // The journal's tickets for the last staged record and for the last committed one.
   private long staged;
-  private long stagedAwaited;
   private long committed;
+
+  /** An append log position that covers all committed records. */
+  private long committedPosition;
 
   /**
    * The chunk of the primary's replication stream that ends with the running command. Empty if the
@@ -97,7 +104,7 @@ public final class JournalAppender {
     }
     staged = end;
     if (isAwaited && (to & Journal.LOG) != 0) {
-      stagedAwaited = end;
+      awaitsStaged = true;
     }
     return true;
   }
@@ -111,16 +118,39 @@ public final class JournalAppender {
   }
 
   void endStaging() {
-    isStaging = false;
-    commit();
+    if (!isInBatch) {
+      isStaging = false;
+      commit();
+    }
   }
 
-  private void commit() {
+  /** Lets the records of several clients stay staged, until {@link #endBatch}. */
+  public void beginBatch() {
+    isInBatch = true;
+  }
+
+  public void endBatch() {
+    isInBatch = false;
+    endStaging();
+  }
+
+  /** Commits all staged records, and returns an append log position that covers them. */
+  public long commit() {
     if (committed != staged) {
-      long end = journal.commit(staged);
-      position = stagedAwaited > committed ? Math.max(position, end) : position;
+      committedPosition = journal.commit(staged);
       committed = staged;
     }
+    return committedPosition;
+  }
+
+  /**
+   * Returns whether the latest replies must wait for a staged record. If so, the caller has to wait
+   * for the result of a later {@link #commit}, and {@link #takePosition} leaves that record out.
+   */
+  public boolean takeAwaitsStaged() {
+    boolean taken = awaitsStaged;
+    awaitsStaged = false;
+    return taken;
   }
 
   /**
@@ -128,7 +158,9 @@ public final class JournalAppender {
    * #takePosition}.
    */
   long position() {
-    commit();
+    if (takeAwaitsStaged()) {
+      position = Math.max(position, commit());
+    }
     return position;
   }
 

@@ -13,6 +13,7 @@ import io.hydrion.protocol.CommandBatch;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.security.audit.LogTags;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -103,6 +104,7 @@ public final class Worker implements MessageSender {
   private @Nullable EvictionPool evictionPool;
   private @Nullable StoreRules storeRules;
   private long forgotMillis;
+  private LogTags.Holder logTags = LogTags.holder();
 
   /**
    * The cluster state captured when the running script or transaction began. Null if there is none,
@@ -232,6 +234,14 @@ public final class Worker implements MessageSender {
 
   public JournalAppender appender() {
     return appender;
+  }
+
+  /** Returns the log tags of the calling thread. A pooled worker moves between threads. */
+  public LogTags.Holder logTags() {
+    if (!logTags.isOfCurrentThread()) {
+      logTags = LogTags.holder();
+    }
+    return logTags;
   }
 
   /** The request of the client's current command. */

@@ -268,6 +268,17 @@ public final class RespDecoder {
     return start;
   }
 
+  /**
+   * Adds the first command in the range to the batch, if it is a complete and valid RESP array.
+   * Leaves the bytes unchanged, and resets this decoder.
+   */
+  public void peek(byte[] a, int from, int end, CommandBatch batch) {
+    if (from < end && a[from] == '*' && multibulk(a, from, end, batch) < 0) {
+      batch.dropOpenArguments();
+      reset();
+    }
+  }
+
   /** Parses an array of bulk strings; -1 when it is incomplete or invalid. */
   private int multibulk(byte[] a, int start, int end, CommandBatch batch) {
     int at = start + resume;

@@ -88,7 +88,8 @@ public final class Dispatcher {
     int at = from;
     long drained = out.drained();
     long changes = worker.stats().dirty;
-    LogTags.Source outer = LogTags.swap(session);
+    LogTags.Holder logTags = worker.logTags();
+    LogTags.Source outer = logTags.swap(session);
     try {
       while (at < end) {
         batch.clear();
@@ -132,10 +133,10 @@ public final class Dispatcher {
         }
       }
     } finally {
-      LogTags.swap(outer);
+      logTags.swap(outer);
       if (worker.request().session() == session
           && session.activity().lastCommand() != worker.running()
-          && !session.waiting().awaitsDisk()) {
+          && (session.halt() == Session.Halt.NONE || !session.waiting().awaitsDisk())) {
         session.activity().setLastCommand(worker.running());
       }
       if (sessions.isReplyBufferResizing()) {

@@ -21,8 +21,8 @@ public final class ClientActivity {
   private long commandsOfOtherThreads;
 
   private final long createdMillis;
-  private volatile long lastActiveMillis;
-  private volatile @Nullable CommandSpec lastCommand;
+  private long lastActiveMillis;
+  private @Nullable CommandSpec lastCommand;
 
   ClientActivity(long nowMillis) {
     createdMillis = nowMillis;

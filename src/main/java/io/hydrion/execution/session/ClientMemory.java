@@ -296,7 +296,7 @@ public final class ClientMemory {
     if (seconds > 0) {
       logins.closeOverdue(seconds * 1000L);
     }
-    holders().forEach(this::count);
+    holders().filter(session -> !session.output().isAccountedFor()).forEach(this::count);
     if (total.get() > wantedLimit()) {
       closeLargest();
     }

@@ -132,6 +132,14 @@ public interface ClientOutput {
   long pendingBytes();
 
   /**
+   * Whether the connection has no output waiting, and reports each change of its memory by itself.
+   * The periodic checks of clients skip it then. Any thread may call it.
+   */
+  default boolean isAccountedFor() {
+    return false;
+  }
+
+  /**
    * Returns the unsent bytes charged to this client. A message shared with other clients counts
    * only in part.
    */

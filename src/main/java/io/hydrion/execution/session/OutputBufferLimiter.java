@@ -41,7 +41,9 @@ public final class OutputBufferLimiter {
    * @return true if this call did so, in which case the caller must close the connection
    */
   public boolean cutsOff(long waitingBytes) {
-    session.buffers().outputBytesMax = Math.max(session.buffers().outputBytesMax, waitingBytes);
+    if (waitingBytes > session.buffers().outputBytesMax) {
+      session.buffers().outputBytesMax = waitingBytes;
+    }
     if (!exceedsLimit(waitingBytes) || session.isCutOff()) {
       return false;
     }
@@ -56,6 +58,10 @@ public final class OutputBufferLimiter {
   }
 
   private boolean exceedsLimit(long bytes) {
+    if (bytes <= UNLIMITED_MAX) {
+      softLimitSinceMillis = 0;
+      return false;
+    }
     OutputBufferLimits.Limit limit = limit();
     boolean beyond = reaches(bytes, limit.hardBytes());
     beyond |= bytes > UNAUTHENTICATED_MAX && !session.isAuthenticated();

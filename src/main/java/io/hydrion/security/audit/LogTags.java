@@ -13,20 +13,42 @@ public final class LogTags {
     Actor actor();
   }
 
-  private static final ThreadLocal<@Nullable Source> CURRENT = new ThreadLocal<>();
+  /** Holds the client of one thread. A caller that keeps it saves the thread-local lookups. */
+  public static final class Holder {
+    private final long threadId = Thread.currentThread().threadId();
+    private @Nullable Source client;
+
+    private Holder() {}
+
+    public boolean isOfCurrentThread() {
+      return threadId == Thread.currentThread().threadId();
+    }
+
+    /** Sets the client; returns the former one, which the caller must set again. */
+    public @Nullable Source swap(@Nullable Source next) {
+      Source former = client;
+      client = next;
+      return former;
+    }
+  }
+
+  private static final ThreadLocal<Holder> CURRENT = ThreadLocal.withInitial(Holder::new);
 
   private LogTags() {}
 
+  /** Returns the calling thread's holder, which no other thread may change. */
+  public static Holder holder() {
+    return CURRENT.get();
+  }
+
   /** Sets the client of this thread; returns the former one, which the caller must set again. */
   public static @Nullable Source swap(@Nullable Source client) {
-    Source former = CURRENT.get();
-    CURRENT.set(client);
-    return former;
+    return holder().swap(client);
   }
 
   /** The client of this thread; null when it has none. */
   public static @Nullable Source current() {
-    return CURRENT.get();
+    return holder().client;
   }
 
   /** Runs a task with its log lines attributed to the given client. */
@@ -41,7 +63,7 @@ public final class LogTags {
 
   /** Passes the log fields of the client that this thread is serving, if any, to {@code out}. */
   public static void describe(BiConsumer<String, String> out) {
-    Source client = CURRENT.get();
+    Source client = current();
     if (client != null) {
       client.actor().describe(out);
     }

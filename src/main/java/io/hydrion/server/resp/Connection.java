@@ -9,14 +9,18 @@ import static io.hydrion.config.Directives.SENTINEL_PORT;
 import io.hydrion.cluster.ReplicationGroup;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.Worker;
+import io.hydrion.execution.dispatch.InputBatch;
 import io.hydrion.execution.session.ClusterState;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.security.acl.User;
 import io.hydrion.security.tls.TlsPeer;
 import io.hydrion.server.Backend;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
@@ -25,6 +29,7 @@ import io.netty.channel.socket.ChannelInputShutdownEvent;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,10 +37,11 @@ import org.slf4j.LoggerFactory;
  * One client's socket. Passes received bytes to the dispatcher, while {@link ConnectionOutput}
  * sends the replies.
  */
-final class Connection extends ChannelInboundHandlerAdapter {
+final class Connection extends ChannelInboundHandlerAdapter implements InputBatch.Client {
   /*
-   * A read is copied once, from Netty's buffer into the loop's scratch array, and parsed and run
-   * there. Only an incomplete command at its end moves to the QueryBuffer,
+   * A read is copied once, from Netty's buffer into the loop's InputBatch, and parsed and run
+   * there, together with the reads of other clients.
+   * Only an incomplete command at its end moves to the QueryBuffer,
    * which then takes further reads until the command is complete. A large argument is read
    * straight into a span, and a large string is sent straight from the store.
    *
@@ -72,6 +78,17 @@ final class Connection extends ChannelInboundHandlerAdapter {
 
   /** Whether reading is suspended until the connection has moved to another event loop. */
   private boolean isMoving;
+
+  /** Whether a read of this client is waiting in the loop's batch. */
+  private boolean isBatched;
+
+  /** Whether the query buffer was idle after the last read; see {@link QueryBuffer#endRead}. */
+  private boolean isInputIdle = true;
+
+  /** Whether the connection may still begin to bypass its channel. */
+  private boolean mayBecomeDirect = true;
+
+  private @Nullable DirectSocket direct;
 
   private volatile boolean isEncrypted;
 
@@ -180,6 +197,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
   /** Releases all that the session holds. It may be called twice. */
   private void end() {
     session.closeAfterReply();
+    setDirect(null);
     input.close();
     output.clear();
     backend.clients().disconnected(session);
@@ -188,11 +206,13 @@ final class Connection extends ChannelInboundHandlerAdapter {
   @Override
   public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
     if (event == ChannelInputShutdownEvent.INSTANCE) {
+      loop.input.run();
       ended = true;
       session.setEndedInput();
       closeIfEnded();
     } else if (event instanceof TlsPeer peer && !isEncrypted) {
       isEncrypted = true;
+      mayBecomeDirect = false;
       if (isPendingForTls) {
         session.auth().endPendingLogin();
       }
@@ -255,54 +275,140 @@ final class Connection extends ChannelInboundHandlerAdapter {
   @Override
   public void channelRead(ChannelHandlerContext ctx, Object msg) {
     ByteBuf in = (ByteBuf) msg;
+    try {
+      // Other handlers, such as TLS, must see all input and output. None is added later.
+      if (mayBecomeDirect && ctx.pipeline().first() == this && ctx.pipeline().last() == this) {
+        setDirect(loop.sockets.get(output.descriptor()));
+      }
+      receive(in);
+    } finally {
+      in.release();
+    }
+  }
+
+  /** Makes short requests and replies bypass the channel. With null, they never do again. */
+  private void setDirect(@Nullable DirectSocket socket) {
+    mayBecomeDirect = false;
+    if (direct != null) {
+      direct.setReader(null);
+    }
+    direct = socket;
+    if (socket != null) {
+      socket.setReader(this);
+    }
+    output.setSocket(socket == null ? null : socket.fd());
+  }
+
+  /** Whether the next read needs no buffer from the {@link ReadAllocator}. */
+  boolean expectsShortRead() {
+    return isInputIdle;
+  }
+
+  /** Takes a read, whose buffer still belongs to the caller. */
+  void receive(ByteBuf in) {
     int n = in.readableBytes();
     loop.worker.stats().netInputBytes += n;
     session.activity().inputBytes += n;
     loop.worker.stats().reads++;
-    boolean isInArgument = input.isInArgument();
-    try {
-      if (isInArgument) {
-        input.fillArgument(in);
-      }
-      if (session.isClosing() || (in.isReadable() && !receive(in, in.readableBytes()))) {
-        return;
-      }
-    } finally {
-      in.release();
+    if (isBatched || !isBetweenCommands()) {
+      loop.input.run(); // commands run in the order in which they were read
     }
-    session.buffers().queryBytes = input.receivedBytes();
-    input.endRead(n, isInArgument);
-    checkQueryBuffer();
+    if (isBetweenCommands()) {
+      addToBatch(in, n);
+    } else {
+      addToQueryBuffer(in, n);
+    }
   }
 
-  /**
-   * Runs the commands in the bytes just read, and buffers the remainder. Returns false if the
-   * client has been closed.
-   */
-  private boolean receive(ByteBuf in, int n) {
-    if (input.length() == 0 && session.halt() == Session.Halt.NONE) {
-      // No earlier input is waiting in the query buffer, so run the new commands directly from the
-      // event loop's scratch array.
-      byte[] scratch = loop.scratch(n);
-      in.getBytes(in.readerIndex(), scratch, 0, n);
-      int rest = n - run(scratch, 0, n);
-      if (rest > 0 && !session.isClosing() && !input.append(in, rest)) {
-        return false;
+  /** Whether the client's next byte begins a command that can run at once. */
+  private boolean isBetweenCommands() {
+    return (isInputIdle || input.length() == 0) && session.halt() == Session.Halt.NONE;
+  }
+
+  private void addToBatch(ByteBuf in, int n) {
+    InputBatch batch = loop.input;
+    int start = batch.add(this, session.database(), n);
+    in.getBytes(in.readerIndex(), batch.bytes(), start, n);
+    isBatched = true;
+    // Netty reads again after a full buffer, and these commands decide whether and where to.
+    if (batch.isFull() || !in.isWritable() || !loop.isPolling()) {
+      batch.run();
+    }
+  }
+
+  @Override
+  public void runInput(byte[] bytes, int from, int to) {
+    loop.sendIfManyWait();
+    isBatched = false;
+    try {
+      // An earlier command of the batch, such as CLIENT KILL, may have halted this client.
+      int end = session.halt() == Session.Halt.NONE ? run(bytes, from, to) : from;
+      if (end == to && isInputIdle && hasKeptNothing()) {
+        output.requestFlush();
+        return;
+      }
+      output.flushLater();
+      if (session.isClosing()
+          || (end < to && !input.append(Unpooled.wrappedBuffer(bytes, end, to - end)))) {
+        return;
       }
       input.prepare();
       if (unfinished) {
         continueLater();
       }
-      return true;
+      endRead(to - from, false);
+    } catch (RuntimeException | Error e) {
+      fail(e);
     }
-    if (input.append(in, n)) {
-      checkQueryBuffer(); // an oversized command must not run, even if it is complete
+  }
+
+  /**
+   * Whether the client has just run a single command that only reads or writes keys, and so has not
+   * changed the memory that its session holds.
+   */
+  private boolean hasKeptNothing() {
+    CommandSpec command = session.activity().lastCommand();
+    return session.halt() == Session.Halt.NONE
+        && !session.isInTransaction()
+        && loop.worker.batch().count() == 1
+        && loop.worker.commandsInBatch() == 1
+        && command != null
+        && command.has(CommandFlags.READONLY | CommandFlags.WRITE);
+  }
+
+  /** Closes the connection because of a failure outside its channel's callbacks. */
+  void fail(Throwable cause) {
+    channel.pipeline().fireExceptionCaught(cause);
+  }
+
+  /**
+   * Appends a read to the input that is already waiting, and runs the commands that it completes.
+   */
+  private void addToQueryBuffer(ByteBuf in, int n) {
+    boolean isInArgument = input.isInArgument();
+    if (isInArgument) {
+      input.fillArgument(in);
     }
-    if (session.isCutOff()) {
-      return false;
+    if (session.isClosing()) {
+      return;
     }
-    runPending();
-    return true;
+    if (in.isReadable()) {
+      if (input.append(in)) {
+        checkQueryBuffer(); // an oversized command must not run, even if it is complete
+      }
+      if (session.isCutOff()) {
+        return;
+      }
+      runPending();
+    }
+    output.flushLater();
+    endRead(n, isInArgument);
+  }
+
+  private void endRead(int bytes, boolean wasInArgument) {
+    session.buffers().queryBytes = input.receivedBytes();
+    isInputIdle = input.endRead(bytes, wasInArgument);
+    checkQueryBuffer();
   }
 
   /** Runs pending commands, unless they must wait for the next event loop cycle. */
@@ -334,7 +440,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
       readOn();
       closeIfEnded();
     } catch (RuntimeException | Error e) {
-      channel.pipeline().fireExceptionCaught(e);
+      fail(e);
     }
   }
 
@@ -391,7 +497,6 @@ final class Connection extends ChannelInboundHandlerAdapter {
 
   @Override
   public void channelReadComplete(ChannelHandlerContext ctx) {
-    loop.sendLater(output, channel.eventLoop());
     loop.sendIfManyWait();
   }
 
@@ -464,6 +569,8 @@ final class Connection extends ChannelInboundHandlerAdapter {
       endMove();
       return;
     }
+    setDirect(null);
+    output.flushIfRequested();
     channel
         .deregister()
         .addListener(

@@ -25,7 +25,9 @@ import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.channel.ChannelPromise;
 import io.netty.channel.EventLoop;
+import io.netty.channel.unix.Socket;
 import io.netty.channel.unix.UnixChannel;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
@@ -54,6 +56,10 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
    * which must stay in order; commands keep running until HELD_MAX bytes of replies are held.
    *
    * Replies that wait for replicas do so in the ReplyQueue, because they may still become errors.
+   *
+   * If nothing is waiting before them, short replies are staged in the loop's SharedBuffers, and
+   * sent from there straight to the socket. They move to Netty's queue if they cannot be sent in
+   * this cycle, or if other output has to follow them.
    */
   private static final Logger LOG = LoggerFactory.getLogger(Connection.class);
 
@@ -91,6 +97,9 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   private long batchReplyBytes;
   private final MessageQueue messages = new MessageQueue();
 
+  /** Most clients never get a message, and this saves their requests a look at the queue. */
+  private volatile boolean hasHadMessages;
+
   private final AtomicBoolean scheduled = new AtomicBoolean();
 
   /**
@@ -101,6 +110,24 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   /** The append log position that unsent replies wait for, or 0 if none. */
   private long awaited;
+
+  /** Whether unsent replies also wait for records whose log position is not known yet. */
+  private boolean awaitsCommit;
+
+  /** The channel's socket if replies may bypass the channel, or else null. */
+  private @Nullable Socket socket;
+
+  // The range of the loop's reply buffer that holds this client's staged replies.
+  private int stagedFrom;
+  private int stagedBytes;
+
+  /** Whether Netty's queue may still hold output of this connection. */
+  private boolean hasEnqueued = true;
+
+  private boolean isFlushRequested;
+
+  /** Whether the next flush has to recount the client's memory, even if it sends everything. */
+  private boolean needsRecount;
 
   /**
    * The number of unfinished tasks that were passed to {@link #flushAfter} to delay the sending of
@@ -253,10 +280,73 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
       refuseReply(Bytes.copy(bytes, 0, length));
       return;
     }
+    awaitsCommit |= loop.worker.appender().takeAwaitsStaged();
     awaited = Math.max(awaited, loop.worker.appender().takePosition());
-    ByteBuf buffer = channel.alloc().directBuffer(length);
-    buffer.writeBytes(bytes, 0, length);
-    write(buffer, channel.voidPromise(), loop.worker.takePendingReplies());
+    PendingReplies pending = loop.worker.takePendingReplies();
+    if (pending != null || !tryStage(bytes, length)) {
+      ByteBuf buffer = channel.alloc().directBuffer(length);
+      write(buffer.writeBytes(bytes, 0, length), channel.voidPromise(), pending);
+    }
+  }
+
+  /** Sets the socket to which replies may go without passing through the channel. */
+  void setSocket(@Nullable Socket value) {
+    enqueueStaged();
+    socket = value;
+  }
+
+  /** Copies output into the loop's reply buffer. Returns false if it needs a buffer of its own. */
+  private boolean tryStage(byte[] bytes, int length) {
+    if (socket == null || isExpecting() || length > UNCOUNTED_MAX - stagedBytes) {
+      return false;
+    }
+    int end = loop.buffers.repliesEnd();
+    boolean isContiguous = stagedBytes == 0 || stagedFrom + stagedBytes == end;
+    if (hasEnqueued || !isContiguous || !loop.buffers.tryAppend(bytes, length)) {
+      return false;
+    }
+    stagedFrom = end - stagedBytes;
+    stagedBytes += length;
+    countOutput(length);
+    requestFlush();
+    if (outputGuard.cutsOff(stagedBytes + (hasHadMessages ? messages.bytes() : 0))) {
+      execute(channel::close);
+    }
+    return true;
+  }
+
+  /** Sends as much of the staged replies as the socket takes. */
+  private void sendStaged() {
+    // The descriptor of a closed socket may already belong to another client.
+    if (stagedBytes == 0 || socket == null || !socket.isOpen()) {
+      return;
+    }
+    try {
+      int sent = loop.buffers.send(socket, stagedFrom, stagedBytes);
+      if (stagedFrom + sent == loop.buffers.repliesEnd()) {
+        loop.buffers.truncate(stagedFrom);
+      }
+      stagedFrom += sent;
+      stagedBytes -= sent;
+    } catch (IOException e) {
+      stagedBytes = 0;
+      channel.close();
+    }
+  }
+
+  /** Moves the staged replies to Netty's queue, where they can wait beyond this cycle. */
+  private void enqueueStaged() {
+    int length = stagedBytes;
+    if (length > 0) {
+      stagedBytes = 0;
+      hasEnqueued = true;
+      channel.write(loop.buffers.copy(stagedFrom, length), channel.voidPromise());
+    }
+  }
+
+  private void countOutput(int bytes) {
+    loop.worker.stats().netOutputBytes += bytes;
+    session.activity().outputBytes += bytes;
   }
 
   private void write(ByteBuf buffer, ChannelPromise promise, @Nullable PendingReplies pending) {
@@ -312,7 +402,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     ReplyQueue current = order;
     if (current != null && channel.isActive()) {
       if (current.confirm(offset, isConfirmed, this::writeNow)) {
-        loop.sendLater(this, channel.eventLoop());
+        flushLater();
         connection.resumeStalled();
       } else {
         dropHeld();
@@ -344,8 +434,9 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   }
 
   private void enqueue(ByteBuf buffer, ChannelPromise promise) {
-    loop.worker.stats().netOutputBytes += buffer.readableBytes();
-    session.activity().outputBytes += buffer.readableBytes();
+    enqueueStaged();
+    countOutput(buffer.readableBytes());
+    hasEnqueued = true;
     channel.write(buffer, promise);
   }
 
@@ -387,7 +478,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     ReplyQueue current = order;
     if (current != null && channel.isActive()) {
       current.fill(item, wrap(reply), this::writeNow);
-      loop.sendLater(this, channel.eventLoop());
+      flushLater();
       if (current.isEmpty()) {
         connection.closeIfEnded();
       }
@@ -409,32 +500,78 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     flush();
   }
 
+  /** Requests a {@link #flush} together with the loop's other connections. */
+  void flushLater() {
+    needsRecount = true;
+    requestFlush();
+  }
+
+  /** Like {@link #flushLater}, for a client whose memory has changed only by its new replies. */
+  void requestFlush() {
+    if (!isFlushRequested) {
+      isFlushRequested = true;
+      loop.sendLater(this);
+    }
+  }
+
+  /** Does the requested flush, after which nothing of this connection is in the loop's buffer. */
+  void flushIfRequested() {
+    try {
+      if (isFlushRequested) {
+        sendOrHold();
+      }
+    } catch (RuntimeException | Error e) {
+      stagedBytes = 0;
+      connection.fail(e);
+    }
+  }
+
   /**
    * Sends the written replies, or holds them until the append log has the changes that they
    * acknowledge.
    */
   void flush() {
+    needsRecount = true;
+    sendOrHold();
+  }
+
+  private void sendOrHold() {
     if (session.isCutOff()) {
+      stagedBytes = 0;
       return; // the client is about to be closed and gets no more output
+    }
+    if (awaitsCommit) {
+      awaited = Math.max(awaited, loop.worker.appender().commit());
+      awaitsCommit = false;
     }
     if (order != null && order.isHeld()) {
       awaitReplicas();
       connection.stall();
     }
-    if (awaited != 0 && loop.isAcknowledged(this, awaited, channel.eventLoop())) {
+    if (awaited != 0 && loop.isAcknowledged(this, awaited, loop.eventLoop)) {
       awaited = 0;
     }
     isFlushDeferred = awaitedTasks.get() > 0;
+    isFlushRequested = false;
     if (!isHeld()) {
-      channel.flush();
+      sendStaged();
+      enqueueStaged();
+      if (hasEnqueued) {
+        channel.flush();
+      }
       loop.worker.stats().writes++;
       if (isBackedUp()) {
         connection.stall();
       }
     } else {
+      enqueueStaged();
       connection.stall();
     }
-    backend.context().clientMemory().update(session);
+    if (needsRecount || hasEnqueued || order != null) {
+      needsRecount = false;
+      hasEnqueued = hasEnqueued && enqueuedBytes() > 0;
+      backend.context().clientMemory().update(session);
+    }
   }
 
   @Override
@@ -456,7 +593,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   /** Whether {@link #flush} is holding back the latest replies instead of sending them. */
   boolean isHeld() {
-    return awaited != 0 || isFlushDeferred;
+    return awaited != 0 || awaitsCommit || isFlushDeferred;
   }
 
   /**
@@ -544,7 +681,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     if (channel.isActive() && !session.isCutOff()) {
       write(
           channel.alloc().directBuffer(length).writeBytes(bytes, 0, length), channel.voidPromise());
-      loop.sendLater(this, channel.eventLoop());
+      flushLater();
     }
   }
 
@@ -577,6 +714,9 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
       message.bytes().release();
       return;
     }
+    if (!hasHadMessages) {
+      hasHadMessages = true;
+    }
     messages.add(message);
     scheduleMessages();
   }
@@ -598,7 +738,9 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
   }
 
   void writeMessages() {
-    writeMessages(false);
+    if (hasHadMessages) {
+      writeMessages(false);
+    }
   }
 
   /**
@@ -648,10 +790,15 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
         }
       }
       left -= length;
-      if (batch == null && isPlain && left > 0 && length < BATCH_BYTES / 2) {
-        batch = channel.alloc().directBuffer((int) Math.min(BATCH_BYTES, length + left));
-      }
       OwnedBytes bytes = messages.remove();
+      if (batch == null && isPlain && length < BATCH_BYTES / 2) {
+        if (tryStage(bytes.array(), length)) {
+          bytes.release();
+          continue;
+        } else if (left > 0) {
+          batch = channel.alloc().directBuffer((int) Math.min(BATCH_BYTES, length + left));
+        }
+      }
       if (batch != null) {
         batch.writeBytes(bytes.array(), 0, length);
         bytes.release();
@@ -726,11 +873,21 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   @Override
   public long pendingBytes() {
-    ChannelOutboundBuffer buffer = channel.unsafe().outboundBuffer();
     ReplyQueue waiting = order;
-    return (buffer == null ? 0 : buffer.totalPendingWriteBytes())
+    return stagedBytes
+        + enqueuedBytes()
         + messages.bytes()
         + (waiting == null ? 0 : waiting.bytes());
+  }
+
+  private long enqueuedBytes() {
+    ChannelOutboundBuffer buffer = channel.unsafe().outboundBuffer();
+    return buffer == null ? 0 : buffer.totalPendingWriteBytes();
+  }
+
+  @Override
+  public boolean isAccountedFor() {
+    return !hasEnqueued && !hasHadMessages && order == null;
   }
 
   @Override
@@ -746,7 +903,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
 
   @Override
   public int descriptor() {
-    return channel instanceof UnixChannel socket ? socket.fd().intValue() : -1;
+    return channel instanceof UnixChannel unix ? unix.fd().intValue() : -1;
   }
 
   @Override

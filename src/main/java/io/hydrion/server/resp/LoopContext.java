@@ -2,11 +2,14 @@ package io.hydrion.server.resp;
 
 import io.hydrion.durability.AppendLogService;
 import io.hydrion.execution.Worker;
+import io.hydrion.execution.dispatch.InputBatch;
 import io.hydrion.execution.metrics.WorkerStats;
 import io.hydrion.persistence.log.LogFailure;
 import io.hydrion.persistence.log.LogWaiter;
 import io.hydrion.util.time.Clock;
 import io.netty.channel.EventLoop;
+import io.netty.util.collection.IntObjectHashMap;
+import io.netty.util.collection.IntObjectMap;
 import java.util.ArrayDeque;
 import java.util.LinkedHashSet;
 import java.util.Queue;
@@ -19,9 +22,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** State shared by all connections of one event loop. */
 final class LoopContext {
+  private static final Logger LOG = LoggerFactory.getLogger(LoopContext.class);
 
   /** How long one client's commands may run before the event loop serves other clients. */
   private static final long TIME_SLICE_NANOS = 2_000_000;
@@ -44,8 +50,14 @@ final class LoopContext {
   /** Supplies the event loop dedicated to replicas, which may be this one. */
   final Supplier<LoopContext> replication;
 
-  private final byte[] scratch = new byte[ReadAllocator.SMALL_BYTES];
-  private byte[] largeScratch = {};
+  final InputBatch input;
+  final SharedBuffers buffers = new SharedBuffers();
+
+  /** The registered epoll sockets by their descriptors. Empty with other transports. */
+  final IntObjectMap<DirectSocket> sockets = new IntObjectHashMap<>();
+
+  /** Whether the loop is reading its ready sockets, as opposed to running tasks. */
+  private boolean isPolling;
 
   /*
    * A loop runs its tasks after serving all ready sockets, which may produce gigabytes of replies.
@@ -102,29 +114,39 @@ final class LoopContext {
     this.worker = worker;
     this.clock = clock;
     this.durability = durability;
+    input = new InputBatch(worker);
     worker.setTimeSliceNanos(TIME_SLICE_NANOS);
   }
 
-  /**
-   * Returns a scratch array in which to parse and run the commands of a socket read of this size.
-   */
-  byte[] scratch(int bytes) {
-    if (bytes <= scratch.length) {
-      return scratch;
+  void beginPolling() {
+    isPolling = true;
+  }
+
+  /** Whether input may stay in the batch, because {@link #endPolling} will run it. */
+  boolean isPolling() {
+    return isPolling;
+  }
+
+  /** Runs the input that is left in the batch, and sends all replies of this cycle. */
+  void endPolling() {
+    try {
+      input.run();
+    } catch (RuntimeException | Error e) {
+      LOG.error("a batch of commands failed", e); // the loop must go on serving
     }
-    if (largeScratch.length < bytes) {
-      largeScratch = new byte[Math.max(bytes, ReadAllocator.LARGE_BYTES)];
+    if (!unsent.isEmpty()) {
+      sendAll();
     }
-    return largeScratch;
+    isPolling = false;
   }
 
   /**
    * Sends a connection's replies once all ready sockets have been read: the first write wakes the
    * client process, and the rest find it awake.
    */
-  void sendLater(ConnectionOutput connection, Executor loop) {
-    if (unsent.isEmpty()) {
-      loop.execute(this::sendAll);
+  void sendLater(ConnectionOutput connection) {
+    if (!isPolling && unsent.isEmpty()) {
+      connection.execute(this::sendAll);
     }
     unsent.add(connection);
   }
@@ -135,15 +157,16 @@ final class LoopContext {
    * would be idle until then. Must not be called during a command.
    */
   void sendIfManyWait() {
-    if (unsent.size() >= UNSENT_MAX) {
+    if (unsent.size() >= UNSENT_MAX || buffers.hasManyReplies()) {
       sendAll();
     }
   }
 
   private void sendAll() {
     for (ConnectionOutput connection; (connection = unsent.poll()) != null; ) {
-      connection.flush();
+      connection.flushIfRequested();
     }
+    buffers.truncate(0);
     countCycle();
   }
 

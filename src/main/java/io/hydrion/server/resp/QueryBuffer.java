@@ -139,24 +139,28 @@ final class QueryBuffer {
   }
 
   /**
-   * Appends the last {@code count} bytes of a socket read to the query buffer. Returns false if the
-   * client was closed for lack of memory.
+   * Appends input to the query buffer. Returns false if the client was closed for lack of memory.
    */
-  boolean append(ByteBuf read, int count) {
+  boolean append(ByteBuf read) {
+    int count = read.readableBytes();
     if (array.length - to < count && !grow(count)) {
       return false;
     }
-    read.getBytes(read.writerIndex() - count, array, to, count);
+    read.getBytes(read.readerIndex(), array, to, count);
     to += count;
     return true;
   }
 
-  /** Records the size of a socket read after its commands have run. */
-  void endRead(int count, boolean wasInArgument) {
-    reads.record(count, wasInArgument || isInArgument());
+  /**
+   * Records the size of a socket read after its commands have run.
+   *
+   * @return whether the buffer is idle: it is empty, and no large request is under way or expected
+   */
+  boolean endRead(int count, boolean wasInArgument) {
     if (isLarge) {
       session.buffers().receivedBytes += count;
     }
+    return reads.record(count, wasInArgument || isInArgument()) && !isLarge && length() == 0;
   }
 
   /** Drops the bytes before an offset in the array: their commands have run. */

@@ -48,8 +48,12 @@ final class ReadAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
     return made;
   }
 
-  /** Records the size of a read, and whether it was a part of a large argument. */
-  void record(int bytes, boolean wasInArgument) {
+  /**
+   * Records the size of a read, and whether it was a part of a large argument.
+   *
+   * @return whether the next read has the usual size
+   */
+  boolean record(int bytes, boolean wasInArgument) {
     if (wasInArgument) {
       nextBytes = HEAD_BYTES;
     } else {
@@ -59,6 +63,7 @@ final class ReadAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
               ? LARGE_BYTES
               : SMALL_BYTES;
     }
+    return nextBytes == SMALL_BYTES;
   }
 
   @Override

@@ -46,6 +46,7 @@ import io.netty.channel.ChannelOption;
 import io.netty.channel.DefaultChannelId;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
+import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.ServerChannel;
 import io.netty.channel.epoll.Epoll;
@@ -70,6 +71,7 @@ import java.util.List;
 import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
@@ -136,11 +138,18 @@ public final class RespServer implements AutoCloseable {
     this.backend = backend;
     settings = backend.settings();
     transport = Transports.of(settings.get(TRANSPORT));
-    loops = new EventLoops(settings.ioThreads(), localThreads, threadName, transport.handlers());
+    Map<Executor, BatchingIoHandler> handlers = new IdentityHashMap<>();
+    IoHandlerFactory batching =
+        loop ->
+            handlers.computeIfAbsent(
+                loop, any -> new BatchingIoHandler(transport.handlers().newHandler(loop)));
+    loops = new EventLoops(settings.ioThreads(), localThreads, threadName, batching);
     acceptor = loopBeside("hydrion-accept", loops);
     replicationLoop = loopBeside(threadName + "-replicas", loops, acceptor);
     for (EventExecutor loop : loops) {
-      contexts.put((EventLoop) loop, newContext((EventLoop) loop, contexts.size()));
+      LoopContext context = newContext((EventLoop) loop, contexts.size());
+      contexts.put((EventLoop) loop, context);
+      requireNonNull(handlers.get(loop)).setContext(context);
     }
     nodeLinks =
         settings.get(CLUSTER_ENABLED)
@@ -414,8 +423,7 @@ public final class RespServer implements AutoCloseable {
     if (address instanceof InetSocketAddress) {
       bootstrap
           .option(ChannelOption.SO_BACKLOG, settings.get(TCP_BACKLOG))
-          .option(ChannelOption.SO_REUSEADDR, true)
-          .childOption(ChannelOption.TCP_NODELAY, true);
+          .option(ChannelOption.SO_REUSEADDR, true); // Netty sets TCP_NODELAY by itself
       transport.keepAlive(bootstrap, settings.get(TCP_KEEPALIVE));
     }
     ChannelFuture future = bootstrap.bind(address).awaitUninterruptibly();
@@ -496,6 +504,7 @@ public final class RespServer implements AutoCloseable {
       closeIdle();
       for (Session session : backend.context().sessions().all()) {
         if (session.output() instanceof ConnectionOutput connection
+            && !connection.isAccountedFor()
             && connection.pendingBytes() > 0) {
           connection.execute(connection::checkOutput);
         }

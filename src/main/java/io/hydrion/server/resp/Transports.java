@@ -11,7 +11,6 @@ import io.netty.channel.ChannelOption;
 import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.ServerChannel;
 import io.netty.channel.epoll.Epoll;
-import io.netty.channel.epoll.EpollChannelOption;
 import io.netty.channel.epoll.EpollIoHandler;
 import io.netty.channel.epoll.EpollServerDomainSocketChannel;
 import io.netty.channel.epoll.EpollServerSocketChannel;
@@ -19,12 +18,24 @@ import io.netty.channel.epoll.EpollSocketChannel;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.channel.socket.nio.NioSocketChannel;
+import io.netty.channel.unix.IntegerUnixChannelOption;
 import org.jspecify.annotations.Nullable;
 
 /** The supported Netty socket transports. */
 enum Transports {
   EPOLL,
   NIO;
+
+  // Linux's numbers for the socket options that Netty does not offer on a listener.
+  private static final int SOL_SOCKET = 1;
+  private static final int SO_KEEPALIVE = 9;
+  private static final int SOL_TCP = 6;
+  private static final int TCP_KEEPIDLE = 4;
+  private static final int TCP_KEEPINTVL = 5;
+  private static final int TCP_KEEPCNT = 6;
+
+  /** Linux refuses a longer idle time. */
+  private static final int KEEPALIVE_SECONDS_MAX = 32_767;
 
   /** The requested transport; without a request epoll where it works, else NIO. */
   static Transports of(Transport wanted) {
@@ -81,16 +92,22 @@ enum Transports {
   }
 
   /** Turns on TCP keepalive with this many seconds; 0: off. */
-  void keepAlive(ServerBootstrap bootstrap, int seconds) {
+  void keepAlive(ServerBootstrap bootstrap, int wanted) {
+    int seconds = Math.min(wanted, KEEPALIVE_SECONDS_MAX);
     if (seconds == 0) {
       return;
     }
-    bootstrap.childOption(ChannelOption.SO_KEEPALIVE, true);
     if (this == EPOLL) {
+      // Accepted sockets inherit the listener's options, which saves each four system calls.
       bootstrap
-          .childOption(EpollChannelOption.TCP_KEEPIDLE, seconds)
-          .childOption(EpollChannelOption.TCP_KEEPINTVL, Math.max(1, seconds / 3))
-          .childOption(EpollChannelOption.TCP_KEEPCNT, 3);
+          .option(new IntegerUnixChannelOption("SO_KEEPALIVE", SOL_SOCKET, SO_KEEPALIVE), 1)
+          .option(new IntegerUnixChannelOption("TCP_KEEPIDLE", SOL_TCP, TCP_KEEPIDLE), seconds)
+          .option(
+              new IntegerUnixChannelOption("TCP_KEEPINTVL", SOL_TCP, TCP_KEEPINTVL),
+              Math.max(1, seconds / 3))
+          .option(new IntegerUnixChannelOption("TCP_KEEPCNT", SOL_TCP, TCP_KEEPCNT), 3);
+    } else {
+      bootstrap.childOption(ChannelOption.SO_KEEPALIVE, true);
     }
   }
 }
