@@ -15,6 +15,12 @@ import org.jspecify.annotations.Nullable;
  * out of sparse chunks. It runs in steps under the shard's lock.
  */
 final class PartitionDefrag {
+  /**
+   * A slot with up to this many keys, none with blocks of its own, is visited at once. Reading its
+   * table in order is much faster than a resumable scan.
+   */
+  private static final int WHOLE_SLOT_KEYS_MAX = 256;
+
   private final Partition partition;
   private final Shard shard;
   private final Effort effort;
@@ -104,8 +110,12 @@ final class PartitionDefrag {
       partition.relocateTables(slot, step);
     }
     bucket.clear();
-    cursor = partition.keys().scan(slot, cursor, bucket::add);
-    step.spend(1);
+    if (cursor == 0 && !hasLinked && partition.slotSize(slot) <= WHOLE_SLOT_KEYS_MAX) {
+      partition.keys().forEach(slot, bucket::add);
+    } else {
+      cursor = partition.keys().scan(slot, cursor, bucket::add);
+    }
+    step.spend(1 + bucket.size() / 2);
     for (int i = 0; i < bucket.size(); i++) {
       long element = bucket.getLong(i);
       long hits = step.hits;

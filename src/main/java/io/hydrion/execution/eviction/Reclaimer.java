@@ -50,6 +50,12 @@ public final class Reclaimer implements DirectReclaim {
 
   private static final long PAUSE_NANOS = 200_000;
 
+  /** The server counts as busy from this many commands per tick. */
+  private static final int BUSY_COMMANDS = 100;
+
+  /** The waste, as a percentage of the data, up to which a busy server may defragment slowly. */
+  private static final int TOLERATED_PERCENT = 20;
+
   /** A writer that helps to defragment does one step per this many bytes of its commands. */
   private static final int BYTES_PER_ASSIST = 8 << 10;
 
@@ -89,6 +95,8 @@ public final class Reclaimer implements DirectReclaim {
   private long ticks;
   private long nextWarningTick;
   private long hitsWhenIdle;
+  private long commandsAtTick;
+  private boolean isThrottled;
   private boolean isContinuing;
   private boolean isPurging;
 
@@ -155,9 +163,26 @@ public final class Reclaimer implements DirectReclaim {
     if (++ticks % TICKS_PER_RETRY == 0 || purges) {
       defragmenter.request(Effort.RETRY);
     }
+    isThrottled = isBusy() && !isPurging && isWasteTolerable();
     if (!isContinuing) {
       defragment();
     }
+  }
+
+  /** Whether many commands have run since the last call. */
+  private boolean isBusy() {
+    long before = commandsAtTick;
+    commandsAtTick = context.telemetry().counters().sinceStart(stats -> stats.commands);
+    return commandsAtTick - before >= BUSY_COMMANDS;
+  }
+
+  /**
+   * Whether there is little waste, and ample memory. Defragmentation is most expensive just then,
+   * because it has to empty chunks that are nearly full.
+   */
+  private boolean isWasteTolerable() {
+    long data = budget.data();
+    return data < budget.limit() / 2 && wasteBytes() < data / 100 * TOLERATED_PERCENT;
   }
 
   private void warnIfMachineIsFull() {
@@ -194,6 +219,9 @@ public final class Reclaimer implements DirectReclaim {
           defragSince = context.clock().millis();
         }
         LockSupport.parkNanos(PAUSE_NANOS);
+      }
+      if (isThrottled && progress != Progress.IDLE) {
+        return; // the next tick does the next step
       }
     }
     if (progress != Progress.IDLE) {
