@@ -7,6 +7,8 @@ import java.math.BigInteger;
 import java.math.MathContext;
 import java.math.RoundingMode;
 import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,7 +37,9 @@ public record LongDouble(boolean negative, long mantissa, int exponent, boolean 
   private static final int EXPONENT_CUT = 100_000;
 
   private static final int FRACTION_DIGITS = 17;
-  private static final BigInteger FRACTION_SCALE = BigInteger.TEN.pow(FRACTION_DIGITS);
+  private static final List<BigInteger> POWERS_OF_TEN =
+      IntStream.rangeClosed(0, FRACTION_DIGITS).mapToObj(BigInteger.TEN::pow).toList();
+  private static final long FRACTION_SCALE = POWERS_OF_TEN.getLast().longValueExact();
 
   public static final LongDouble ZERO = new LongDouble(false, 0, 0, true);
 
@@ -160,13 +164,17 @@ public record LongDouble(boolean negative, long mantissa, int exponent, boolean 
       return new LongDouble(negative, 0, 0, true);
     }
     if (exponent >= 0) {
-      BigInteger exact = exponent == 0 ? whole : whole.multiply(BigInteger.TEN.pow(exponent));
+      BigInteger exact = exponent == 0 ? whole : whole.multiply(powerOfTen(exponent));
       return round(negative, exact, 0, false);
     }
-    BigInteger divisor = BigInteger.TEN.pow(-exponent);
+    BigInteger divisor = powerOfTen(-exponent);
     int shift = Math.max(0, MANTISSA_BITS + 2 - whole.bitLength() + divisor.bitLength());
     BigInteger[] quotient = whole.shiftLeft(shift).divideAndRemainder(divisor);
     return round(negative, quotient[0], -shift, quotient[1].signum() != 0);
+  }
+
+  private static BigInteger powerOfTen(int n) {
+    return n < POWERS_OF_TEN.size() ? POWERS_OF_TEN.get(n) : BigInteger.TEN.pow(n);
   }
 
   /**
@@ -303,19 +311,21 @@ public record LongDouble(boolean negative, long mantissa, int exponent, boolean 
       String digits = bits().shiftLeft(exponent).toString();
       return negative && mantissa != 0 ? "-" + digits : digits;
     }
-    BigInteger scaled = halfEven(bits().multiply(FRACTION_SCALE), -exponent, false);
-    if (scaled.signum() == 0) {
-      return "0";
+    long whole = -exponent < Long.SIZE ? mantissa >>> -exponent : 0;
+    // The scaled number may exceed 64 bits, but its difference from the scaled whole part does not.
+    long fraction =
+        halfEven(bits().multiply(POWERS_OF_TEN.getLast()), -exponent, false).longValue()
+            - whole * FRACTION_SCALE;
+    whole += fraction / FRACTION_SCALE;
+    fraction %= FRACTION_SCALE;
+    String sign = negative && (whole | fraction) != 0 ? "-" : "";
+    if (fraction == 0) {
+      return sign + whole;
     }
-    String digits = scaled.toString();
-    int missing = FRACTION_DIGITS + 1 - digits.length();
-    String padded = missing > 0 ? "0".repeat(missing) + digits : digits;
-    int point = padded.length() - FRACTION_DIGITS;
-    int end = padded.length();
-    while (end > point && padded.charAt(end - 1) == '0') {
-      end--;
+    long decimals = FRACTION_SCALE + fraction; // the leading 1 keeps the zeros after the point
+    while (decimals % 10 == 0) {
+      decimals /= 10;
     }
-    String whole = (negative ? "-" : "") + padded.substring(0, point);
-    return end == point ? whole : whole + "." + padded.substring(point, end);
+    return sign + whole + "." + Long.toString(decimals).substring(1);
   }
 }
