@@ -2,6 +2,7 @@ package io.hydrion.execution;
 
 import io.hydrion.persistence.log.Inserts;
 import io.hydrion.persistence.log.Journal;
+import io.hydrion.persistence.log.StagingBuffer;
 import io.hydrion.util.Bytes;
 import java.util.function.IntSupplier;
 
@@ -27,9 +28,7 @@ public final class JournalAppender {
   /** Whether a reply must wait for a staged record, which {@link #position} does not cover yet. */
   private boolean awaitsStaged;
 
-  // The journal's tickets for the last staged record and for the last committed one.
-  private long staged;
-  private long committed;
+  private final StagingBuffer staged = new StagingBuffer();
 
   /** An append log position that covers all committed records. */
   private long committedPosition;
@@ -97,12 +96,10 @@ public final class JournalAppender {
     if (!isStaging || to == 0 || !record.inserts.isEmpty()) {
       return false;
     }
-    long end =
-        journal.tryStage(record.bytes, record.length - Journal.HEAD, isGroup, database, to, staged);
-    if (end == Journal.NOT_STAGED) {
+    if (!journal.tryStage(
+        staged, record.bytes, record.length - Journal.HEAD, isGroup, database, to)) {
       return false;
     }
-    staged = end;
     if (isAwaited && (to & Journal.LOG) != 0) {
       awaitsStaged = true;
     }
@@ -110,8 +107,8 @@ public final class JournalAppender {
   }
 
   /**
-   * Starts staging journal records, so that a batch of pipelined commands takes the journal's lock
-   * only once, at its end.
+   * Starts staging journal records, so that a batch of commands takes the journal's lock only once,
+   * at its end.
    */
   public void beginStaging() {
     isStaging = true;
@@ -136,9 +133,8 @@ public final class JournalAppender {
 
   /** Commits all staged records, and returns an append log position that covers them. */
   public long commit() {
-    if (committed != staged) {
+    if (!staged.isEmpty()) {
       committedPosition = journal.commit(staged);
-      committed = staged;
     }
     return committedPosition;
   }

@@ -3,6 +3,7 @@ package io.hydrion.replication;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.persistence.log.Journal;
+import io.hydrion.persistence.log.StagingBuffer;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -21,7 +22,12 @@ class BacklogReaderTest {
       BacklogReader reader = new BacklogReader(journal, backlog, backlog.open(0), () -> {});
       byte[] command = RespWriter.command("DEL", "k");
       journal.tryStage(
-          Bytes.concat(new byte[Journal.HEAD], command), command.length, false, 0, Journal.ALL, 0);
+          new StagingBuffer(),
+          Bytes.concat(new byte[Journal.HEAD], command),
+          command.length,
+          false,
+          0,
+          Journal.ALL);
       assertThat(reader.behind()).isGreaterThan(command.length);
       assertThat(reader.read()).endsWith(command);
     }

@@ -26,9 +26,9 @@ import org.slf4j.LoggerFactory;
 public final class Journal {
   /*
    * Appenders hold the locks of a record's keys, so the records of one key are in the order of
-   * their effects. Small records of clients' commands are staged in a ring, without a lock, and
-   * reach the readers together at the end of their connection's batch of commands. Whoever takes
-   * the lock or asks for an offset drains the ring first, so a staged record counts as appended for
+   * their effects. Small records of clients' commands are staged in a queue, without a lock, and
+   * reach the readers together at the end of their thread's batch of commands. Whoever takes
+   * the lock or asks for an offset drains the queue first, so a staged record counts as appended for
    * all purposes.
    *
    * The lock is held while the readers copy records, but never while a file is written: a writer
@@ -44,14 +44,6 @@ public final class Journal {
   private static final byte[] SELECT = Bytes.of("*2\r\n$6\r\nSELECT\r\n$");
   private static final byte[] MULTI = Bytes.of("*1\r\n$5\r\nMULTI\r\n");
   private static final byte[] EXEC = Bytes.of("*1\r\n$4\r\nEXEC\r\n");
-
-  private static final int RING_BYTES = 32 * 1024;
-
-  /**
-   * The result of {@link #tryStage} when a record could not be queued in the lock-free ring buffer.
-   * The caller must then use {@link #append}.
-   */
-  public static final long NOT_STAGED = RecordRing.REFUSED;
 
   /**
    * The array index at which a journal record's commands begin. The bytes before it are reserved
@@ -105,8 +97,8 @@ public final class Journal {
   }
 
   private final ReentrantLock lock = new AdaptiveLock();
-  private final RecordRing ring;
-  private final RecordRing.Sink sink = this::takeStaged;
+  private final StagingQueue staged = new StagingQueue();
+  private final StagingQueue.Sink sink = this::takeStaged;
   private final List<Reader> readers = new CopyOnWriteArrayList<>();
   private volatile @Nullable AppendLog log;
   private volatile boolean isRead;
@@ -147,14 +139,6 @@ public final class Journal {
 
   /** The number of reasons why the data in the append log may not match the offset. */
   private final AtomicInteger suspensions = new AtomicInteger();
-
-  public Journal() {
-    this(RING_BYTES);
-  }
-
-  Journal(int ringBytes) {
-    ring = new RecordRing(ringBytes);
-  }
 
   /**
    * Returns whether the journal has any consumer, such as the append log or the replication
@@ -602,26 +586,34 @@ public final class Journal {
   }
 
   /**
-   * Stages a small, single-database record in the ring buffer, as a lock-free alternative to {@link
-   * #append}. The caller must {@link #commit} it soon.
+   * Stages a small, single-database record, as a lock-free alternative to {@link #append}. The
+   * caller must {@link #commit} its buffer soon. A full buffer is committed here.
    *
-   * @param lastStaged the position returned for the caller's previous staged record, or 0
-   * @return the position to commit, or {@link #NOT_STAGED}
+   * @return false if the record is too long, so that the caller must use {@link #append}
    */
-  public long tryStage(
-      byte[] a, int len, boolean isGroup, int inDatabase, int targets, long lastStaged) {
-    return ring.offer(a, len, isGroup, inDatabase, targets, lastStaged);
+  public boolean tryStage(
+      StagingBuffer buffer, byte[] a, int len, boolean isGroup, int inDatabase, int targets) {
+    if (len > StagingQueue.RECORD_MAX) {
+      return false;
+    } else if (len > buffer.freeBytes()) {
+      commit(buffer);
+    }
+    int at = buffer.add(a, HEAD, len);
+    staged.add(buffer.bytes(), at, len, isGroup, inDatabase, targets);
+    return true;
   }
 
   /**
-   * Passes a staged record and all earlier ones to the readers. It waits for the disk if the log's
-   * buffer is full.
+   * Passes a buffer's records and all earlier ones to the readers, and empties the buffer. It waits
+   * for the disk if the log's buffer is full.
    *
    * @return the append log position that the reply must wait for, or a later one
    */
-  public long commit(long staged) {
-    flush(staged);
+  public long commit(StagingBuffer buffer) {
+    assert !lock.isHeldByCurrentThread();
+    flush();
     applyBackpressure();
+    buffer.clear();
     return logPosition.get();
   }
 
@@ -629,34 +621,25 @@ public final class Journal {
    * Delivers all staged records, so that the journal's readers and the append log are up to date.
    */
   public void flush() {
-    flush(ring.end());
-  }
-
-  private void flush(long staged) {
-    if (!ring.isDrained(staged)) {
+    if (!staged.isDrained()) {
       lock.lock();
       try {
-        drain(staged);
+        drain();
       } finally {
         lock.unlock();
       }
     }
   }
 
-  @GuardedBy("lock")
-  private void drain() {
-    drain(ring.end());
-  }
-
   /**
-   * Delivers the records queued in the ring buffer to the journal's readers and the append log.
-   * Does nothing if the journal's lock is held reentrantly, because the records would then
-   * interleave with the enclosing operation.
+   * Delivers the staged records to the journal's readers and the append log. Does nothing if the
+   * journal's lock is held reentrantly, because the records would then interleave with the
+   * enclosing operation.
    */
   @GuardedBy("lock")
-  private void drain(long staged) {
+  private void drain() {
     if (lock.getHoldCount() == 1) {
-      ring.drain(staged, sink);
+      staged.drain(sink);
     }
   }
 

@@ -87,17 +87,16 @@ class AppendLogTest {
     Journal journal = new Journal();
     journal.setLog(log);
     long written = log.writtenPosition();
-    long staged = 0;
+    StagingBuffer staged = new StagingBuffer();
     for (int i = 0; i < 100; i++) {
       byte[] command = LogModel.command("SET", "k", Integer.toString(i));
-      staged =
-          journal.tryStage(
-              Bytes.concat(new byte[Journal.HEAD], command),
-              command.length,
-              false,
-              0,
-              Journal.ALL,
-              staged);
+      journal.tryStage(
+          staged,
+          Bytes.concat(new byte[Journal.HEAD], command),
+          command.length,
+          false,
+          0,
+          Journal.ALL);
     }
     assertThat(journal.offset()).isEqualTo(100);
     assertThat(log.writtenPosition()).isEqualTo(written);

@@ -3,12 +3,15 @@ package io.hydrion.persistence.log;
 import io.hydrion.testing.Nightly;
 import io.hydrion.util.Bytes;
 import java.util.Arrays;
+import java.util.List;
+import java.util.stream.Stream;
 import org.jetbrains.lincheck.datastructures.BooleanGen;
 import org.jetbrains.lincheck.datastructures.IntGen;
 import org.jetbrains.lincheck.datastructures.ModelCheckingOptions;
 import org.jetbrains.lincheck.datastructures.Operation;
 import org.jetbrains.lincheck.datastructures.Param;
 import org.jetbrains.lincheck.datastructures.StressOptions;
+import org.jetbrains.lincheck.datastructures.ThreadIdGen;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -18,8 +21,11 @@ import org.junit.jupiter.api.Test;
 @Param(name = "value", gen = IntGen.class, conf = "1:9")
 @Param(name = "commits", gen = BooleanGen.class)
 public class JournalLincheckTest {
-  /** A journal whose ring buffer is so small that it constantly wraps around and fills up. */
-  private final Journal journal = new Journal(32);
+  private final Journal journal = new Journal();
+
+  /** A buffer for each thread, so small that it constantly fills up and is reused. */
+  private final List<StagingBuffer> buffers =
+      Stream.generate(() -> new StagingBuffer(12)).limit(5).toList();
 
   private volatile String stream = "";
 
@@ -40,12 +46,13 @@ public class JournalLincheckTest {
   }
 
   @Operation
-  public void stage(int value, boolean commits) {
-    long staged = journal.tryStage(record(value), value, value == 9, value / 8, Journal.ALL, 0);
-    if (staged == Journal.NOT_STAGED) {
-      append(value);
-    } else if (commits) {
-      journal.commit(staged);
+  public void stage(
+      @Param(gen = ThreadIdGen.class) int thread,
+      @Param(name = "value") int value,
+      @Param(name = "commits") boolean commits) {
+    journal.tryStage(buffers.get(thread), record(value), value, value == 9, value / 8, Journal.ALL);
+    if (commits) {
+      journal.commit(buffers.get(thread));
     }
   }
 
@@ -60,13 +67,10 @@ public class JournalLincheckTest {
     return journal.offset();
   }
 
-  /**
-   * The sequential specification, which appends records directly instead of staging them in the
-   * ring buffer.
-   */
+  /** The sequential specification, which appends records directly instead of staging them. */
   public static class Unstaged extends JournalLincheckTest {
     @Override
-    public void stage(int value, boolean commits) {
+    public void stage(int thread, int value, boolean commits) {
       append(value);
     }
   }
