@@ -136,13 +136,13 @@ final class PageHeap {
   }
 
   /** Purges the pages that have been idle for a while; to be called ten times a second. */
-  void decay() {
+  void decay(long keptBytes) {
     long kept;
     synchronized (this) {
       if (++ticks % DECAY_TICKS != 0) {
         return;
       }
-      kept = dirtyBytes - idleBytes;
+      kept = Math.max(keptBytes, dirtyBytes - idleBytes);
     }
     purge(kept);
     synchronized (this) {

@@ -283,13 +283,17 @@ public final class SlabAllocator {
     return true;
   }
 
-  /** Gives back the pages that have been free for a while; to be called ten times a second. */
-  public void decay() {
+  /**
+   * Gives back the pages that have been free for a while; to be called ten times a second.
+   *
+   * @param keptBytes how many bytes of free pages may stay, however long they have been free
+   */
+  public void decay(long keptBytes) {
     // Recheck whether the allocator is full, because its limit shrinks as the data on the Java heap
     // grows.
     checkFull();
     if (pages != null) {
-      pages.decay();
+      pages.decay(keptBytes);
     }
   }
 

@@ -48,7 +48,7 @@ class SlabAllocatorTest {
 
   private void decayFor(int ticks) {
     for (int i = 0; i < ticks; i++) {
-      slabs.decay();
+      slabs.decay(0);
     }
   }
 
@@ -77,7 +77,7 @@ class SlabAllocatorTest {
           spans[i].offset(),
           spans[i].offset() + spans[i].length(),
           (byte) (i + 1));
-      of.decay();
+      of.decay(0);
     }
     List.of(spans).forEach(Span::release);
     of.purge();
@@ -101,10 +101,19 @@ class SlabAllocatorTest {
   }
 
   @Test
+  void decay_keepsTheRequestedPages() {
+    allocate(10 * MB).release();
+    for (int i = 0; i < 100; i++) {
+      slabs.decay(2 * MB);
+    }
+    assertThat(slabs.residentBytes()).isEqualTo(2L * MB);
+  }
+
+  @Test
   void pagesThatAreReused_stay() {
     for (int i = 0; i < 100; i++) {
       allocate(MB).release();
-      slabs.decay();
+      slabs.decay(0);
     }
     assertThat(memory.discarded.isEmpty()).isTrue();
     assertThat(slabs.residentBytes()).isEqualTo(MB);

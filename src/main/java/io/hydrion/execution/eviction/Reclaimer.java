@@ -50,12 +50,6 @@ public final class Reclaimer implements DirectReclaim {
 
   private static final long PAUSE_NANOS = 200_000;
 
-  /** The server counts as busy from this many commands per tick. */
-  private static final int BUSY_COMMANDS = 100;
-
-  /** The waste, as a percentage of the data, up to which a busy server may defragment slowly. */
-  private static final int TOLERATED_PERCENT = 20;
-
   /** A writer that helps to defragment does one step per this many bytes of its commands. */
   private static final int BYTES_PER_ASSIST = 8 << 10;
 
@@ -95,7 +89,7 @@ public final class Reclaimer implements DirectReclaim {
   private long ticks;
   private long nextWarningTick;
   private long hitsWhenIdle;
-  private long commandsAtTick;
+  private final DefragThrottle throttle = new DefragThrottle();
   private boolean isThrottled;
   private boolean isContinuing;
   private boolean isPurging;
@@ -147,7 +141,8 @@ public final class Reclaimer implements DirectReclaim {
 
   private void tick() {
     budget.refresh();
-    slabs.decay();
+    // A busy server will reuse a few free pages soon, and giving one back splits its huge page.
+    slabs.decay(isThrottled ? slabs.activeBytes() / 32 : 0);
     BufferPool.trim();
     context.clientMemory().closeIfShort();
     budget.work().admitWaiting();
@@ -163,26 +158,11 @@ public final class Reclaimer implements DirectReclaim {
     if (++ticks % TICKS_PER_RETRY == 0 || purges) {
       defragmenter.request(Effort.RETRY);
     }
-    isThrottled = isBusy() && !isPurging && isWasteTolerable();
+    throttle.tick(context.telemetry().counters().sinceStart(stats -> stats.commands));
+    isThrottled = !isPurging && throttle.applies(budget.data(), wasteBytes(), budget.limit());
     if (!isContinuing) {
       defragment();
     }
-  }
-
-  /** Whether many commands have run since the last call. */
-  private boolean isBusy() {
-    long before = commandsAtTick;
-    commandsAtTick = context.telemetry().counters().sinceStart(stats -> stats.commands);
-    return commandsAtTick - before >= BUSY_COMMANDS;
-  }
-
-  /**
-   * Whether there is little waste, and ample memory. Defragmentation is most expensive just then,
-   * because it has to empty chunks that are nearly full.
-   */
-  private boolean isWasteTolerable() {
-    long data = budget.data();
-    return data < budget.limit() / 2 && wasteBytes() < data / 100 * TOLERATED_PERCENT;
   }
 
   private void warnIfMachineIsFull() {
