@@ -228,8 +228,17 @@ public final class RespServer implements AutoCloseable {
     ApplyHook portHook = s -> relisten("Unable to listen on this port. Check server logs.");
     settings.onChange(PORT, portHook);
     settings.onChange(TLS_PORT, portHook);
+    settings.addListener(this::updateKeepAlive, TCP_KEEPALIVE);
     backend.timers().every(CHECK_MILLIS, this::checkClients);
     nextPingMillis = Long.MIN_VALUE;
+  }
+
+  private synchronized void updateKeepAlive() {
+    listeners.forEach(this::applyKeepAlive);
+  }
+
+  private void applyKeepAlive(Channel listener) {
+    transport.keepAliveFromListener(listener, settings.get(TCP_KEEPALIVE));
   }
 
   /** Starts accepting connections, also on listeners that are bound later. */
@@ -404,6 +413,13 @@ public final class RespServer implements AutoCloseable {
             .handler(
                 new ChannelInboundHandlerAdapter() {
                   @Override
+                  public void handlerAdded(ChannelHandlerContext ctx) {
+                    if (address instanceof InetSocketAddress) {
+                      applyKeepAlive(ctx.channel());
+                    }
+                  }
+
+                  @Override
                   public void channelRead(ChannelHandlerContext ctx, Object accepted) {
                     ctx.fireChannelRead(accepted);
                     backend.backpressure().count(ctx.channel(), (Channel) accepted);
@@ -424,7 +440,6 @@ public final class RespServer implements AutoCloseable {
       bootstrap
           .option(ChannelOption.SO_BACKLOG, settings.get(TCP_BACKLOG))
           .option(ChannelOption.SO_REUSEADDR, true); // Netty sets TCP_NODELAY by itself
-      transport.keepAlive(bootstrap, settings.get(TCP_KEEPALIVE));
     }
     ChannelFuture future = bootstrap.bind(address).awaitUninterruptibly();
     if (!future.isSuccess()) {
@@ -434,6 +449,7 @@ public final class RespServer implements AutoCloseable {
   }
 
   private void accept(Channel channel, boolean isTls) {
+    transport.keepAlive(channel, settings.get(TCP_KEEPALIVE));
     SessionAddresses addresses =
         channel instanceof DomainSocketChannel
             ? SessionAddresses.unix(requireNonNull(unixSocket))

@@ -5,7 +5,6 @@ import static io.hydrion.config.Directives.UNIXSOCKET;
 
 import io.hydrion.config.value.Transport;
 import io.hydrion.util.Bytes;
-import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.IoHandlerFactory;
@@ -91,23 +90,28 @@ enum Transports {
     };
   }
 
-  /** Turns on TCP keepalive with this many seconds; 0: off. */
-  void keepAlive(ServerBootstrap bootstrap, int wanted) {
-    int seconds = Math.min(wanted, KEEPALIVE_SECONDS_MAX);
-    if (seconds == 0) {
-      return;
-    }
+  /**
+   * Sets the TCP keepalive time of a listener's future connections, in seconds; 0 turns it off.
+   * With epoll they inherit it, which saves each of them four system calls.
+   */
+  void keepAliveFromListener(Channel listener, int seconds) {
     if (this == EPOLL) {
-      // Accepted sockets inherit the listener's options, which saves each four system calls.
-      bootstrap
-          .option(new IntegerUnixChannelOption("SO_KEEPALIVE", SOL_SOCKET, SO_KEEPALIVE), 1)
-          .option(new IntegerUnixChannelOption("TCP_KEEPIDLE", SOL_TCP, TCP_KEEPIDLE), seconds)
-          .option(
-              new IntegerUnixChannelOption("TCP_KEEPINTVL", SOL_TCP, TCP_KEEPINTVL),
-              Math.max(1, seconds / 3))
-          .option(new IntegerUnixChannelOption("TCP_KEEPCNT", SOL_TCP, TCP_KEEPCNT), 3);
-    } else {
-      bootstrap.childOption(ChannelOption.SO_KEEPALIVE, true);
+      int idle = Math.clamp(seconds, 1, KEEPALIVE_SECONDS_MAX);
+      setOption(listener, SOL_TCP, TCP_KEEPIDLE, idle);
+      setOption(listener, SOL_TCP, TCP_KEEPINTVL, Math.max(1, idle / 3));
+      setOption(listener, SOL_TCP, TCP_KEEPCNT, 3);
+      setOption(listener, SOL_SOCKET, SO_KEEPALIVE, seconds > 0 ? 1 : 0);
     }
+  }
+
+  /** Turns on TCP keepalive for a connection that has not inherited it, with the system's times. */
+  void keepAlive(Channel accepted, int seconds) {
+    if (this == NIO && seconds > 0) {
+      accepted.config().setOption(ChannelOption.SO_KEEPALIVE, true);
+    }
+  }
+
+  private static void setOption(Channel channel, int level, int option, int value) {
+    channel.config().setOption(new IntegerUnixChannelOption("keepalive", level, option), value);
   }
 }
