@@ -1,6 +1,7 @@
 package io.hydrion.execution;
 
 import io.hydrion.protocol.CommandBatch;
+import io.hydrion.protocol.RespDecoder;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTable;
 import io.hydrion.store.KeyPrefetcher;
@@ -63,6 +64,11 @@ public final class Prefetch {
    */
   public void findFirst(CommandBatch batch, byte[] a) {
     commands[0] = table.find(a, batch.offsets()[0], batch.lengths()[0]);
+  }
+
+  /** Follows {@link RespDecoder#reuse}, which has moved a scanned command to the front. */
+  public void moveToFront(int position) {
+    commands[0] = commands[position];
   }
 
   /** Scans a batch of commands in these bytes. */

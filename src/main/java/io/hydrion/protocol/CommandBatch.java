@@ -1,6 +1,7 @@
 package io.hydrion.protocol;
 
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The commands of one read: where each begins, and where its arguments are in the parsed bytes. One
@@ -21,6 +22,12 @@ public final class CommandBatch {
   private final int[] end = new int[COMMANDS_MAX];
   private int arguments;
   private int count;
+
+  /** The array whose commands {@link #reuse} may still select, or null. */
+  private byte @Nullable [] reusable;
+
+  private int reusableCount;
+  private int nextReusable;
 
   /** How many complete commands are in the batch. */
   public int count() {
@@ -52,7 +59,39 @@ public final class CommandBatch {
     return lengths;
   }
 
+  /**
+   * Lets {@link RespDecoder#reuse} select the commands one by one and in order, until {@link
+   * #clear}. Each must be the first command of a separate read in this array.
+   */
+  public void keepForReuse(byte[] a) {
+    reusable = a;
+    reusableCount = count;
+    nextReusable = 0;
+  }
+
+  /**
+   * Makes the kept command that ends at an offset the only one of the batch.
+   *
+   * @return its former position, or -1 if there is none
+   */
+  int reuse(byte[] a, int endOffset) {
+    while (a == reusable && nextReusable < reusableCount && end[nextReusable] <= endOffset) {
+      int command = nextReusable++;
+      if (end[command] == endOffset) {
+        // This overwrites no entry that a later command needs.
+        first[0] = first[command];
+        first[1] = first[command + 1];
+        end[0] = endOffset;
+        count = 1;
+        return command;
+      }
+    }
+    return -1;
+  }
+
   public void clear() {
+    reusable = null;
+    first[0] = 0;
     count = 0;
     arguments = 0;
     if (offsets.length > KEPT_ARGUMENTS_MAX) {

@@ -279,6 +279,17 @@ public final class RespDecoder {
     }
   }
 
+  /**
+   * Takes the place of {@link #decode} for a whole read that is a single command, if another
+   * decoder has {@linkplain #peek peeked} at it, and this one's limits cannot refuse it.
+   *
+   * @return the command's former position in the batch, or -1 if the read must be decoded
+   */
+  public int reuse(byte[] a, int from, int end, CommandBatch batch) {
+    line = null;
+    return authenticated && end - from <= bulkLengthMax ? batch.reuse(a, end) : -1;
+  }
+
   /** Parses an array of bulk strings; -1 when it is incomplete or invalid. */
   private int multibulk(byte[] a, int start, int end, CommandBatch batch) {
     int at = start + resume;

@@ -92,16 +92,10 @@ public final class Dispatcher {
     LogTags.Source outer = logTags.swap(session);
     try {
       while (at < end) {
-        batch.clear();
         boolean isAlone = decoder.hasDetached();
         int most = session.isAuthenticated() && !isAlone ? CommandBatch.COMMANDS_MAX : 1;
-        int next = decoder.decode(a, at, end, batch, most);
+        int next = decode(session, worker, a, at, end, most);
         int count = batch.count();
-        if (count > 0 && isAlone) {
-          worker.prefetch().findFirst(batch, a);
-        } else if (count > 0) {
-          worker.prefetch().prepare(batch, session.database(), a);
-        }
         if (count > 1) {
           worker.appender().beginStaging();
         }
@@ -163,6 +157,29 @@ public final class Dispatcher {
       }
     }
     return at;
+  }
+
+  /**
+   * Fills the worker's batch with up to {@code most} commands, and prefetches their keys.
+   *
+   * @return the offset after the last of them
+   */
+  private static int decode(Session session, Worker worker, byte[] a, int from, int end, int most) {
+    CommandBatch batch = worker.batch();
+    RespDecoder decoder = session.decoder();
+    int scanned = decoder.reuse(a, from, end, batch); // the InputBatch may have done both
+    if (scanned >= 0) {
+      worker.prefetch().moveToFront(scanned);
+      return end;
+    }
+    batch.clear();
+    int next = decoder.decode(a, from, end, batch, most);
+    if (batch.count() > 0 && decoder.hasDetached()) {
+      worker.prefetch().findFirst(batch, a);
+    } else if (batch.count() > 0) {
+      worker.prefetch().prepare(batch, session.database(), a);
+    }
+    return next;
   }
 
   private void run(Session session, Worker worker, byte[] a, int i) {

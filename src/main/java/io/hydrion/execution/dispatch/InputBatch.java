@@ -34,7 +34,7 @@ public final class InputBatch {
   private final int[] databases = new int[READS_MAX];
   private final int[] starts = new int[READS_MAX + 1];
 
-  /** Finds the keys to prefetch. Each client's own decoder then parses its input for real. */
+  /** Finds the keys to prefetch, without changing the state of any client's own decoder. */
   private final RespDecoder lookahead = new RespDecoder();
 
   private byte[] bytes = new byte[2 * FULL_BYTES];
@@ -90,6 +90,7 @@ public final class InputBatch {
     } finally {
       Arrays.fill(clients, 0, count, null);
       count = 0;
+      worker.batch().clear();
       isRunning = false;
       worker.appender().endBatch();
     }
@@ -109,5 +110,6 @@ public final class InputBatch {
       }
       worker.prefetch().prepare(commands, databases[first], bytes);
     }
+    commands.keepForReuse(bytes);
   }
 }

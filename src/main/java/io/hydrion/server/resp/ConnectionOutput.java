@@ -300,6 +300,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     if (socket == null || isExpecting() || length > UNCOUNTED_MAX - stagedBytes) {
       return false;
     }
+    assert loop.eventLoop.inEventLoop();
     int end = loop.buffers.repliesEnd();
     boolean isContiguous = stagedBytes == 0 || stagedFrom + stagedBytes == end;
     if (hasEnqueued || !isContiguous || !loop.buffers.tryAppend(bytes, length)) {
@@ -556,7 +557,7 @@ final class ConnectionOutput implements ClientOutput, ReplySink {
     if (!isHeld()) {
       sendStaged();
       enqueueStaged();
-      if (hasEnqueued) {
+      if (hasEnqueued || socket == null) {
         channel.flush();
       }
       loop.worker.stats().writes++;
