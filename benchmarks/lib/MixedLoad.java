@@ -1,4 +1,5 @@
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
@@ -6,8 +7,6 @@ import java.nio.channels.SelectionKey;
 import java.nio.channels.Selector;
 import java.nio.channels.SocketChannel;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.SplittableRandom;
 
 /**
@@ -20,7 +19,9 @@ import java.util.SplittableRandom;
  *
  * <p>Properties: {@code value.bytes} (64); {@code skew}, Zipf's exponent below 1 (0: uniform); and
  * {@code varied}, which makes the sizes log-normal with a median of 200 bytes, up to {@code
- * value.bytes}, and gives each value a TTL between a second and an hour.
+ * value.bytes}, and gives each value a TTL between a second and an hour. {@code ttl} gives each
+ * value a TTL of an hour instead. With {@code rounds}, the connections stay open, and a round of
+ * the given length runs for each line of the standard input; it prints its number of requests.
  *
  * <p>Prints a line for GET and one for SET: name, requests per second, p50, p99, p99.9, longest
  * (µs). Runs from source: {@code java MixedLoad.java …}, Java 17 or newer.
@@ -30,6 +31,8 @@ final class MixedLoad {
   private static final double SKEW = Double.parseDouble(System.getProperty("skew", "0"));
   private static final byte[] VALUE = "x".repeat(VALUE_BYTES).getBytes();
   private static final boolean VARIED = Boolean.getBoolean("varied");
+  private static final boolean TTL = Boolean.getBoolean("ttl");
+  private static final boolean ROUNDS = Boolean.getBoolean("rounds");
   // A nil reply has the same length as +OK.
   private static final int SHORT_BYTES = "+OK\r\n".length();
   private static final int LATENCY_US_MAX = 2_000_000;
@@ -81,6 +84,9 @@ final class MixedLoad {
 
   private final ByteBuffer out = ByteBuffer.allocateDirect(512 + VALUE_BYTES);
   private final byte[] key = "key:000000000000".getBytes();
+  private final Histogram gets = new Histogram();
+  private final Histogram sets = new Histogram();
+  private final ArrayDeque<Connection> idle = new ArrayDeque<>();
   private final SplittableRandom random;
   private final int keys;
   private final int readPercent;
@@ -107,62 +113,67 @@ final class MixedLoad {
 
   private void run(int port, int connections, double rate, double warmS, double seconds)
       throws IOException {
-    Histogram gets = new Histogram();
-    Histogram sets = new Histogram();
     try (Selector selector = Selector.open()) {
-      List<Connection> all = new ArrayList<>();
-      ArrayDeque<Connection> idle = new ArrayDeque<>();
       for (int i = 0; i < connections; i++) {
         SocketChannel channel = SocketChannel.open(new InetSocketAddress("127.0.0.1", port));
         channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
         channel.configureBlocking(false);
         Connection c = new Connection(channel);
         channel.register(selector, SelectionKey.OP_READ, c);
-        all.add(c);
         idle.add(c);
       }
-      boolean paced = rate > 0;
-      double intervalNs = paced ? 1e9 / rate : 0;
-      long beginNs = System.nanoTime();
-      long countFromNs = beginNs + (long) (warmS * 1e9);
-      long endNs = countFromNs + (long) (seconds * 1e9);
-      long sent = 0;
-      while (true) {
-        long nowNs = System.nanoTime();
-        if (nowNs >= endNs) {
-          break;
+      if (ROUNDS) {
+        while (System.in.read() == '\n') {
+          System.out.println(runRound(selector, rate, warmS, seconds));
         }
-        while (!idle.isEmpty()) {
-          long dueNs = paced ? beginNs + (long) (sent * intervalNs) : System.nanoTime();
-          if (dueNs > nowNs && paced) {
-            break;
-          }
-          send(idle.poll(), dueNs);
-          sent++;
-        }
-        // The load generator has a core to itself, so at a fixed request rate it polls instead of
-        // sleeping.
-        int ready = paced ? selector.selectNow() : selector.select(1000);
-        if (ready == 0) {
-          continue;
-        }
-        for (SelectionKey selected : selector.selectedKeys()) {
-          Connection c = (Connection) selected.attachment();
-          if (replied(c)) {
-            if (c.dueNs >= countFromNs) {
-              (c.read ? gets : sets).add(System.nanoTime() - c.dueNs);
-            }
-            idle.add(c);
-          }
-        }
-        selector.selectedKeys().clear();
+      } else {
+        runRound(selector, rate, warmS, seconds);
+        gets.print("GET", seconds);
+        sets.print("SET", seconds);
       }
-      for (Connection c : all) {
+      for (Connection c : idle) {
         c.channel.close();
       }
     }
-    gets.print("GET", seconds);
-    sets.print("SET", seconds);
+  }
+
+  /** Sends requests for the given time, awaits their replies, and returns their number. */
+  private long runRound(Selector selector, double rate, double warmS, double seconds)
+      throws IOException {
+    int connections = idle.size();
+    boolean paced = rate > 0;
+    double intervalNs = paced ? 1e9 / rate : 0;
+    long beginNs = System.nanoTime();
+    long countFromNs = beginNs + (long) (warmS * 1e9);
+    long endNs = countFromNs + (long) (seconds * 1e9);
+    long sent = 0;
+    for (long nowNs; (nowNs = System.nanoTime()) < endNs || idle.size() < connections; ) {
+      while (nowNs < endNs && !idle.isEmpty()) {
+        long dueNs = paced ? beginNs + (long) (sent * intervalNs) : System.nanoTime();
+        if (dueNs > nowNs && paced) {
+          break;
+        }
+        send(idle.poll(), dueNs);
+        sent++;
+      }
+      // The load generator has a core to itself, so it polls. A server on another machine would
+      // not have to wake it either.
+      selector.selectNow(ready -> receive((Connection) ready.attachment(), countFromNs));
+    }
+    return sent;
+  }
+
+  private void receive(Connection c, long countFromNs) {
+    try {
+      if (replied(c)) {
+        if (c.dueNs >= countFromNs) {
+          (c.read ? gets : sets).add(System.nanoTime() - c.dueNs);
+        }
+        idle.add(c);
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   private void send(Connection c, long dueNs) throws IOException {
@@ -181,7 +192,7 @@ final class MixedLoad {
       out.put(("$" + size + "\r\n").getBytes()).put(VALUE, 0, size);
       out.put(("\r\n$2\r\nEX\r\n$" + ttl.length() + "\r\n" + ttl + "\r\n").getBytes());
     } else if (!c.read) {
-      out.put(VALUE_SIZE).put(VALUE).put(CRLF);
+      out.put(VALUE_SIZE).put(VALUE).put(TTL ? ONE_HOUR : CRLF);
     }
     out.flip();
     while (out.hasRemaining()) {
@@ -202,8 +213,9 @@ final class MixedLoad {
 
   private static final byte[] GET = "*2\r\n$3\r\nGET\r\n$16\r\n".getBytes();
   private static final byte[] SET =
-      ((VARIED ? "*5" : "*3") + "\r\n$3\r\nSET\r\n$16\r\n").getBytes();
+      ((VARIED || TTL ? "*5" : "*3") + "\r\n$3\r\nSET\r\n$16\r\n").getBytes();
   private static final byte[] VALUE_SIZE = ("$" + VALUE_BYTES + "\r\n").getBytes();
+  private static final byte[] ONE_HOUR = "\r\n$2\r\nEX\r\n$4\r\n3600\r\n".getBytes();
   private static final byte[] CRLF = "\r\n".getBytes();
 
   /**

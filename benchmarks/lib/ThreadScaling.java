@@ -3,6 +3,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import io.hydrion.config.Config;
 import io.hydrion.engine.Server;
 import io.hydrion.execution.Worker;
+import io.hydrion.execution.dispatch.InputBatch;
 import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.SessionAddresses;
@@ -39,6 +40,7 @@ import java.util.regex.Pattern;
 public final class ThreadScaling {
   private static final int PIPELINE = 16;
   private static final int PIPELINES_PER_CYCLE = 16;
+  private static final int SINGLES_PER_CYCLE = 64;
 
   /**
    * The size of the commands that each thread sends in a loop. It is large enough that a full cache
@@ -46,7 +48,7 @@ public final class ThreadScaling {
    */
   private static final long BYTES_PER_THREAD = 96 << 20;
 
-  private static final int PIPELINES_MAX = 65_536;
+  private static final int COMMANDS_MAX = 1 << 20;
 
   /** In a command, {@code <1000>} stands for a random number below 1000. */
   private static final Pattern NUMBER = Pattern.compile("<(\\d+)>");
@@ -60,8 +62,8 @@ public final class ThreadScaling {
     List<Client> apart = new ArrayList<>();
     try (ExecutorService pool = Executors.newFixedThreadPool(threads)) {
       for (int i = 0; i < threads; i++) {
-        apart.add(new Client(prepare(threads, steps), i, values(steps, "run")));
-        together.add(new Client(apart.getFirst().server, i, values(steps, "run")));
+        apart.add(new Client(prepare(threads, steps), i, steps));
+        together.add(new Client(apart.getFirst().server, i, steps));
       }
       List<List<Client>> groups = List.of(together.subList(0, 1), together, apart);
       warmUp(pool, groups);
@@ -102,7 +104,8 @@ public final class ThreadScaling {
 
   /**
    * Starts a server. The steps are {@code config=LINE}, {@code setup=COMMAND}, {@code keys=COUNT}
-   * and {@code replica}; {@code run=COMMAND} is what the threads send. Tabs separate arguments.
+   * and {@code replica}; {@code run=COMMAND} is what the threads send, and {@code single} makes
+   * each command a read of its own, as if from a different client. Tabs separate arguments.
    */
   private static Server prepare(int threads, List<String> steps) throws IOException {
     Config.Builder config = Config.builder().port(0).line("io-threads " + threads);
@@ -157,24 +160,31 @@ public final class ThreadScaling {
   }
 
   /** A simulated client that runs commands as an event loop would, but without a socket. */
-  private static final class Client implements ClientOutput, LogWaiter {
+  private static final class Client implements ClientOutput, LogWaiter, InputBatch.Client {
     private final Semaphore resumed = new Semaphore(0);
     final Server server;
     private final Worker worker;
     private final Session session;
     private final List<byte[]> pipelines = new ArrayList<>();
+    private final InputBatch batch;
+    private final int depth;
     private int sent;
 
-    Client(Server server, int number, List<String> commands) {
+    Client(Server server, int number, List<String> steps) {
+      List<String> commands = values(steps, "run");
+      depth = steps.contains("single") ? 1 : PIPELINE;
       this.server = server;
       worker = server.engine().backend().newWorker();
+      batch = new InputBatch(worker);
       session = new Session(100 + number, this, new SessionAddresses("-:0", "-:0", true, false), 0);
       session.auth().setAuthenticated(true);
       SplittableRandom random = new SplittableRandom(number);
       long bytes = 0;
-      while (!commands.isEmpty() && bytes < BYTES_PER_THREAD && pipelines.size() < PIPELINES_MAX) {
+      while (!commands.isEmpty()
+          && bytes < BYTES_PER_THREAD
+          && pipelines.size() * depth < COMMANDS_MAX) {
         RespWriter pipeline = new RespWriter();
-        for (int i = 0; i < PIPELINE; i++) {
+        for (int i = 0; i < depth; i++) {
           encode(
               NUMBER
                   .matcher(commands.get(random.nextInt(commands.size())))
@@ -189,33 +199,33 @@ public final class ThreadScaling {
     void call(String command) {
       RespWriter request = new RespWriter();
       encode(command, request);
-      dispatch(request.toBytes());
+      runInput(request.bytes(), 0, request.length());
     }
 
     long sendUntil(long deadlineNanos) {
       int before = sent;
       while (System.nanoTime() < deadlineNanos) {
-        long position = 0;
-        for (int i = 0; i < PIPELINES_PER_CYCLE; i++) {
-          dispatch(pipelines.get(sent++ % pipelines.size()));
-          position = Math.max(position, worker.appender().takePosition());
+        for (int i = depth == 1 ? SINGLES_PER_CYCLE : PIPELINES_PER_CYCLE; i > 0; i--) {
+          byte[] read = pipelines.get(sent++ % pipelines.size());
+          int at = batch.add(this, 0, read.length);
+          System.arraycopy(read, 0, batch.bytes(), at, read.length);
+          if (batch.isFull() || i == 1) {
+            batch.run();
+          }
         }
+        long position = worker.appender().takePosition();
         if (!server.engine().backend().durability().isAcknowledged(position)) {
           server.engine().backend().durability().whenAcknowledged(position, this);
         }
       }
-      return (long) (sent - before) * PIPELINE;
+      return (long) (sent - before) * depth;
     }
 
-    private void dispatch(byte[] bytes) {
+    @Override
+    public void runInput(byte[] bytes, int from, int to) {
       RespWriter out = worker.out();
-      for (int at = 0; at < bytes.length; ) {
-        at =
-            server
-                .engine()
-                .backend()
-                .dispatcher()
-                .process(session, worker, bytes, at, bytes.length);
+      for (int at = from; at < to; ) {
+        at = server.engine().backend().dispatcher().process(session, worker, bytes, at, to);
         if (session.waiting().awaitsLock()) {
           resumed.acquireUninterruptibly();
           session.resume();

@@ -27,13 +27,17 @@ def java():
     return found or fail("needs java, 17 or newer, for the load generator")
 
 
+def load_command(options, *arguments):
+    """The command line of MixedLoad.java."""
+    return [java(), "-XX:+UseSerialGC", "-Xmx128m", *options, *map(str, [pathlib.Path(__file__).with_name("MixedLoad.java"), *arguments])]
+
+
 class Sample:
     def __init__(self, server, keys, rate, seconds, seed, core, connections=CONNECTIONS, options=()):
-        line = [java(), "-XX:+UseSerialGC", "-Xmx128m", *options, str(pathlib.Path(__file__).with_name("MixedLoad.java")), server.port,
-                connections, keys, READ_PERCENT, rate, WARM_S, seconds, seed]
+        line = load_command(options, server.port, connections, keys, READ_PERCENT, rate, WARM_S, seconds, seed)
         count = lambda: int(server.info("stats")["total_commands_processed"])
         requests, cpu_ns = count(), server.cpu_ns()
-        out = subprocess.run(list(map(str, line)), capture_output=True, text=True,
+        out = subprocess.run(line, capture_output=True, text=True,
                              preexec_fn=lambda: os.sched_setaffinity(0, {core}))
         if out.returncode:
             fail(f"the load failed:\n{out.stderr[-2000:]}")
@@ -129,4 +133,5 @@ def main():
         report("Latency under a mixed load", both, body, a.out or a.keys == 5_000_000)
 
 
-main()
+if __name__ == "__main__":
+    main()

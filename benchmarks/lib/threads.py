@@ -28,6 +28,10 @@ CASES = {
     "set": [SET],
     "get-and-set": [KEYS, SET, *[GET] * 9],
     "set-log": [*LOG, SET],
+    "single-get": ["single", KEYS, GET],
+    "single-set": ["single", SET],
+    "single-set-log": ["single", *LOG, SET],
+    "single-get-and-set-log": ["single", *LOG, KEYS, SET, *[GET] * 4],
     "set-replica": ["replica", SET],
     "set-log-replica": [*LOG, "replica", SET],
     **{f"set-full-{policy}": ["config=maxmemory 16mb", f"config=maxmemory-policy allkeys-{policy}", SET]
@@ -79,7 +83,7 @@ def main():
             gains = [f"{median([x / y for x, y in zip(rates, one)]):.2f}" for rates in (together, apart)]
             rows.append([case, threads, rate_text(median(one)), *gains, spread(efficiency)])
             misses += [case] * (median(efficiency) < a.min_efficiency)
-            say(f"{case:20} {threads} threads: efficiency {rows[-1][-1]}")
+            say(f"{case:24} {threads} threads: efficiency {rows[-1][-1]}")
     body = "\n\n".join([
         f"**Only {' and '.join(map(str, counts))} threads were measured**, on {cores} cores. Commands run from the bytes of requests to"
         f" those of replies, without sockets, in pipelines of 16, with values of {VALUE_BYTES} bytes. The efficiency is the throughput"
@@ -87,7 +91,9 @@ def main():
         table(["case", "threads", "one thread", "speed-up in one server", "in separate servers", "efficiency"], rows),
         "The log is written every 256 commands and synced every second. A replica receives the stream over loopback, on the same"
         " cores, and discards it. A full cache has 16 MiB. `get-and-set` has nine reads for each write. `set-other-features` runs"
-        " beside a WATCH, a time series and 200 indexes, all on other keys."])
+        " beside a WATCH, a time series and 200 indexes, all on other keys.",
+        "The `single` cases have no pipelines. Each command is a read of its own, and the reads are batched as in an event loop with 64"
+        " ready clients: the log is written every 64 commands. `single-get-and-set-log` has four reads for each write."])
     report("How throughput scales with threads", [], body, a.out or not a.pattern)
     if misses:
         fail(f"efficiency below {a.min_efficiency:g}: {', '.join(misses)}")
