@@ -193,7 +193,7 @@ public final class Reclaimer implements DirectReclaim {
     isContinuing = false;
     Progress progress = Progress.WORKING;
     for (int i = 0; i < STEPS_PER_CYCLE && progress == Progress.WORKING; i++) {
-      progress = defragmenter.step(Defragmenter.STEP_WORK);
+      progress = defragmenter.step(Defragmenter.STEP_WORK / (isThrottled ? 4 : 1));
       if (defragmenter.counts().hits() != hitsWhenIdle) {
         if (!isDefragmenting()) {
           defragSince = context.clock().millis();

@@ -39,11 +39,10 @@ import org.slf4j.LoggerFactory;
  */
 final class Connection extends ChannelInboundHandlerAdapter implements InputBatch.Client {
   /*
-   * A read is copied once, from Netty's buffer into the loop's InputBatch, and parsed and run
-   * there, together with the reads of other clients.
-   * Only an incomplete command at its end moves to the QueryBuffer,
-   * which then takes further reads until the command is complete. A large argument is read
-   * straight into a span, and a large string is sent straight from the store.
+   * A read is copied once, into the loop's InputBatch, and is parsed and run there together with the
+   * reads of other clients. Only an incomplete command at its end moves to the QueryBuffer, which
+   * then takes further reads until the command is complete. A large argument is read straight into
+   * a span, and a large string is sent straight from the store.
    *
    * If a client's commands have run for long, or have produced large replies, the rest of its input
    * waits for the next event loop cycle, and nothing is read from it until then: so one client's
