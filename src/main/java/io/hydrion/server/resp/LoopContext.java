@@ -8,10 +8,10 @@ import io.hydrion.persistence.log.LogFailure;
 import io.hydrion.persistence.log.LogWaiter;
 import io.hydrion.util.time.Clock;
 import io.netty.channel.EventLoop;
-import io.netty.util.collection.IntObjectHashMap;
-import io.netty.util.collection.IntObjectMap;
 import java.util.ArrayDeque;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
+import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -54,7 +54,7 @@ final class LoopContext {
   final SharedBuffers buffers = new SharedBuffers();
 
   /** The registered epoll sockets by their descriptors. Empty with other transports. */
-  final IntObjectMap<DirectSocket> sockets = new IntObjectHashMap<>();
+  final Map<Integer, DirectSocket> sockets = new HashMap<>();
 
   /** Whether the loop is reading its ready sockets, as opposed to running tasks. */
   private boolean isPolling;
