@@ -4,7 +4,6 @@ import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.agent.Watchdog;
 import io.hydrion.cluster.migration.MigratingStreams;
 import io.hydrion.command.CatalogChanges;
-import io.hydrion.command.key.Migration;
 import io.hydrion.command.server.DiskPurge;
 import io.hydrion.execution.ClientControls;
 import io.hydrion.execution.CommandDefinition;

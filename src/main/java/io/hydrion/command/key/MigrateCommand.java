@@ -118,7 +118,7 @@ public final class MigrateCommand {
             copies,
             replaces,
             credentials(request, user, password));
-    new Migration(sessions, currentNetwork, request, options, keys).proceed(request, out);
+    new KeyTransfer(sessions, currentNetwork, request, options, keys).proceed(request, out);
   }
 
   /** Returns the argument indexes of the keys that exist. */

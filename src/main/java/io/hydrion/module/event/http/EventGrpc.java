@@ -276,8 +276,8 @@ public final class EventGrpc implements Routes {
     if (count < 0) {
       throw new IllegalArgumentException("count: " + count);
     }
-    EventStream stream =
-        new EventStream(events, call.exchange, which.stream(), isLive) {
+    EventSender stream =
+        new EventSender(events, call.exchange, which.stream(), isLive) {
           @Override
           OutputBuffer encode(List<Event> page) {
             return GrpcCall.frame(page.stream().map(EventMessages::of).toList());

@@ -371,7 +371,7 @@ public final class EventRoutes implements Routes {
     long from = number(context, "from", flag(context, "backward") ? Selection.END : 0);
     Selection which = selection(context, stream, from, null);
     int count = count(context);
-    EventStream response = response(context, which, false);
+    EventSender response = response(context, which, false);
     await(
         context,
         events.call(store -> RequiredReads.stream(store, which)),
@@ -396,7 +396,7 @@ public final class EventRoutes implements Routes {
     Selection which =
         selection(
             context, stream, from, isOfCluster ? Objects.requireNonNullElse(last, first) : null);
-    EventStream response = response(context, which, true);
+    EventSender response = response(context, which, true);
     await(
         context,
         events.call(store -> Map.entry(store, StoreReads.start(store, which, isNewOnly))),
@@ -422,9 +422,9 @@ public final class EventRoutes implements Routes {
   /**
    * @param isLive true to write server-sent events, false to write JSON lines
    */
-  private EventStream response(RoutingContext context, Selection which, boolean isLive) {
+  private EventSender response(RoutingContext context, Selection which, boolean isLive) {
     HttpServerResponse response = context.response();
-    return new EventStream(events, Exchange.begin(context, gateway), which.stream(), isLive) {
+    return new EventSender(events, Exchange.begin(context, gateway), which.stream(), isLive) {
       @Override
       OutputBuffer encode(List<Event> page) {
         OutputBuffer out = new OutputBuffer(size(page));

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Tests MIGRATE when the target server or the network fails, or another client interferes. */
-class MigrationTest {
+class KeyTransferTest {
   private static final String READING = "-IOERR error or timeout reading to target instance";
   private static final String WRITING = "-IOERR error or timeout writing to target instance";
   private static final String CONNECTING = "-IOERR error or timeout connecting to the client";

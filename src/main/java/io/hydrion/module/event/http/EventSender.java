@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * so a client that reads slowly costs a page at most, which counts as its memory. The user's
  * permissions are checked again for each page. Belongs to an event loop.
  */
-abstract class EventStream implements Flow.Subscriber<List<Event>> {
+abstract class EventSender implements Flow.Subscriber<List<Event>> {
   /** About how many bytes an encoded event has besides its data and names. */
   private static final int EVENT_OVERHEAD = 160;
 
@@ -36,7 +36,7 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
    * @param stream the event stream to send, or null for all
    * @throws HttpException if the client may not read it
    */
-  EventStream(EventService events, Exchange exchange, @Nullable String stream, boolean isLive) {
+  EventSender(EventService events, Exchange exchange, @Nullable String stream, boolean isLive) {
     this.events = events;
     this.exchange = exchange;
     this.stream = stream;

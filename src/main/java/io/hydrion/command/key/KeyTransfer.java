@@ -21,7 +21,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Transfers the keys of one MIGRATE command to another server. Used by one thread at a time. */
-public final class Migration {
+final class KeyTransfer {
   /*
    * Redis blocks all clients while MIGRATE talks to the other server; here only its own client
    * waits. The payloads are made under the keys' locks, but sent and acknowledged without them;
@@ -116,7 +116,7 @@ public final class Migration {
   private String targetError = "";
   private String ownError = "";
 
-  Migration(
+  KeyTransfer(
       Sessions sessions,
       Supplier<Network> currentNetwork,
       Request request,
