@@ -1,0 +1,9 @@
+/**
+ * The PostgreSQL port, which speaks version 3.0 of the frontend/backend protocol
+ * (https://www.postgresql.org/docs/15/protocol.html). It turns each statement into a command of an
+ * ordinary session. A connection's state belongs to its event loop.
+ */
+@NullMarked
+package io.hydrion.module.table.postgres;
+
+import org.jspecify.annotations.NullMarked;
