@@ -1,11 +1,10 @@
-package io.hydrion.module.table.postgres;
+package io.hydrion.module.table.data;
 
-import io.hydrion.module.table.data.Type;
 import io.hydrion.util.Bytes;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The PostgreSQL types that the port knows. Results use one for each {@link Type.Kind}; the others
+ * The PostgreSQL types that the PostgreSQL port knows. Results use one for each {@link Type.Kind}; the others
  * are accepted as parameters.
  */
 public enum PostgresType {
@@ -51,7 +50,7 @@ public enum PostgresType {
       case F64 -> FLOAT8;
       case DECIMAL -> NUMERIC;
       case DATE -> DATE;
-      case TIMESTAMP -> TIMESTAMP;
+      case TIMESTAMP -> TIMESTAMPTZ;
       case TEXT -> TEXT;
       case BYTES -> BYTEA;
     };
