@@ -1,7 +1,9 @@
 package io.hydrion.execution;
 
+import io.hydrion.execution.session.BlockedClient;
 import io.hydrion.execution.session.QueuedCommand;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.WaitState;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.memory.NoMemoryException;
@@ -89,10 +91,32 @@ public final class BackgroundWork {
             context.budget().work().reservation(Part.WAITING));
     // Keep the memory that the handler reserved until the background work ends.
     job.memory.add(Math.max(command.memory(), request.memory().takeHandedOver()));
-    Thread thread = Thread.ofVirtual().name("hydrion-background").unstarted(() -> run(job, work));
     session.setHalt(Session.Halt.BLOCKED);
-    session.waiting().setBackgroundThread(thread);
-    session.waiting().lend();
+    start(job, work);
+  }
+
+  /** Continues the command of a client that was blocked until a signal. */
+  void resume(BlockedClient waiter, Suspension.Work work) {
+    Reservation memory = context.budget().work().reservation(Part.WAITING);
+    memory.add(waiter.command.memory());
+    start(
+        new Job(
+            waiter.session,
+            waiter.command,
+            true,
+            waiter.shardSet,
+            0,
+            context.clock().nanos(),
+            memory),
+        work);
+  }
+
+  private void start(Job job, Suspension.Work work) {
+    Thread thread = Thread.ofVirtual().name("hydrion-background").unstarted(() -> run(job, work));
+    WaitState waiting = job.session.waiting();
+    waiting.setBackgroundThread(thread);
+    waiting.lend();
+    waiting.setWaiter(null);
     running.add(thread);
     thread.start();
     if (closed) {

@@ -24,7 +24,10 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Clients blocked on keys (BLPOP and similar) or on time (WAIT). Thread-safe. */
+/**
+ * Clients blocked on keys (BLPOP and similar), on time (WAIT), or on a signal (EVENT.READ).
+ * Thread-safe.
+ */
 public final class Blocking {
   /*
    * A blocking command that finds nothing queues its client with each of its keys while it still
@@ -37,6 +40,9 @@ public final class Blocking {
    * connection. The first to set `isDone` wins. A retry holds the waiter's monitor, so that a command
    * is never served after its client has given up, and ending a wait needs no shard lock. If a retry
    * finds a shard locked for long, the timer thread serves the key once the shard is free.
+   *
+   * A client that waits for a signal is never retried. The signal ends its wait, and its command
+   * continues as background work.
    *
    * One task handles all timeouts: it runs at the earliest deadline, but at least ten times a
    * second, since the clock may be set.
@@ -96,9 +102,16 @@ public final class Blocking {
             deadline,
             wait.timeoutReply(),
             order.getAndIncrement());
-    session.setHalt(Session.Halt.BLOCKED);
+    Suspension.Signal signal = wait.signal();
+    if (signal != null) {
+      waiter.cancelSignal = signal.work().last();
+    }
+    if (!request.suspension().isRetry()) {
+      session.setHalt(Session.Halt.BLOCKED);
+    }
     synchronized (waiter) {
       session.waiting().setWaiter(waiter);
+      session.waiting().setBackgroundThread(null);
       waiters.add(waiter);
     }
     if (waiter.memory() > BlockedClient.UNCOUNTED_MAX) {
@@ -107,9 +120,25 @@ public final class Blocking {
     if (deadline != Long.MAX_VALUE) {
       scheduleCheck();
     }
+    if (signal != null) {
+      signal.future().whenComplete((result, failure) -> resume(waiter, signal.work()));
+      if (Thread.currentThread().isInterrupted()) {
+        timeOut(waiter); // the client gave up during the background work before this wait
+      }
+    }
   }
 
   // ---- ending a wait
+
+  /** Continues the command of a client whose signal has come, unless its wait has already ended. */
+  private void resume(BlockedClient waiter, Suspension.Work work) {
+    // The monitor makes a client that disconnects find either its wait or its background work.
+    synchronized (waiter) {
+      if (remove(waiter)) {
+        executor.background().resume(waiter, work);
+      }
+    }
+  }
 
   /** Retries the commands that wait for a key at the given time, or earlier. */
   void tryAgainAt(DatabaseKey key, long millis) {
@@ -274,6 +303,15 @@ public final class Blocking {
 
   /** Ends a wait unless it has already ended. */
   boolean finish(BlockedClient waiter) {
+    boolean hasEnded = remove(waiter);
+    Runnable cancel = waiter.cancelSignal;
+    if (hasEnded && cancel != null) {
+      cancel.run();
+    }
+    return hasEnded;
+  }
+
+  private boolean remove(BlockedClient waiter) {
     synchronized (waiter) {
       if (waiter.isDone) {
         return false;
@@ -344,7 +382,10 @@ public final class Blocking {
     Shard shard = keyspace.shardOfSlot(entry.slot());
     boolean there = exists(shard, key, entry);
     for (BlockedClient waiter : waiters.of(key)) {
-      if (!serveWaiter(worker, waiter) && there && !exists(shard, key, entry)) {
+      if (waiter.cancelSignal == null
+          && !serveWaiter(worker, waiter)
+          && there
+          && !exists(shard, key, entry)) {
         return;
       }
     }

@@ -255,16 +255,16 @@ final class HandlerRunner {
   /** Blocks the client of a command that has not replied; its locks are held. */
   private void beginWaiting(Worker worker, Request request) {
     request.suspension().takeAttempts().forEach(executor.blocking()::tryAgainAt);
-    if (request.suspension().isRetry()) {
-      return; // the client is already blocked
+    boolean isRetry = request.suspension().isRetry();
+    if (!isRetry) {
+      telemetry.feedMonitors(
+          worker, request.command(), request, request.session(), request.db().index());
     }
-    telemetry.feedMonitors(
-        worker, request.command(), request, request.session(), request.db().index());
     Suspension.Wait wait = request.suspension().waitForKeys();
     Suspension.Work work = request.suspension().work();
     if (wait != null) {
       executor.blocking().begin(request, wait);
-    } else if (work != null) {
+    } else if (work != null && !isRetry) { // a background job runs its further work itself
       executor.background().begin(request, work);
     }
   }

@@ -5,6 +5,7 @@ import io.hydrion.execution.session.DatabaseKey;
 import io.hydrion.execution.session.InternalSession;
 import io.hydrion.execution.session.QueuedCommand;
 import io.hydrion.memory.NoMemoryException;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.ByteKey;
 import java.nio.ByteBuffer;
@@ -13,6 +14,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
@@ -24,7 +26,11 @@ public final class Suspension {
       List<DatabaseKey> keys,
       QueuedCommand command,
       long timeoutMillis,
-      Consumer<RespWriter> timeoutReply) {}
+      Consumer<RespWriter> timeoutReply,
+      @Nullable Signal signal) {}
+
+  /** What ends a wait in place of a key that becomes ready, and how the command then continues. */
+  record Signal(CompletableFuture<?> future, Work work) {}
 
   /** Work to do without locks before a command can be finished. */
   record Work(Runnable task, CommandHandler then, Runnable last, boolean thenWrites) {}
@@ -131,9 +137,60 @@ public final class Suspension {
     }
     Set<DatabaseKey> keys = new LinkedHashSet<>();
     for (int i = firstKey; i <= lastKey; i++) {
-      keys.add(new DatabaseKey(request.db().index(), new ByteKey(request.copy(i))));
+      keys.add(key(i));
     }
-    wait = new Wait(List.copyOf(keys), request.queue(rewritten), timeoutMillis, timeoutReply);
+    wait = new Wait(List.copyOf(keys), request.queue(rewritten), timeoutMillis, timeoutReply, null);
+  }
+
+  /**
+   * Blocks the client until a future completes, for data outside the keyspace. The wait can also
+   * end like any other: by its timeout, CLIENT UNBLOCK, a disconnection, or a change of the
+   * server's role. This may also be called after background work or an earlier signal. The handler
+   * must not reply.
+   *
+   * @param key the position of the key whose slot the client follows in a cluster, or 0. A change
+   *     of that key does not end the wait.
+   * @param timeoutMillis 0: no timeout
+   * @param rewritten returns an argument's new value, or null to keep it
+   * @param then continues the command as after {@link #awaitToWrite}, if the user may still run it
+   * @param last runs once, however the wait ends; it must not block
+   */
+  public void blockUntil(
+      CompletableFuture<?> signal,
+      int key,
+      long timeoutMillis,
+      Consumer<RespWriter> timeoutReply,
+      IntFunction<byte @Nullable []> rewritten,
+      CommandHandler then,
+      Runnable last) {
+    CommandHandler authorized =
+        (again, out) -> {
+          String refusal = Authorization.refuse(again.session(), again);
+          if (refusal != null) {
+            throw new CommandError(refusal);
+          }
+          then.handle(again, out);
+        };
+    Work rest = new Work(() -> {}, authorized, last, request.isWrite());
+    try {
+      request.budget().reserve(BlockedClient.memory(1, request.byteCount()));
+      List<DatabaseKey> keys = key == 0 ? List.of() : List.of(key(key));
+      wait =
+          new Wait(
+              keys,
+              request.queue(rewritten),
+              timeoutMillis,
+              timeoutReply,
+              new Signal(signal, rest));
+      waits = true;
+    } catch (RuntimeException e) {
+      last.run();
+      throw e;
+    }
+  }
+
+  private DatabaseKey key(int i) {
+    return new DatabaseKey(request.db().index(), new ByteKey(request.copy(i)));
   }
 
   /**
@@ -141,8 +198,7 @@ public final class Suspension {
    * has changed by then.
    */
   public void tryAgainAt(int key, long millis) {
-    DatabaseKey waitedFor = new DatabaseKey(request.db().index(), new ByteKey(request.copy(key)));
-    attempts.merge(waitedFor, millis, Math::min);
+    attempts.merge(key(key), millis, Math::min);
   }
 
   /**

@@ -325,7 +325,7 @@ public final class Proxy {
     CommandSpec command = request.command();
     if (command.watchesKeys()) {
       return Kind.WATCH;
-    } else if (command.has(CommandFlags.BLOCKING)) {
+    } else if (request.hasFlag(CommandFlags.BLOCKING)) {
       return Kind.BLOCKING;
     }
     return command.isConstantTime() && request.argc() <= FAST_ARGUMENTS_MAX ? Kind.FAST : Kind.LONG;
@@ -394,7 +394,7 @@ public final class Proxy {
           CommandSpec command = each.command();
           onlyReads[0] &=
               (command.has(CommandFlags.READONLY) || command.watchesKeys())
-                  && !command.has(CommandFlags.BLOCKING)
+                  && !each.hasFlag(CommandFlags.BLOCKING)
                   && !command.has(CommandTrait.HAS_SIDE_EFFECTS);
         });
     return onlyReads[0];

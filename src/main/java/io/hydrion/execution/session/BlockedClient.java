@@ -3,6 +3,7 @@ package io.hydrion.execution.session;
 import io.hydrion.protocol.RespWriter;
 import java.util.List;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** A blocked client: its command, the keys it waits for, and its deadline. */
 public final class BlockedClient {
@@ -38,6 +39,9 @@ public final class BlockedClient {
 
   /** Whether the timeout has passed, so that the next retry of the command must reply. */
   public volatile boolean hasTimedOut;
+
+  /** Releases what a wait for a signal holds. Null if the client waits for keys or for time. */
+  public volatile @Nullable Runnable cancelSignal;
 
   /** A unique number that orders waiters with the same deadline. */
   public final long order;

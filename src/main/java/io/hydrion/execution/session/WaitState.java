@@ -131,7 +131,7 @@ public final class WaitState {
 
   /**
    * Makes another thread the owner of the session, until it calls {@link #giveBack}. Called by the
-   * client's own thread.
+   * client's own thread, or by the thread that ends its wait.
    */
   public synchronized void lend() {
     borrowers++;

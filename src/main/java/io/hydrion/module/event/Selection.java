@@ -111,6 +111,11 @@ public record Selection(
     return !types.isEmpty() || !prefix.isEmpty();
   }
 
+  /** Returns the checkpoint from which a reader gets this selection. */
+  public Event checkpoint() {
+    return Event.ofCheckpoint(clusterFrom != null ? clusterFrom : Long.toString(from));
+  }
+
   /** Returns the selection that resumes after the given event or notice. */
   public Selection after(Event event) {
     if (clusterFrom != null) {

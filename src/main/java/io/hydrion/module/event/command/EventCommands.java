@@ -15,25 +15,25 @@ import io.hydrion.module.event.ScavengeReport;
 import io.hydrion.module.event.Selection;
 import io.hydrion.module.event.StoredSnapshot;
 import io.hydrion.module.event.StreamVersions;
+import io.hydrion.module.event.service.EventPoll;
 import io.hydrion.module.event.service.EventReplies;
 import io.hydrion.module.event.service.EventService;
-import io.hydrion.module.event.service.EventService.Operation;
 import io.hydrion.module.event.service.EventSubscriptions;
-import io.hydrion.module.event.store.ReadMemory.Held;
 import io.hydrion.module.event.store.ReadMemory.Reader;
 import io.hydrion.module.event.store.StoreReads;
 import io.hydrion.module.event.store.StoreReplication;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.Arguments;
+import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandTrait;
-import java.io.IOException;
+import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Future;
-import java.util.function.BiConsumer;
-import java.util.function.Consumer;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -49,6 +49,10 @@ public final class EventCommands {
    */
   private static final int ALONE = NOSCRIPT | NO_MULTI;
 
+  private static final int READ = READONLY | CommandFlags.BLOCKING | ALONE;
+
+  private static final String PAGE =
+      " [COUNT count] [BLOCK milliseconds] [WITHCHECKPOINT] [WITHDELETED] [REV]";
   private static final String FIELDS = "[ID id] [TYPE type] [METADATA metadata]";
   private static final String CONDITION = "condition=[NX | XX | VERSION version]";
 
@@ -56,9 +60,11 @@ public final class EventCommands {
   private static final String FILTER = TYPES + " [PREFIX prefix]";
 
   private final EventService events;
+  private final StoreCalls calls;
 
   public EventCommands(EventService events) {
     this.events = events;
+    calls = new StoreCalls(events);
   }
 
   /** Returns the definitions of the EVENT.* commands. */
@@ -93,16 +99,18 @@ public final class EventCommands {
             .complexity("O(1)")
             .summary("Returns the versions that a stream has.")
             .run(this::info),
-        row("EVENT.READ", -2, READONLY | ALONE)
-            .syntax("stream:key [FROM version] [COUNT count] [WITHDELETED] [REV]" + TYPES)
+        row("EVENT.READ", -2, READ)
+            .flagsBy(EventCommands::readFlags)
+            .syntax("stream:key [FROM version:string]" + PAGE + TYPES)
             .keys(1, 1, 1, "RO ACCESS")
             .complexity("O(N), N = events returned")
-            .summary("Returns events of a stream, from a version on.")
+            .summary("Returns events of a stream from a version on, or waits for new ones.")
             .run(this::read),
-        row("EVENT.READALL", -1, READONLY | ALONE)
-            .syntax("[FROM position:integer] [COUNT count] [WITHDELETED] [REV]" + FILTER)
+        row("EVENT.READALL", -1, READ)
+            .flagsBy(EventCommands::readFlags)
+            .syntax("[CLUSTER] [FROM position]" + PAGE + FILTER)
             .complexity("O(N), N = events returned")
-            .summary("Returns events of all streams, from a position on.")
+            .summary("Returns events of all streams from a position on, or waits for new ones.")
             .run(this::readAll),
         row("EVENT.RESTORE", 2, WRITE | ADMIN | ALONE)
             .syntax("records")
@@ -150,6 +158,15 @@ public final class EventCommands {
         .trait(CommandTrait.EXTERNAL_STATE);
   }
 
+  /**
+   * A read without BLOCK can share a connection to another node, and be repeated after a failover.
+   */
+  private static int readFlags(Arguments call) {
+    return IntStream.range(1, call.argc()).anyMatch(i -> call.is(i, "block"))
+        ? READ
+        : READ & ~CommandFlags.BLOCKING;
+  }
+
   private CommandDefinition snapshot() {
     CommandDefinition container =
         row("EVENT.SNAPSHOT", -2, 0)
@@ -180,75 +197,6 @@ public final class EventCommands {
     return container;
   }
 
-  // ---- waiting for the store
-
-  /** Finishes a command with the result of its event store operation. */
-  @FunctionalInterface
-  private interface Finish<T> {
-    void run(Request request, RespWriter out, T result);
-  }
-
-  @FunctionalInterface
-  private interface Read<T> {
-    Held<T> run(StoreReads reads) throws IOException;
-  }
-
-  /** Suspends the client while an event store operation runs in the background. */
-  private <T> void await(Request request, Operation<T> operation, Finish<T> finish) {
-    await(request, operation, finish, result -> {});
-  }
-
-  /**
-   * Suspends the client during an event store operation. {@code release} receives the result
-   * afterwards, whether or not a reply was written.
-   */
-  private <T> void await(
-      Request request, Operation<T> operation, Finish<T> finish, Consumer<T> release) {
-    request.memory().reserveToWait();
-    CompletableFuture<T> done = new CompletableFuture<>();
-    request
-        .suspension()
-        .await(
-            () -> {
-              try {
-                done.complete(operation.run(events.store()));
-              } catch (IOException e) {
-                events.warn(e);
-                done.completeExceptionally(e);
-              } catch (RuntimeException e) {
-                done.completeExceptionally(e);
-              }
-            },
-            (again, out) -> {
-              if (done.isCompletedExceptionally()) {
-                out.error(EventReplies.error(done.exceptionNow()));
-              } else {
-                finish.run(again, out, done.join());
-              }
-            },
-            () -> {
-              if (done.state() == Future.State.SUCCESS) {
-                release.accept(done.join());
-              }
-            });
-  }
-
-  /** Reads events or a snapshot in the background, and replies with the result. */
-  private <T> void replyRead(Request request, Read<T> read, BiConsumer<RespWriter, T> reply) {
-    Session session = request.session();
-    Reader reader = new Reader(session.auth().flow(), () -> !session.isClosing());
-    await(
-        request,
-        store -> read.run(new StoreReads(store, events.readMemory(), reader)),
-        (again, out, held) -> reply.accept(out, held.value()),
-        Held::close);
-  }
-
-  /** Runs an event store operation in the background, and replies with its result. */
-  private <T> void reply(Request request, Operation<T> operation, BiConsumer<RespWriter, T> reply) {
-    await(request, operation, (again, out, result) -> reply.accept(out, result));
-  }
-
   /** The stream that an argument names. */
   private static String stream(Request request, int i) {
     String name = request.utf8(i);
@@ -266,7 +214,7 @@ public final class EventCommands {
     request.budget().reserve(request.byteCount());
     EventOptions options = EventOptions.parse(request, 3, EventOptions.APPEND);
     List<NewEvent> all = options.endEvent(request);
-    reply(
+    calls.reply(
         request, store -> store.append(stream, all, options.expected).join(), EventCommands::place);
   }
 
@@ -280,12 +228,13 @@ public final class EventCommands {
   private void delete(Request request, RespWriter out) {
     String stream = stream(request, 1);
     EventOptions options = EventOptions.parse(request, 2, EventOptions.CONDITION);
-    reply(request, store -> store.delete(stream, options.expected).join(), EventCommands::place);
+    calls.reply(
+        request, store -> store.delete(stream, options.expected).join(), EventCommands::place);
   }
 
   private void info(Request request, RespWriter out) {
     String stream = stream(request, 1);
-    reply(request, store -> store.versions(stream), EventCommands::versions);
+    calls.reply(request, store -> store.versions(stream), EventCommands::versions);
   }
 
   private static void versions(RespWriter out, StreamVersions versions) {
@@ -331,8 +280,60 @@ public final class EventCommands {
 
   private void read(Request request, @Nullable String stream, int firstOption) {
     EventOptions options = EventOptions.parse(request, firstOption, EventOptions.READ);
-    Selection which = options.selection(request, stream, false);
-    replyRead(request, reads -> reads.read(which, options.count), EventCommands::events);
+    EventPoll.Options wanted =
+        new EventPoll.Options(
+            options.selection(request, stream),
+            options.isNewOnly(request),
+            options.count,
+            options.blockMillis >= 0,
+            options.withCheckpoint);
+    Reader reader = StoreCalls.reader(request.session());
+    AtomicBoolean isBlocked = new AtomicBoolean();
+    calls.await(
+        request,
+        store -> EventPoll.start(events, store, reader, wanted),
+        (again, out, poll) -> {
+          if (poll.page().isDone()) {
+            page(out, poll);
+          } else {
+            isBlocked.set(true);
+            block(again, options, poll, stream == null);
+          }
+        },
+        poll -> {
+          if (!isBlocked.get()) {
+            poll.close();
+          }
+        });
+  }
+
+  /** Blocks the client until a poll has events, and closes the poll afterwards. */
+  private static void block(
+      Request request, EventOptions options, EventPoll poll, boolean isOfAll) {
+    request
+        .suspension()
+        .blockUntil(
+            poll.page(),
+            isOfAll ? 0 : 1,
+            options.blockMillis,
+            out -> events(out, poll.emptyPage()),
+            // If the wait moves to another node with its slot, $ must not be resolved again.
+            i -> i > 0 && i == options.fromAt ? Bytes.of(poll.position()) : null,
+            (again, out) -> {
+              if (isOfAll) {
+                requireAllKeys(again, false);
+              }
+              page(out, poll);
+            },
+            poll::close);
+  }
+
+  private static void page(RespWriter out, EventPoll poll) {
+    try {
+      events(out, poll.page().join());
+    } catch (CompletionException e) {
+      out.error(EventReplies.error(e));
+    }
   }
 
   private static void events(RespWriter out, List<Event> events) {
@@ -344,7 +345,7 @@ public final class EventCommands {
     requireAllKeys(request, true);
     request.budget().reserve(request.byteCount());
     byte[] records = request.copy(1);
-    reply(
+    calls.reply(
         request,
         store -> {
           new StoreReplication(store).restore(records);
@@ -356,14 +357,14 @@ public final class EventCommands {
   private void retain(Request request, RespWriter out) {
     String stream = stream(request, 1);
     EventOptions options = EventOptions.parse(request, 2, EventOptions.RETAIN);
-    reply(
+    calls.reply(
         request,
         store -> store.setRetention(stream, new Retention(options.maxCount, options.maxAge)).join(),
         (to, where) -> to.ok());
   }
 
   private void scavenge(Request request, RespWriter out) {
-    reply(request, store -> store.scavenge().join(), EventCommands::report);
+    calls.reply(request, store -> store.scavenge().join(), EventCommands::report);
   }
 
   private static void report(RespWriter out, ScavengeReport report) {
@@ -378,12 +379,12 @@ public final class EventCommands {
 
   private void deleteSnapshot(Request request, RespWriter out) {
     String stream = stream(request, 2);
-    reply(request, store -> store.deleteSnapshot(stream).join(), (to, where) -> to.ok());
+    calls.reply(request, store -> store.deleteSnapshot(stream).join(), (to, where) -> to.ok());
   }
 
   private void loadSnapshot(Request request, RespWriter out) {
     String stream = stream(request, 2);
-    replyRead(request, reads -> reads.snapshot(stream), EventCommands::snapshot);
+    calls.replyRead(request, reads -> reads.snapshot(stream), EventCommands::snapshot);
   }
 
   private static void snapshot(RespWriter out, Optional<StoredSnapshot> found) {
@@ -406,7 +407,7 @@ public final class EventCommands {
     long version = request.integer(3);
     request.budget().reserve(request.byteCount());
     byte[] data = request.copy(4);
-    reply(
+    calls.reply(
         request, store -> store.saveSnapshot(stream, version, data).join(), (to, where) -> to.ok());
   }
 
@@ -426,9 +427,9 @@ public final class EventCommands {
     EventOptions options = EventOptions.parse(request, firstOption, EventOptions.SUBSCRIBE);
     Session session = request.session();
     String name = request.command().name();
-    Selection which = options.selection(request, stream, true);
+    Selection which = options.selection(request, stream);
     boolean isNewOnly = options.isNewOnly(request);
-    await(
+    calls.await(
         request,
         store ->
             events.subscriptions().add(session, store, StoreReads.start(store, which, isNewOnly)),

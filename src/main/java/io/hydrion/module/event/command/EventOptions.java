@@ -1,5 +1,6 @@
 package io.hydrion.module.event.command;
 
+import io.hydrion.command.BlockingOptions;
 import io.hydrion.execution.Request;
 import io.hydrion.module.event.NewEvent;
 import io.hydrion.module.event.Selection;
@@ -17,12 +18,23 @@ public final class EventOptions {
   static final List<String> CONDITION = List.of("nx", "xx", "version");
   static final List<String> APPEND =
       List.of("id", "type", "metadata", "event", "nx", "xx", "version");
-  static final List<String> READ = List.of("from", "count", "withdeleted", "rev", "type", "prefix");
+  static final List<String> READ =
+      List.of(
+          "from",
+          "count",
+          "withdeleted",
+          "rev",
+          "type",
+          "prefix",
+          "block",
+          "withcheckpoint",
+          "cluster");
   static final List<String> SUBSCRIBE = List.of("from", "type", "prefix", "cluster");
   static final List<String> RETAIN = List.of("maxcount", "maxage");
 
   /** The options without an operand. */
-  private static final Set<String> FLAGS = Set.of("nx", "xx", "withdeleted", "rev", "cluster");
+  private static final Set<String> FLAGS =
+      Set.of("nx", "xx", "withdeleted", "rev", "cluster", "withcheckpoint");
 
   private static final int COUNT = 1000;
 
@@ -38,8 +50,13 @@ public final class EventOptions {
   long maxCount;
   long maxAge;
 
+  /** The timeout of the BLOCK option, or -1 if the option is absent. */
+  long blockMillis = -1;
+
+  boolean withCheckpoint;
+
   /** The argument index of the FROM option's value, or 0 if the option is absent. */
-  private int fromAt;
+  int fromAt;
 
   private boolean includesDeleted;
   private boolean isBackward;
@@ -74,7 +91,7 @@ public final class EventOptions {
     return options;
   }
 
-  /** Whether a subscription asks only for new events (FROM $). */
+  /** Whether the client asks only for new events (FROM $). */
   boolean isNewOnly(Request request) {
     return fromAt > 0 && request.is(fromAt, "$");
   }
@@ -83,12 +100,12 @@ public final class EventOptions {
    * Builds the selection for a read or subscription of one event stream, or of all if {@code
    * stream} is null.
    */
-  Selection selection(Request request, @Nullable String stream, boolean isLive) {
+  Selection selection(Request request, @Nullable String stream) {
     long from = isBackward ? Selection.END : 0;
     String clusterFrom = null;
     if (isOfCluster) {
       clusterFrom = fromAt == 0 ? "0" : Objects.requireNonNullElse(request.utf8(fromAt), "");
-    } else if (fromAt > 0 && !(isLive && isNewOnly(request))) {
+    } else if (fromAt > 0 && !isNewOnly(request)) {
       from = request.integer(fromAt);
       if (from < (isBackward ? -1 : 0)) {
         throw new CommandError(Errors.NOT_INTEGER);
@@ -135,6 +152,8 @@ public final class EventOptions {
             };
       }
       case "from" -> fromAt = i;
+      case "block" -> blockMillis = BlockingOptions.millis(request, i);
+      case "withcheckpoint" -> withCheckpoint = true;
       case "rev" -> isBackward = true;
       case "cluster" -> isOfCluster = true;
       case "maxcount" -> maxCount = request.integer(i);

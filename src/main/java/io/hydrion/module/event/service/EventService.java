@@ -214,6 +214,11 @@ public final class EventService implements AutoCloseable {
     peers = value;
   }
 
+  /** Whether event streams are divided among primaries, each with its own positions. */
+  boolean hasPositionsPerShard() {
+    return peers != null && !settings.isReplicationGroup();
+  }
+
   /** The store; null when it is not open. */
   @Nullable EventStore ifOpen() {
     return store;

@@ -51,6 +51,22 @@ final class ClusterFeed implements EventFeed.Source {
     return end;
   }
 
+  /** Asks each node once at most, until one has events. */
+  Held<StoreReads.Progress> advance(Selection which, int most) throws IOException {
+    List<String> owners = router.owners();
+    // Vary the first node, so that a busy one cannot starve the others.
+    ownerIndex = checkpoint.text().hashCode() >>> 2;
+    Held<Page> held = held(List.of(), true);
+    for (int i = 0; i < owners.size() && held.value().events().isEmpty(); i++) {
+      held.close();
+      held = askNext(owners, which, most);
+    }
+    Selection next = which.inCluster(checkpoint.text());
+    return new Held<>(
+        new StoreReads.Progress(held.value().events(), next, exhausted == owners.size()),
+        held.release());
+  }
+
   @Override
   public Held<Page> page(Selection which, int most) throws IOException {
     if (!checkpoint.equals(told)) {
@@ -62,6 +78,10 @@ final class ClusterFeed implements EventFeed.Source {
       exhausted = 0;
       return held(List.of(), true);
     }
+    return askNext(owners, which, most);
+  }
+
+  private Held<Page> askNext(List<String> owners, Selection which, int most) throws IOException {
     ownerIndex = (ownerIndex + 1) % owners.size();
     String owner = owners.get(ownerIndex);
     Selection rest = which.inCluster(checkpoint.text());

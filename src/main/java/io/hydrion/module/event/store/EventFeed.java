@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * therefore costs no memory, and there is no switch from catch-up to live delivery at which an
  * event could be missed or duplicated.
  */
-final class EventFeed implements Flow.Subscription {
+final class EventFeed implements Flow.Subscription, Subscriptions.Listener {
   private static final int PAGE = 256;
 
   /** How a subscriber takes events: one by one, or a page at a time. */
@@ -125,7 +125,7 @@ final class EventFeed implements Flow.Subscription {
 
   /** Passes the subscription to the subscriber and starts delivery. */
   void start() {
-    subscriptions.add(this, stream);
+    subscriptions.add(this, stream, "");
     subscriber.onSubscribe(this);
     executor.execute(this::run);
   }
@@ -145,15 +145,15 @@ final class EventFeed implements Flow.Subscription {
     end();
   }
 
-  /** Signals that there may be new events. */
-  void wake() {
+  @Override
+  public void wake() {
     if (wanted.get() > 0) {
       call();
     }
   }
 
-  /** Ends this subscription because the event store has been closed. */
-  void close() {
+  @Override
+  public void close() {
     isClosed = true;
     call();
   }
@@ -215,6 +215,6 @@ final class EventFeed implements Flow.Subscription {
 
   private void end() {
     isOver = true;
-    subscriptions.remove(this, stream);
+    subscriptions.remove(this, stream, "");
   }
 }

@@ -1,9 +1,11 @@
 package io.hydrion.module.event.store;
 
+import io.hydrion.module.event.AppendException;
 import io.hydrion.module.event.Event;
 import io.hydrion.module.event.Selection;
 import io.hydrion.module.event.StoredSnapshot;
 import io.hydrion.module.event.StreamVersions;
+import io.hydrion.module.event.segment.Digest;
 import io.hydrion.module.event.store.EventReader.Page;
 import io.hydrion.module.event.store.ReadMemory.Held;
 import io.hydrion.module.event.store.ReadMemory.Reader;
@@ -11,7 +13,9 @@ import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
 import org.jspecify.annotations.Nullable;
 
@@ -37,6 +41,66 @@ public final class StoreReads {
   public Held<List<Event>> read(Selection which, int most) throws IOException {
     Held<Page> page = source(new Start(which, 0), false).page(which, most);
     return new Held<>(page.value().events(), page.release());
+  }
+
+  /**
+   * A page of events without checkpoints.
+   *
+   * @param next where to continue reading
+   * @param isLast whether there was nothing more
+   */
+  public record Progress(List<Event> events, Selection next, boolean isLast) {}
+
+  /** Reads like {@link #read}, also from a cluster's checkpoint, and says how far it has come. */
+  public Held<Progress> advance(Selection which, int most) throws IOException {
+    String from = which.clusterFrom();
+    if (from != null) {
+      return new ClusterFeed(cluster(store), memory, reader, Checkpoint.parse(from))
+          .advance(which, most);
+    }
+    Held<Page> held = source(which.stream()).page(which, most);
+    Page page = held.value();
+    return new Held<>(
+        new Progress(page.events(), which.from(page.next()), page.isLast()), held.release());
+  }
+
+  /**
+   * Returns a future that completes when there may be new events for a selection, or the store
+   * closes. Call this before reading, so that no append is missed, and cancel the future if it is
+   * not needed. Its callbacks must not block.
+   *
+   * @throws AppendException if the store is closed
+   */
+  public static CompletableFuture<Void> whenAppended(EventStore store, Selection which) {
+    byte[] name = Bytes.utf8(Objects.requireNonNullElse(which.stream(), ""));
+    Digest stream = which.stream() == null ? null : store.reader.digest(name);
+    CompletableFuture<Void> appended = new CompletableFuture<>();
+    Subscriptions.Listener listener =
+        new Subscriptions.Listener() {
+          @Override
+          public void wake() {
+            appended.complete(null);
+          }
+
+          @Override
+          public void poll() {
+            if (which.clusterFrom() != null || !store.appender.serves(name)) {
+              wake();
+            }
+          }
+
+          @Override
+          public void close() {
+            wake();
+          }
+        };
+    store.subscriptions.add(listener, stream, which.prefix());
+    appended.whenComplete(
+        (none, failure) -> store.subscriptions.remove(listener, stream, which.prefix()));
+    if (store.subscriptions.isClosed()) {
+      throw new AppendException(AppendException.Reason.CLOSED, "the event store is closed", -1);
+    }
+    return appended;
   }
 
   /**

@@ -252,7 +252,7 @@ public final class StoreReplication {
 
   /** Wakes all subscribers, so that they check for events appended on other nodes. */
   public void poll() {
-    store.subscriptions.wakeAll();
+    store.subscriptions.poll();
   }
 
   /** Like {@link EventStore#end}, but first waits for the appends that are being written. */

@@ -133,7 +133,7 @@ class EventsTest extends CommandTest {
     check(List.of(first), "EVENT.READ", "a", "COUNT", "1");
     check(List.of(), "EVENT.READ", "a", "FROM", "2");
     check(List.of(second, third), "EVENT.READALL", "FROM", "1", "COUNT", "9");
-    check("-ERR value is not an integer or out of range", "EVENT.READ", "a", "FROM", "$");
+    check("-ERR value is not an integer or out of range", "EVENT.READ", "a", "FROM", "x");
     check("-ERR value is out of range, must be positive", "EVENT.READALL", "COUNT", "0");
   }
 

@@ -1,0 +1,94 @@
+package io.hydrion.module.event.command;
+
+import io.hydrion.execution.Request;
+import io.hydrion.execution.session.Session;
+import io.hydrion.module.event.service.EventReplies;
+import io.hydrion.module.event.service.EventService;
+import io.hydrion.module.event.service.EventService.Operation;
+import io.hydrion.module.event.store.ReadMemory.Held;
+import io.hydrion.module.event.store.ReadMemory.Reader;
+import io.hydrion.module.event.store.StoreReads;
+import io.hydrion.protocol.RespWriter;
+import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+
+/** Runs the event store operations of commands in the background, while their clients wait. */
+final class StoreCalls {
+  private final EventService events;
+
+  StoreCalls(EventService events) {
+    this.events = events;
+  }
+
+  /** Finishes a command with the result of its event store operation. */
+  @FunctionalInterface
+  interface Finish<T> {
+    void run(Request request, RespWriter out, T result);
+  }
+
+  @FunctionalInterface
+  interface Read<T> {
+    Held<T> run(StoreReads reads) throws IOException;
+  }
+
+  /** Suspends the client while an event store operation runs in the background. */
+  <T> void await(Request request, Operation<T> operation, Finish<T> finish) {
+    await(request, operation, finish, result -> {});
+  }
+
+  /**
+   * Suspends the client during an event store operation. {@code release} receives the result
+   * afterwards, whether or not a reply was written.
+   */
+  <T> void await(Request request, Operation<T> operation, Finish<T> finish, Consumer<T> release) {
+    request.memory().reserveToWait();
+    CompletableFuture<T> done = new CompletableFuture<>();
+    request
+        .suspension()
+        .await(
+            () -> {
+              try {
+                done.complete(operation.run(events.store()));
+              } catch (IOException e) {
+                events.warn(e);
+                done.completeExceptionally(e);
+              } catch (RuntimeException e) {
+                done.completeExceptionally(e);
+              }
+            },
+            (again, out) -> {
+              if (done.isCompletedExceptionally()) {
+                out.error(EventReplies.error(done.exceptionNow()));
+              } else {
+                finish.run(again, out, done.join());
+              }
+            },
+            () -> {
+              if (done.state() == Future.State.SUCCESS) {
+                release.accept(done.join());
+              }
+            });
+  }
+
+  /** Reads events or a snapshot in the background, and replies with the result. */
+  <T> void replyRead(Request request, Read<T> read, BiConsumer<RespWriter, T> reply) {
+    Reader reader = reader(request.session());
+    await(
+        request,
+        store -> read.run(new StoreReads(store, events.readMemory(), reader)),
+        (again, out, held) -> reply.accept(out, held.value()),
+        Held::close);
+  }
+
+  static Reader reader(Session session) {
+    return new Reader(session.auth().flow(), () -> !session.isClosing());
+  }
+
+  /** Runs an event store operation in the background, and replies with its result. */
+  <T> void reply(Request request, Operation<T> operation, BiConsumer<RespWriter, T> reply) {
+    await(request, operation, (again, out, result) -> reply.accept(out, result));
+  }
+}
