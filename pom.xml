@@ -770,6 +770,19 @@
       </properties>
     </profile>
 
+    <!-- mvn -Pquick test -Dtest=NAME: compiles only the files that have changed, and not their callers.
+         It has a folder of its own, so that an outdated caller cannot get into another build. -->
+    <profile>
+      <id>quick</id>
+      <properties>
+        <!-- Despite its name, this setting makes Maven compile everything after any change. -->
+        <maven.compiler.useIncrementalCompilation>false</maven.compiler.useIncrementalCompilation>
+        <forkCount>1</forkCount>
+      </properties>
+      <build>
+        <directory>${project.basedir}/target/quick</directory>
+      </build>
+    </profile>
     <!-- mvn -Pcoverage verify: a report in target/site/jacoco. -->
     <profile>
       <id>coverage</id>

@@ -25,13 +25,13 @@ ok() { count 1 0 0 && printf 'ok: %s\n' "$*"; }
 skip() { count 0 0 1 && printf 'skipped: %s\n' "$*"; }
 fail() { printf 'not ok: %s\n' "$*" && exit 1; }
 
+mark_done() { printf '%s\n' "$*" >>"$work/done"; }
+
 # Runs a command unless a step before has done so with success.
 once() {
-  local mark
-  mark=$work/once-$(cksum <<<"$*" | tr ' ' -)
-  [ ! -f "$mark" ] || return 0
+  ! grep -qsxF "$*" "$work/done" || return 0
   "$@"
-  touch "$mark"
+  mark_done "$@"
 }
 
 # The Debian packages that the steps need. A script may add its own.
