@@ -61,6 +61,13 @@ class SimulationTest {
   }
 
   @Test
+  void rivalFounders_endInOneReplicationGroup() throws Exception {
+    int runs = 3 * runCount;
+    assertThat(simulate(Scenario.SEEDS, -TestSeed.get() - runs, runs))
+        .anyMatch(line -> line.matches(".*: [2-9] founders.*"));
+  }
+
+  @Test
   void meetings_endInOneCluster_withAllSlots() throws Exception {
     simulate(Scenario.MEET, TestSeed.get(), 3 * runCount);
   }
