@@ -63,7 +63,7 @@ class ArchitectureTest {
           persistence.log persistence.aof persistence.wal
           persistence.rdb.encoding persistence.rdb persistence.snapshot
           execution.session execution.pubsub execution.state execution.change execution.tracking execution.metrics
-          execution execution.query execution.eviction execution.expiry execution.tier execution.replay execution.dispatch
+          execution.context execution execution.query execution.eviction execution.expiry execution.tier execution.replay execution.dispatch
           script durability replication
           cluster.topology cluster.controller cluster.proxy cluster
           cluster.migration

@@ -1,6 +1,7 @@
 package io.hydrion.execution;
 
 import io.hydrion.config.value.KeyspaceEvents;
+import io.hydrion.execution.metrics.CommandTimer;
 import io.hydrion.execution.metrics.Telemetry;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.state.ServerFlags;

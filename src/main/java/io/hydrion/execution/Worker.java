@@ -3,6 +3,7 @@ package io.hydrion.execution;
 import io.hydrion.execution.change.KeyspaceEventCollector;
 import io.hydrion.execution.change.PendingChanges;
 import io.hydrion.execution.change.PostCommandTasks;
+import io.hydrion.execution.metrics.CommandTimer;
 import io.hydrion.execution.metrics.WorkerStats;
 import io.hydrion.execution.pubsub.MessageSender;
 import io.hydrion.execution.session.PendingReplies;

@@ -52,6 +52,7 @@ public final class StringCommands {
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(1)")
               .summary("Reads a string.")
+              // OptimisticReader answers most calls. This handler runs if the key needs its lock.
               .run((request, out) -> replyValue(request, out, request.key(1))),
           row("GETDEL", 2, "string", "6.2.0", WRITE | FAST, "key")
               .keys(1, 1, 1, "RW ACCESS DELETE")

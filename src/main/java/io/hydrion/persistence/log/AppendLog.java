@@ -34,11 +34,13 @@ public final class AppendLog implements Closeable {
    *
    *   syncLock    one sync, or one change of file, at a time. Held for as long as the disk takes.
    *   fileLock    writing: the queue of batches, the file. Held during the write system call.
-   *   appendLock  the buffer. Held while one record is copied: this is all that appenders, who hold
-   *               the locks of their keys, have to wait for. It alone decides the order of records.
+   *   buffer.lock the batches. Held while records are copied into them, and never during I/O.
+   *
+   * The Journal decides the order of records. The appender is the thread that drains the journal's
+   * queue, which may have the records of other threads too.
    *
    * An appender copies its record into the active batch and continues. A writing thread replaces
-   * the active batch by a spare one under appendLock, and writes it under fileLock only, so that
+   * the active batch by a spare one under buffer.lock, and writes it under fileLock only, so that
    * others can append meanwhile. Batches are taken and written under the same fileLock: their order
    * in the file is their order in the buffer. Memory is bounded: an appender that finds the active
    * batch full starts another, and so does a record too long for a batch. From then on, each
@@ -60,7 +62,7 @@ public final class AppendLog implements Closeable {
    * system lets it. Only when a sync under everysec takes longer than two seconds do writers wait
    * for it, since a power cut must not cost much more than a second of writes.
    *
-   * A file rotation begins with a "cut": the active batch is sealed under appendLock, and further
+   * A file rotation begins with a "cut": the active batch is sealed under buffer.lock, and further
    * records belong to the next file. That is quick and may be done while all keys are locked. When
    * the sealed batch has been written, a thread with both other locks syncs the old file, closes it
    * and opens the new one. So no file has any content before its predecessor is synced.

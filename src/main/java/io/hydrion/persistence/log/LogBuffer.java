@@ -13,8 +13,8 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The records of a log that have not been written to the file yet, in batches. Thread-safe: its
- * lock decides the order of records ({@link AppendLog} explains the locks).
+ * The records of a log that have not been written to the file yet, in batches. Thread-safe; {@link
+ * AppendLog} explains the locks.
  */
 final class LogBuffer {
   /*
@@ -39,10 +39,6 @@ final class LogBuffer {
     }
   }
 
-  /**
-   * Guards the buffer and determines the order of records. {@link AppendLog}'s overview calls it
-   * {@code appendLock}.
-   */
   final ReentrantLock lock = new AdaptiveLock();
 
   private final LogDirectory directory;

@@ -1,7 +1,7 @@
 package io.hydrion.module.search.service;
 
-import io.hydrion.execution.ServerData;
-import io.hydrion.execution.ServerEnvironment;
+import io.hydrion.execution.context.ServerData;
+import io.hydrion.execution.context.ServerEnvironment;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.ModuleContext;

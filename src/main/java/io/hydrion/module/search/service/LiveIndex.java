@@ -1,6 +1,6 @@
 package io.hydrion.module.search.service;
 
-import io.hydrion.execution.ServerData;
+import io.hydrion.execution.context.ServerData;
 import io.hydrion.module.json.service.JsonValue;
 import io.hydrion.module.search.index.SearchIndex;
 import io.hydrion.module.search.schema.DocumentContent;

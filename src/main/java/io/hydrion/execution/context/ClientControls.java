@@ -1,4 +1,4 @@
-package io.hydrion.execution;
+package io.hydrion.execution.context;
 
 import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.execution.state.Pause;

@@ -1,6 +1,5 @@
-package io.hydrion.execution;
+package io.hydrion.execution.metrics;
 
-import io.hydrion.execution.metrics.WorkerStats;
 import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.util.time.Clock;
