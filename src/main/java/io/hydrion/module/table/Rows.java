@@ -2,6 +2,7 @@ package io.hydrion.module.table;
 
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.StringPool;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
@@ -89,7 +90,7 @@ public final class Rows {
       boolean[] nulls = values.nulls();
       for (int row = 0; nulls != null && !column.nullable() && row < size(); row++) {
         if (nulls[row]) {
-          throw TableException.value("column '%s' can't be NULL", column.name());
+          throw SqlState.NOT_NULL_VIOLATION.error("column '%s' can't be NULL", column.name());
         }
       }
       checkRange(column, values);
@@ -104,7 +105,7 @@ public final class Rows {
     int count = Math.min(longs.length, values.size());
     for (int i = 0; i < count; i++) {
       if ((longs[i] < min || longs[i] > max) && !values.isNull(i)) {
-        throw TableException.value(
+        throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error(
             "%d in column '%s' is out of range for %s", longs[i], column.name(), type);
       }
     }

@@ -1,6 +1,7 @@
 package io.hydrion.module.table;
 
 import io.hydrion.module.table.data.Casts;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.util.Bytes;
@@ -83,7 +84,7 @@ public record Schema(int version, int nextId, List<Column> columns) {
         return i;
       }
     }
-    throw TableException.invalid("there is no column '%s'", Bytes.lower(name));
+    throw SqlState.UNDEFINED_COLUMN.error("there is no column '%s'", Bytes.lower(name));
   }
 
   public Column column(String name) {

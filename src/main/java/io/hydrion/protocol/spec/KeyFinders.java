@@ -6,7 +6,7 @@ import java.util.List;
 /** Key finders for commands whose key specs do not fully describe their keys. */
 public final class KeyFinders {
   private static final List<String> SQL_CHANGES =
-      List.of("insert", "update", "delete", "create", "drop");
+      List.of("insert", "update", "delete", "create", "truncate", "drop");
 
   private KeyFinders() {}
 

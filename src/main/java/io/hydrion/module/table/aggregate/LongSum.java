@@ -3,7 +3,7 @@ package io.hydrion.module.table.aggregate;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Decimals;
-import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import java.util.List;
@@ -132,7 +132,8 @@ final class LongSum extends Accumulator {
       } else if (above != 0
           || sums[i] > limit
           || sums[i] < -limit - (limit == Long.MAX_VALUE ? 1 : 0)) {
-        throw TableException.value("SUM of %s is out of range for %s", type, to.type());
+        throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error(
+            "SUM of %s is out of range for %s", type, to.type());
       } else {
         to.append(sums[i]);
       }

@@ -2,7 +2,7 @@ package io.hydrion.module.table.aggregate;
 
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
-import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.Vector;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -39,7 +39,7 @@ final class SingleValue extends Accumulator {
     long[] counts = rows.counts(known);
     for (int i = 0; i < known; i++) {
       if (counts[i] > 1) {
-        throw TableException.invalid("a single row is expected, not %d", counts[i]);
+        throw SqlState.CARDINALITY_VIOLATION.error("a single row is expected, not %d", counts[i]);
       }
     }
     values.finish(known, to);

@@ -5,7 +5,7 @@ import io.hydrion.module.table.aggregate.Variance;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Decimals;
 import io.hydrion.module.table.data.Scratch;
-import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.plan.AggregateCall;
@@ -303,7 +303,8 @@ final class FrameAggregates {
       } else if (carries[0] == 0 && call.type().holds(totals[0])) {
         to.append(totals[0]);
       } else {
-        throw TableException.value("the SUM of a frame is out of range for %s", call.type());
+        throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error(
+            "the SUM of a frame is out of range for %s", call.type());
       }
     }
 

@@ -216,7 +216,7 @@ public final class Casts {
   static double toFloat(double value) {
     float single = (float) value;
     if (Float.isInfinite(single) && !Double.isInfinite(value)) {
-      throw TableException.value("%s is out of range for F32", value);
+      throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("%s is out of range for F32", value);
     }
     return single;
   }
@@ -241,7 +241,7 @@ public final class Casts {
         long whole =
             from.scale() == 0 ? value : Decimals.divide(value, Decimals.power(from.scale()));
         if (to.kind() == Type.Kind.I32 && whole != (int) whole) {
-          throw TableException.value("%d is out of range for I32", whole);
+          throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("%d is out of range for I32", whole);
         }
         yield whole;
       }
@@ -269,7 +269,7 @@ public final class Casts {
       return value == 0 ? 0 : 1;
     }
     if (!Double.isFinite(value)) {
-      throw TableException.value("%s is out of range for %s", value, to);
+      throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("%s is out of range for %s", value, to);
     }
     if (to.kind() == Type.Kind.DECIMAL) {
       return Decimals.of(BigDecimal.valueOf(value), to);
@@ -277,7 +277,7 @@ public final class Casts {
     double whole = Math.rint(value);
     double limit = to.kind() == Type.Kind.I32 ? 0x1p31 : 0x1p63;
     if (whole < -limit || whole >= limit) {
-      throw TableException.value("%s is out of range for %s", value, to);
+      throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("%s is out of range for %s", value, to);
     }
     return (long) whole;
   }

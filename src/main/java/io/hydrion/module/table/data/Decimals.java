@@ -51,7 +51,7 @@ public final class Decimals {
   }
 
   static TableException tooLarge(String value, Type type) {
-    return TableException.value("%s is out of range for %s", value, type);
+    return SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("%s is out of range for %s", value, type);
   }
 
   static long parse(byte[] a, int off, int len, Type type) {

@@ -28,7 +28,8 @@ final class LenientText {
           "(?<year>\\d{1,4})([-/\\\\ ])(?<month>\\d\\d?)\\2(?<day>\\d\\d?)"
               + "(?:[T\\s]\\s*+(?<hour>\\d\\d?):(?<minute>\\d\\d?)"
               + "(?::(?<second>\\d\\d?)(?:\\.(?<fraction>\\d{0,6}+)\\d*+)?)?"
-              + "\\s*+(?:Z|(?i:UTC)|(?<offset>[+-]\\d\\d(?::?\\d\\d){0,2}))?)?");
+              + "\\s*+(?:Z|(?i:UTC)|(?<offset>[+-]\\d\\d(?::?\\d\\d){0,2}))?"
+              + "| (?<dayOffset>[+-]\\d\\d(?::\\d\\d){0,2}))?");
 
   /** The maximum number of decimal digits in a 64-bit integer. */
   private static final int DIGITS_MAX = 19;
@@ -145,7 +146,7 @@ final class LenientText {
    */
   private static @Nullable Long time(String text, Type type) {
     Matcher time = TIME.matcher(text);
-    if (!time.matches()) {
+    if (!time.matches() || (time.group("dayOffset") != null && !type.equals(Type.DATE))) {
       return null;
     }
     long day =

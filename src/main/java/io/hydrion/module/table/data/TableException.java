@@ -2,6 +2,7 @@ package io.hydrion.module.table.data;
 
 import com.google.errorprone.annotations.FormatMethod;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /** Thrown when a table or query cannot fulfil a request. The message is meant for the client. */
 public final class TableException extends RuntimeException {
@@ -18,11 +19,29 @@ public final class TableException extends RuntimeException {
   }
 
   private final Reason reason;
+  private final @Nullable SqlState state;
 
   @FormatMethod
-  public TableException(Reason reason, String format, Object... arguments) {
+  TableException(Reason reason, @Nullable SqlState state, String format, Object... arguments) {
     super(String.format(Locale.ROOT, format, arguments));
     this.reason = reason;
+    this.state = state;
+  }
+
+  /** Returns the SQL condition, or null if no specific one applies. */
+  public @Nullable SqlState state() {
+    return state;
+  }
+
+  /** Returns the same kind of error with another message. */
+  @FormatMethod
+  public TableException withMessage(String format, Object... arguments) {
+    return new TableException(reason, state, format, arguments);
+  }
+
+  /** Returns the text of the error reply, which ends in the SQLSTATE if there is one. */
+  public String reply() {
+    return "ERR " + getMessage() + (state == null ? "" : " (SQLSTATE " + state.code() + ")");
   }
 
   public Reason reason() {
@@ -31,17 +50,17 @@ public final class TableException extends RuntimeException {
 
   @FormatMethod
   public static TableException invalid(String format, Object... arguments) {
-    return new TableException(Reason.INVALID, format, arguments);
+    return new TableException(Reason.INVALID, null, format, arguments);
   }
 
   @FormatMethod
   public static TableException value(String format, Object... arguments) {
-    return new TableException(Reason.VALUE, format, arguments);
+    return SqlState.DATA_EXCEPTION.error(format, arguments);
   }
 
   @FormatMethod
   public static TableException format(String format, Object... arguments) {
-    return new TableException(Reason.FORMAT, format, arguments);
+    return new TableException(Reason.FORMAT, null, format, arguments);
   }
 
   /** Throws a {@link #format} error unless the condition holds. */

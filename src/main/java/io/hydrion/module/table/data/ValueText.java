@@ -74,7 +74,7 @@ public final class ValueText {
       }
     }
     if (type.kind() == Type.Kind.I32 && value != (int) value) {
-      throw TableException.value("%d is out of range for I32", value);
+      throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("%d is out of range for I32", value);
     }
     return value;
   }
@@ -116,7 +116,7 @@ public final class ValueText {
 
   static TableException unreadable(byte[] a, int off, int len, Type type) {
     String text = new String(a, off, Math.min(len, SHOWN_MAX), StandardCharsets.UTF_8);
-    return TableException.value("'%s' is not a valid %s", text, type);
+    return SqlState.INVALID_TEXT_REPRESENTATION.error("'%s' is not a valid %s", text, type);
   }
 
   /** The text of a value that is not NULL; {@link #append} reads it back. */

@@ -1,6 +1,7 @@
 package io.hydrion.module.table.expression;
 
 import io.hydrion.module.table.data.Decimals;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.ValueText;
@@ -161,7 +162,7 @@ final class Arithmetic extends Evaluator {
   }
 
   private TableException outOfRange(long x, long y) {
-    return TableException.value(
+    return SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error(
         "%s of %s and %s is out of range for %s",
         function, ValueText.format(left.type(), x), ValueText.format(right.type(), y), type());
   }

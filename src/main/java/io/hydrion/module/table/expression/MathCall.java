@@ -1,7 +1,7 @@
 package io.hydrion.module.table.expression;
 
 import io.hydrion.module.table.data.Decimals;
-import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import java.math.BigDecimal;
@@ -71,7 +71,8 @@ final class MathCall extends Evaluator {
     return switch (function) {
       case NEGATE, ABS -> {
         if (value == Long.MIN_VALUE) {
-          throw TableException.value("%s of %d is out of range for I64", function, value);
+          throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error(
+              "%s of %d is out of range for I64", function, value);
         }
         yield function == Function.NEGATE ? -value : Math.abs(value);
       }
@@ -89,7 +90,8 @@ final class MathCall extends Evaluator {
     long steps = Decimals.divide(value, unit * step);
     long largest = type().isInteger() ? Long.MAX_VALUE : Decimals.power(type().precision()) - 1;
     if (Math.abs(steps) > largest / step) {
-      throw TableException.value("ROUND of %d is out of range for %s", value / unit, type());
+      throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error(
+          "ROUND of %d is out of range for %s", value / unit, type());
     }
     return steps * step;
   }

@@ -8,6 +8,7 @@ import static io.hydrion.module.table.data.Type.TEXT;
 import static io.hydrion.module.table.data.Type.TIMESTAMP;
 
 import io.hydrion.module.table.data.DatePattern;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
@@ -113,7 +114,7 @@ public final class RowFunctions {
 
   private static long fit(BigInteger value) {
     if (value.bitLength() >= Long.SIZE) {
-      throw TableException.value("%d is out of range for I64", value);
+      throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("%d is out of range for I64", value);
     }
     return value.longValue();
   }
@@ -240,7 +241,7 @@ public final class RowFunctions {
 
   private static long checked(long micros) {
     if (!TIMESTAMP.holds(micros)) {
-      throw TableException.value("the time is out of range for TIMESTAMP");
+      throw SqlState.DATETIME_FIELD_OVERFLOW.error("the time is out of range for TIMESTAMP");
     }
     return micros;
   }

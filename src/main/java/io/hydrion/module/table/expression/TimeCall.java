@@ -1,6 +1,6 @@
 package io.hydrion.module.table.expression;
 
-import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.ValueText;
@@ -101,7 +101,7 @@ final class TimeCall extends Evaluator {
         return isDate ? to : to * Times.DAY_MICROS + us;
       }
     }
-    throw TableException.value(
+    throw SqlState.DATETIME_FIELD_OVERFLOW.error(
         "%s of %s and %d is out of range", function, ValueText.format(Type.DATE, day), by);
   }
 }

@@ -2,6 +2,7 @@ package io.hydrion.module.table.format;
 
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.format.RowAssembler.Values;
@@ -209,7 +210,8 @@ final class ArrowBatch {
           fits &= from.getLong(at + i) == value >> 63;
         }
         if (!fits) {
-          throw TableException.value("a value in column '%s' is out of range", column.name());
+          throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error(
+              "a value in column '%s' is out of range", column.name());
         }
         return value;
     }

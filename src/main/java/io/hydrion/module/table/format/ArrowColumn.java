@@ -1,5 +1,6 @@
 package io.hydrion.module.table.format;
 
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import org.apache.arrow.flatbuf.Date;
@@ -175,7 +176,8 @@ final class ArrowColumn {
     }
     long product = stored * factor;
     if (Math.multiplyHigh(stored, factor) != product >> 63) {
-      throw TableException.value("%d in column '%s' is out of range", stored, name);
+      throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error(
+          "%d in column '%s' is out of range", stored, name);
     }
     return Math.floorDiv(product, divisor);
   }

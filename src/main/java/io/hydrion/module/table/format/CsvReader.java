@@ -7,6 +7,7 @@ import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.DatePattern;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
@@ -427,7 +428,7 @@ final class CsvReader implements TableFile {
         if (e.reason() != TableException.Reason.VALUE) {
           throw e;
         }
-        throw TableException.value(
+        throw e.withMessage(
             "line %d, column %d (%s): %s",
             in.line(field), field + 1, column.name(), String.valueOf(e.getMessage()));
       }
@@ -446,7 +447,7 @@ final class CsvReader implements TableFile {
       }
       if (isNull(raw) || (!isText() && (value.length() == 0 || marker != null))) {
         if (!column.nullable()) {
-          throw TableException.value("the column can't be NULL");
+          throw SqlState.NOT_NULL_VIOLATION.error("the column can't be NULL");
         }
         to.appendNull();
         return;
@@ -457,7 +458,7 @@ final class CsvReader implements TableFile {
       if (micros != DatePattern.INVALID && (!isDate || micros % Times.DAY_MICROS == 0)) {
         to.append(isDate ? micros / Times.DAY_MICROS : micros);
       } else if (isTime) {
-        throw TableException.value(
+        throw SqlState.INVALID_TEXT_REPRESENTATION.error(
             "'%s' is not a valid %s like %s", value.shown(), to.type(), String.valueOf(pattern));
       } else {
         ValueText.append(to, value.bytes(), value.start(), value.length());

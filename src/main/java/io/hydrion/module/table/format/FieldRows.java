@@ -9,6 +9,7 @@ import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.DatePattern;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
@@ -87,7 +88,7 @@ public final class FieldRows {
         if (e.reason() != TableException.Reason.VALUE) {
           throw e;
         }
-        throw TableException.value(
+        throw e.withMessage(
             "key '%s', column '%s': %s",
             shown(record.getFirst()), column.name(), String.valueOf(e.getMessage()));
       }
@@ -103,7 +104,7 @@ public final class FieldRows {
     CsvScanner.Value value = text == null ? null : isString ? value(text) : value(text).strip();
     if (value == null || (!isString && value.length() == 0)) {
       if (!column.nullable()) {
-        throw TableException.value("the column can't be NULL");
+        throw SqlState.NOT_NULL_VIOLATION.error("the column can't be NULL");
       }
       target.appendNull();
       return;

@@ -5,6 +5,7 @@ import dev.hardwood.metadata.PhysicalType;
 import dev.hardwood.schema.ColumnSchema;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
@@ -179,7 +180,7 @@ final class ParquetColumn {
 
   private static void requireRange(boolean fits, Type type) {
     if (!fits) {
-      throw TableException.value("the value is out of range for %s", type);
+      throw SqlState.NUMERIC_VALUE_OUT_OF_RANGE.error("the value is out of range for %s", type);
     }
   }
 

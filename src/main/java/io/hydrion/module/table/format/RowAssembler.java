@@ -8,6 +8,7 @@ import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.Casts;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
@@ -50,7 +51,7 @@ final class RowAssembler implements AutoCloseable {
     for (int i : columns) {
       Column column = table.columns().get(i);
       if (!column.nullable()) {
-        throw TableException.value(
+        throw SqlState.NOT_NULL_VIOLATION.error(
             "column '%s' can't be NULL, and the file lacks it", column.name());
       }
     }
@@ -98,7 +99,7 @@ final class RowAssembler implements AutoCloseable {
     if (!rows.schema().columns().get(targets[i]).nullable() && added.nulls() != null) {
       for (int row = 0; row < n; row++) {
         if (added.isNull(first + row)) {
-          throw located(TableException.value("the column can't be NULL"), i, row);
+          throw located(SqlState.NOT_NULL_VIOLATION.error("the column can't be NULL"), i, row);
         }
       }
     }
@@ -106,7 +107,7 @@ final class RowAssembler implements AutoCloseable {
 
   private TableException located(TableException e, int column, int row) {
     return e.reason() == TableException.Reason.VALUE
-        ? TableException.value(
+        ? e.withMessage(
             "row %d, column %d (%s): %s",
             rowsRead + row + 1,
             column + 1,

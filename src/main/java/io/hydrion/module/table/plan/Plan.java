@@ -2,6 +2,7 @@ package io.hydrion.module.table.plan;
 
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
@@ -45,7 +46,7 @@ public sealed interface Plan {
       }
     }
     if (found < 0) {
-      throw TableException.invalid("there is no column '%s'", name);
+      throw SqlState.UNDEFINED_COLUMN.error("there is no column '%s'", name);
     }
     return column(found);
   }

@@ -8,6 +8,7 @@ import io.hydrion.module.table.format.TableLog;
 import io.hydrion.module.table.gpu.GpuEngine;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.service.TableChanges.Built;
+import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.SqlChange;
 import io.hydrion.module.table.sql.text.SqlChange.IfExists;
 import io.hydrion.protocol.CommandError;
@@ -31,11 +32,13 @@ final class SqlChanges {
   private final TableService tables;
   private final int keys;
   private final GpuEngine.Choice device;
+  private final Parameters parameters;
   private final Query query;
 
   private SqlChanges(TableService tables, Request request, int keys, TableStages options) {
     this.tables = tables;
     this.keys = keys;
+    parameters = options.parameters();
     device = options.device();
     long millisMax = request.settings().get(TableModule.TABLE_QUERY_TIMEOUT_MAX);
     query = tables.query(Math.min(options.timeoutMillis(), millisMax));
@@ -47,8 +50,13 @@ final class SqlChanges {
     SqlChange change = options.change();
     SqlChanges command = new SqlChanges(tables, request, keys, options);
     command.checkName(request, change.table());
+    if (options.describes()) {
+      command.describe(request, change);
+      return;
+    }
     switch (change) {
       case SqlChange.Create create -> command.create(request, out, create);
+      case SqlChange.CreateIndex index -> TableChanges.index(request, out, index.column(), false);
       case SqlChange.Drop drop -> drop(request, out, drop);
       case SqlChange.Insert insert -> command.insert(request, insert);
       case SqlChange.Update update ->
@@ -87,12 +95,22 @@ final class SqlChanges {
       TableValue table = key == FIRST && first != null ? first : TableAccess.read(request, key);
       scans.add(new Plan.Scan(TableArguments.tableName(request, key), table.version()));
     }
-    return new SqlRows(scans, query, plan -> tables.gpu().execute(plan, query, device));
+    return new SqlRows(scans, parameters, query, plan -> tables.gpu().execute(plan, query, device));
   }
 
   private static @Nullable TableValue existing(Request request) {
     Entry entry = request.key(FIRST);
     return request.db().write(entry) ? TableAccess.table(request, entry) : null;
+  }
+
+  private void describe(Request request, SqlChange change) {
+    boolean needsTable = change instanceof SqlChange.Insert || change instanceof SqlChange.Update;
+    SqlRows rows = snapshot(request, needsTable ? TableChanges.find(request) : existing(request));
+    tables.await(
+        request,
+        query,
+        () -> rows.inferParameters(change),
+        (again, to, typed) -> TableReplies.describe(List.of(), typed, to));
   }
 
   private record Inserted(TableLog.Part part, long rows) {}

@@ -16,6 +16,7 @@ import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.sql.Sql;
+import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.SqlChange;
 import io.hydrion.module.table.sql.text.SqlChange.Constant;
 import io.hydrion.module.table.sql.text.SqlChange.Fragment;
@@ -39,9 +40,20 @@ final class SqlRows {
 
   private static final Pattern POSITION = Pattern.compile("( at )?line \\d+, column \\d+(: )?");
 
+  /**
+   * The rows of VALUES are added in batches, which end when their expressions have this many
+   * characters.
+   */
+  private static final int BATCH_LENGTH = 4096;
+
+  /** A batch also ends when it has this many values. */
+  private static final int BATCH_VALUES = 1000;
+
   private final List<Plan.Scan> tables;
+  private final Parameters parameters;
   private final Query query;
   private final Function<Plan, Result> engine;
+  private boolean onlyPlans;
   private boolean hasReadFirst;
 
   /**
@@ -50,8 +62,10 @@ final class SqlRows {
    * @param tables the tables that the statement may read, in the order of the keys
    * @param engine executes the queries of INSERT and CREATE TABLE
    */
-  SqlRows(List<Plan.Scan> tables, Query query, Function<Plan, Result> engine) {
+  SqlRows(
+      List<Plan.Scan> tables, Parameters parameters, Query query, Function<Plan, Result> engine) {
     this.tables = tables;
+    this.parameters = parameters;
     this.query = query;
     this.engine = engine;
   }
@@ -61,9 +75,30 @@ final class SqlRows {
     return hasReadFirst;
   }
 
+  /**
+   * Plans a statement without running its queries, and returns its parameters, whose types are then
+   * known.
+   */
+  Parameters inferParameters(SqlChange change) {
+    onlyPlans = true;
+    if (change instanceof SqlChange.Insert insert) {
+      inserted(insert);
+    } else if (change instanceof SqlChange.Update update) {
+      changed(update);
+    } else if (change instanceof SqlChange.Create create
+        && create.source() instanceof Fragment select) {
+      select(select);
+    }
+    return parameters;
+  }
+
+  private Result run(Plan plan, Function<Plan, Result> on) {
+    return onlyPlans ? new Result(plan.fields(), List.of()) : on.apply(plan);
+  }
+
   /** Plans and runs a SELECT, and returns its rows. */
   Result select(Fragment select) {
-    return engine.apply(plan(select, tables));
+    return run(plan(select, tables), engine);
   }
 
   /** Computes the rows that an INSERT adds to the table at the command's first key. */
@@ -83,7 +118,7 @@ final class SqlRows {
       for (int i = 0; i < columns.length; i++) {
         values.add(Expressions.cast(plan.column(i), rows.column(columns[i]).type()));
       }
-      add(engine.apply(project(plan, values)), columns, rows);
+      add(run(project(plan, values), engine), columns, rows);
     }
     int size = rows.column(columns[0]).size();
     for (int i = 0; i < schema.columns().size(); i++) {
@@ -100,15 +135,33 @@ final class SqlRows {
     }
   }
 
+  private void addTuples(Iterable<List<Operand>> tuples, int[] columns, Rows rows) {
+    List<List<Operand>> batch = new ArrayList<>();
+    int length = 0;
+    for (List<Operand> tuple : tuples) {
+      checkWidth(tuple.size(), columns);
+      batch.add(tuple);
+      for (Operand value : tuple) {
+        length += value instanceof Fragment fragment ? fragment.text().length() : 0;
+      }
+      if (length >= BATCH_LENGTH || (batch.size() + 1) * tuple.size() > BATCH_VALUES) {
+        addBatch(batch, columns, rows);
+        batch.clear();
+        length = 0;
+      }
+    }
+    addBatch(batch, columns, rows);
+  }
+
   /**
-   * Adds the rows of a VALUES list. All its non-constant expressions are evaluated together by a
-   * single one-row query.
+   * Adds some rows of a VALUES list. All their non-constant expressions are evaluated by a single
+   * one-row query.
    */
-  private void addTuples(List<List<Operand>> tuples, int[] columns, Rows rows) {
+  private void addBatch(List<List<Operand>> tuples, int[] columns, Rows rows) {
+    query.check();
     List<Fragment> fragments = new ArrayList<>();
     List<Type> types = new ArrayList<>();
     for (List<Operand> tuple : tuples) {
-      checkWidth(tuple.size(), columns);
       for (int i = 0; i < columns.length; i++) {
         if (tuple.get(i) instanceof Fragment fragment) {
           fragments.add(fragment);
@@ -136,7 +189,7 @@ final class SqlRows {
     for (int i = 0; i < types.size(); i++) {
       values.add(Expressions.cast(plan.column(i), types.get(i)));
     }
-    return engine.apply(project(plan, values)).slice(0, 1).pages().getFirst().columns();
+    return run(project(plan, values), engine).slice(0, 1).pages().getFirst().columns();
   }
 
   /**
@@ -164,7 +217,7 @@ final class SqlRows {
     int[] columns = IntStream.range(0, values.size()).toArray();
     values.add(plan.column(width));
     // Run the query on the CPU, because the GPU engine cannot return the row number column.
-    Result result = CpuEngine.execute(project(plan, values), query);
+    Result result = run(project(plan, values), all -> CpuEngine.execute(all, query));
     Rows rows = new Rows(schema, query.budget());
     add(result, columns, rows);
     return new TableUpdates.Change(rowNumbers(result), rows);
@@ -188,8 +241,6 @@ final class SqlRows {
       }
     }
     Fragment select = selectList(fragments.isEmpty() ? "SELECT *" : "SELECT *, ", fragments);
-    List<String> parameters = new ArrayList<>(select.parameters());
-    parameters.addAll(update.condition().parameters());
     String text =
         "%s FROM \"%s\" AS \"%s\" WHERE (%s)"
             .formatted(
@@ -197,7 +248,7 @@ final class SqlRows {
                 NUMBERED,
                 update.alias().replace("\"", "\"\""),
                 update.condition().text());
-    return planGenerated(new Fragment(text, parameters), scans);
+    return planGenerated(new Fragment(text), scans);
   }
 
   private long[] rowNumbers(Result result) {
@@ -215,12 +266,11 @@ final class SqlRows {
 
   private static Fragment selectList(String head, List<Fragment> values) {
     StringJoiner text = new StringJoiner(",", head, "");
-    List<String> parameters = new ArrayList<>();
+
     for (Fragment value : values) {
       text.add("(" + value.text() + ")");
-      parameters.addAll(value.parameters());
     }
-    return new Fragment(text.toString(), parameters);
+    return new Fragment(text.toString());
   }
 
   /**
@@ -232,12 +282,12 @@ final class SqlRows {
       return plan(select, scans);
     } catch (TableException e) {
       String message = POSITION.matcher(String.valueOf(e.getMessage())).replaceFirst("");
-      throw new TableException(e.reason(), "%s", message);
+      throw e.withMessage("%s", message);
     }
   }
 
   private Plan plan(Fragment select, List<Plan.Scan> scans) {
-    Plan plan = Sql.plan(select.text(), scans, select.parameters(), query.now(), query.budget());
+    Plan plan = Sql.plan(select.text(), scans, parameters, query.now(), query.budget());
     hasReadFirst |= !tables.isEmpty() && reads(plan, tables.getFirst());
     return plan;
   }

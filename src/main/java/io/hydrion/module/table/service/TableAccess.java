@@ -42,7 +42,7 @@ public final class TableAccess {
 
   private static CommandError error(TableException e) {
     // Encode the message as UTF-8, because error replies are written with one byte per char.
-    return new CommandError("ERR " + Bytes.string(Bytes.utf8(String.valueOf(e.getMessage()))));
+    return new CommandError(Bytes.string(Bytes.utf8(e.reply())));
   }
 
   /** The table at an existing key. */

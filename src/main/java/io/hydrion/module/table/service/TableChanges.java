@@ -572,9 +572,14 @@ final class TableChanges {
     if (request.argc() > 3 && !drops) {
       throw new CommandError(Errors.SYNTAX);
     }
+    index(request, out, TableArguments.text(request, 2), drops);
+  }
+
+  /** Creates or drops the index on a column of the command's table. */
+  static void index(Request request, RespWriter out, String column, boolean drops) {
     TableValue table = find(request);
     Definition now = Definition.of(table.version());
-    int id = now.schema().column(TableArguments.text(request, 2)).id();
+    int id = now.schema().column(column).id();
     Set<Integer> indexed = new HashSet<>(now.indexed());
     boolean changes = drops ? indexed.remove(id) : indexed.add(id);
     long withIndex = table.bytes() + Table.INDEXED_ROW_BYTES * table.version().snapshot().rows();

@@ -53,7 +53,9 @@ public final class TableCommands {
 
   private static final String KEYS = "numkeys [key [key ...]]";
 
-  private static final String SQL = " statement [PARAMS count value [value ...]]";
+  private static final String SQL =
+      " statement [<PARAMS count value [value ...] [<TYPES type [type ...]>] [<NULLS count"
+          + " position:integer [position:integer ...]>]>] [DESCRIBE]";
 
   private static final String STAGES =
       " [<SQL"
@@ -257,7 +259,7 @@ public final class TableCommands {
   private static int flagsOfSql(Arguments call) {
     return switch (KeyFinders.sqlChange(call)) {
       case "" -> flagsOfQuery(call);
-      case "delete", "drop" -> WRITE | MOVABLEKEYS | TOP_LEVEL_ONLY;
+      case "delete", "truncate", "drop" -> WRITE | MOVABLEKEYS | TOP_LEVEL_ONLY;
       default -> WRITE | DENYOOM | MOVABLEKEYS | TOP_LEVEL_ONLY;
     };
   }
@@ -363,6 +365,10 @@ public final class TableCommands {
         query.budget(),
         (running, to) -> {
           Plan plan = stages.plan(inputs.scans(), query);
+          if (stages.describes()) {
+            TableReplies.describe(plan.fields(), stages.parameters(), to);
+            return;
+          }
           Result result = tables.gpu().execute(plan, query, stages.device());
           if (stages.cursorRows() == 0) {
             TableReplies.write(result, stages.format(), query.budget(), to);
@@ -381,7 +387,7 @@ public final class TableCommands {
    * few rows. Waking another thread would take longer. Returns false if the query does not qualify.
    */
   private boolean tryAnswerInline(Inputs inputs, TableStages stages, RespWriter out) {
-    if (stages.device() == GpuEngine.Choice.GPU || stages.cursorRows() > 0) {
+    if (stages.device() == GpuEngine.Choice.GPU || stages.cursorRows() > 0 || stages.describes()) {
       return false;
     }
     Query query = tables.smallQuery(stages.timeoutMillis(), INLINE_BYTES_MAX);
@@ -407,6 +413,9 @@ public final class TableCommands {
       throw new CommandError(Errors.SYNTAX);
     }
     TableStages stages = parser.parse(request, into + 1);
+    if (stages.describes()) {
+      throw TableException.invalid("DESCRIBE can't be used with INTO");
+    }
     if (stages.hasReplyOptions()) {
       throw TableException.invalid("FORMAT and WITHCURSOR can't be used with INTO");
     }

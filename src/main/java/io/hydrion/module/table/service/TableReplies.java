@@ -3,16 +3,19 @@ package io.hydrion.module.table.service;
 import io.hydrion.memory.Budget;
 import io.hydrion.module.table.cpu.Result;
 import io.hydrion.module.table.data.StringPool;
+import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.format.ArrowWriter;
 import io.hydrion.module.table.format.CsvWriter;
 import io.hydrion.module.table.plan.Field;
+import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
+import java.util.List;
 
 /** Writes query results as RESP replies. Runs on the query's own thread. */
 final class TableReplies {
@@ -35,14 +38,14 @@ final class TableReplies {
     try {
       switch (format) {
         case ROWS -> {
-          head(result, out);
+          head(result.fields(), out);
           out.array(result.rows());
           for (Result.Page page : result.pages()) {
             rows(page, budget, out);
           }
         }
         case COLUMNS -> {
-          head(result, out);
+          head(result.fields(), out);
           out.array(result.fields().size());
           for (int i = 0; i < result.fields().size(); i++) {
             out.array(result.rows());
@@ -88,14 +91,24 @@ final class TableReplies {
     };
   }
 
-  private static void head(Result result, RespWriter out) {
+  /**
+   * Writes the names and types of a planned statement's columns, and the types of its parameters.
+   */
+  static void describe(List<Field> fields, Parameters parameters, RespWriter out) {
+    head(fields, out);
+    List<Type> types = parameters.types();
+    out.array(types.size());
+    types.forEach(type -> out.bulk(type.toString()));
+  }
+
+  private static void head(List<Field> fields, RespWriter out) {
     out.array(3);
-    out.array(result.fields().size());
-    for (Field field : result.fields()) {
+    out.array(fields.size());
+    for (Field field : fields) {
       out.bulk(Bytes.utf8(field.name()));
     }
-    out.array(result.fields().size());
-    for (Field field : result.fields()) {
+    out.array(fields.size());
+    for (Field field : fields) {
       out.bulk(field.type().toString());
     }
   }

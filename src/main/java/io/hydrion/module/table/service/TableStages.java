@@ -3,6 +3,7 @@ package io.hydrion.module.table.service;
 import io.hydrion.execution.Request;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Input;
 import io.hydrion.module.table.expression.ExpressionParser;
@@ -12,11 +13,14 @@ import io.hydrion.module.table.plan.AggregateCall.Kind;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.SortKey;
 import io.hydrion.module.table.sql.Sql;
+import io.hydrion.module.table.sql.text.Parameters;
+import io.hydrion.module.table.sql.text.Placeholders;
 import io.hydrion.module.table.sql.text.SqlChange;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,7 +56,7 @@ final class TableStages {
   }
 
   /** An SQL statement whose result is the input of the later stages, instead of the first table. */
-  private record Statement(String text, List<String> parameters) {
+  private record Statement(String text, Parameters parameters) {
     Plan plan(List<Plan.Scan> tables, Query query) {
       return Sql.plan(text, tables, parameters, query.now(), query.budget());
     }
@@ -95,6 +99,7 @@ final class TableStages {
   private final List<Stage> stages = new ArrayList<>();
   private int at;
   private TableReplies.@Nullable Format format;
+  private boolean describes;
   private long cursorRows;
   private long timeoutMillis = TIMEOUT_MILLIS;
   private Choice device = Choice.AUTO;
@@ -150,6 +155,16 @@ final class TableStages {
   /** Returns whether the command has a FORMAT or WITHCURSOR option. */
   boolean hasReplyOptions() {
     return format != null || cursorRows > 0;
+  }
+
+  /** Returns whether the command asks for the types of its SQL statement instead of running it. */
+  boolean describes() {
+    return describes;
+  }
+
+  /** Returns the parameters of the SQL statement, which the command must have. */
+  Parameters parameters() {
+    return Objects.requireNonNull(first).parameters;
   }
 
   Choice device() {
@@ -255,13 +270,24 @@ final class TableStages {
   /** Reads an SQL statement and its PARAMS values from the arguments. */
   private void sql() {
     String statement = text();
-    List<String> parameters = new ArrayList<>();
-    if (accept("params")) {
-      for (long n = number(0, request.argc()); n > 0; n--) {
-        parameters.add(text());
-      }
+    List<byte @Nullable []> values = new ArrayList<>();
+    for (long n = accept("params") ? number(0, Placeholders.NUMBER_MAX) : 0; n > 0; n--) {
+      int value = argument();
+      request.budget().reserve(request.length(value));
+      values.add(request.copy(value));
     }
-    first = new Statement(statement, parameters);
+    List<Type.@Nullable Kind> types = new ArrayList<>();
+    for (boolean hasTypes = accept("types"); types.size() < values.size(); ) {
+      types.add(
+          !hasTypes || accept("any")
+              ? null
+              : accept("decimal") ? Type.Kind.DECIMAL : Type.parse(text()).kind());
+    }
+    for (long n = accept("nulls") ? number(0, values.size()) : 0; n > 0; n--) {
+      values.set((int) number(1, values.size()) - 1, null);
+    }
+    describes = accept("describe");
+    first = new Statement(statement, new Parameters(values, types, describes));
   }
 
   private void project(List<Item> items) {
@@ -384,10 +410,15 @@ final class TableStages {
   }
 
   private String text() {
+    return TableArguments.text(request, argument());
+  }
+
+  /** Consumes an argument, and returns its index. */
+  private int argument() {
     if (at == request.argc()) {
       throw TableException.invalid("syntax error: an argument is missing");
     }
-    return TableArguments.text(request, at++);
+    return at++;
   }
 
   private long number(long low, long high) {

@@ -1,5 +1,6 @@
 package io.hydrion.module.table.sql;
 
+import io.hydrion.module.table.data.Type;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -13,6 +14,7 @@ import org.apache.calcite.sql.fun.SqlCase;
 import org.apache.calcite.sql.type.SqlTypeUtil;
 import org.apache.calcite.sql.validate.SqlValidator;
 import org.apache.calcite.sql.validate.implicit.TypeCoercionImpl;
+import org.jspecify.annotations.Nullable;
 
 /** Overrides Calcite's implicit casts where they differ from DuckDB's. */
 final class Coercion extends TypeCoercionImpl {
@@ -59,5 +61,21 @@ final class Coercion extends TypeCoercionImpl {
     }
     coerceOperandType(call.getScope(), choice, choice.operandCount() - 1, type);
     return true;
+  }
+
+  /**
+   * Compares BYTES with a text as bytes. Calcite would convert the bytes to text, which fails
+   * unless they are UTF-8.
+   */
+  @Override
+  public @Nullable RelDataType commonTypeForBinaryComparison(
+      @Nullable RelDataType a, @Nullable RelDataType b) {
+    return a != null
+            && b != null
+            && SqlTypeUtil.isString(a)
+            && SqlTypeUtil.isString(b)
+            && SqlTypeUtil.isBinary(a) != SqlTypeUtil.isBinary(b)
+        ? ((SqlTypes) factory).of(Type.BYTES, a.isNullable() || b.isNullable())
+        : super.commonTypeForBinaryComparison(a, b);
   }
 }

@@ -69,7 +69,7 @@ final class Literals {
 
   private static long value(Type type, SqlUnknownLiteral literal) {
     String padded = SINGLE_DIGIT.matcher(literal.getValue().strip()).replaceAll("0$0");
-    SourceText.check(padded, type);
+    SourceText.checkNoOffset(padded);
     return (Long) Objects.requireNonNull(Expressions.literal(type, padded).value());
   }
 

@@ -6,7 +6,7 @@ import static org.apache.calcite.sql.type.SqlTypeName.VARCHAR;
 
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
-import io.hydrion.module.table.sql.text.SourceText;
+import io.hydrion.module.table.sql.text.TypeNames;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
@@ -379,18 +379,12 @@ final class Operators implements SqlOperatorTable {
       return new SqlBasicTypeNameSpec(
           SqlTypeName.DECIMAL, Type.MAX_PRECISION, DEFAULT_SCALE, position);
     }
-    SqlTypeName name =
-        switch (written) {
-          case "CHAR", "VARCHAR", "TEXT", "STRING" -> VARCHAR;
-          case "BOOL" -> SqlTypeName.BOOLEAN;
-          case "I32", "INT4" -> SqlTypeName.INTEGER;
-          case "I64", "INT8" -> BIGINT;
-          case "F32", "FLOAT4" -> SqlTypeName.REAL;
-          case "F64", "FLOAT8" -> SqlTypeName.DOUBLE;
-          case "BINARY", "VARBINARY", "BYTES" -> SqlTypeName.VARBINARY;
-          default -> null;
-        };
-    return name == null ? null : new SqlBasicTypeNameSpec(name, position);
+    // Narrow integers keep their names, because TRY_CAST must refuse them.
+    Type known = Set.of("TINYINT", "SMALLINT").contains(written) ? null : TypeNames.find(written);
+    return known == null
+        ? null
+        : new SqlBasicTypeNameSpec(
+            written.equals("INT2") ? SqlTypeName.SMALLINT : SqlTypes.name(known), position);
   }
 
   private static void nameUnit(SqlBasicCall call, SqlOperator operator) {
@@ -440,9 +434,6 @@ final class Operators implements SqlOperatorTable {
         || SqlTypeUtil.isInterval(from)
         || SqlTypeUtil.isInterval(to)) {
       return standard.convertCall(context, cast);
-    }
-    if (operand instanceof SqlCharStringLiteral text) {
-      SourceText.check(text.getValueAs(String.class), SqlTypes.of(to));
     }
     boolean isWritten = cast.operand(1).getParserPosition().getLineNum() > 0;
     if (!isWritten && SqlTypeUtil.isCharacter(from) == SqlTypeUtil.isCharacter(to)) {

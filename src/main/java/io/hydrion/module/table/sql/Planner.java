@@ -3,10 +3,15 @@ package io.hydrion.module.table.sql;
 import io.hydrion.memory.BudgetException;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.table.Column;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.plan.Field;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Scan;
+import io.hydrion.module.table.sql.text.Parameters;
+import io.hydrion.module.table.sql.text.Placeholders;
+import io.hydrion.module.table.sql.text.TableName;
 import java.io.StringReader;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -48,6 +53,7 @@ import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.rel.type.RelDataTypeFactory;
 import org.apache.calcite.rex.RexBuilder;
 import org.apache.calcite.runtime.CalciteContextException;
+import org.apache.calcite.schema.impl.AbstractSchema;
 import org.apache.calcite.schema.impl.AbstractTable;
 import org.apache.calcite.sql.SqlBasicCall;
 import org.apache.calcite.sql.SqlCall;
@@ -184,7 +190,20 @@ final class Planner {
   /** The operators that {@link Subqueries} expands so that all operands appear twice. */
   private static final Pattern DOUBLED = Pattern.compile("<> SOME|= ALL");
 
-  private static final Pattern UNKNOWN_TABLE = Pattern.compile("Object ('.*') not found.*");
+  private static final Pattern UNKNOWN_TABLE = Pattern.compile("Object ('.*?') not found.*");
+
+  /** The conditions of validation errors, which Calcite distinguishes only by their messages. */
+  private static final Map<SqlState, Pattern> CONDITIONS =
+      Map.of(
+          SqlState.UNDEFINED_COLUMN,
+              Pattern.compile("Column '.*' not found.*|Unknown (identifier|field) .*"),
+          SqlState.AMBIGUOUS_COLUMN, Pattern.compile("Column '.*' is ambiguous"),
+          SqlState.UNDEFINED_TABLE, Pattern.compile("Table '.*' not found.*"),
+          SqlState.GROUPING_ERROR,
+              Pattern.compile(".* is not being grouped|Aggregate expression.*"),
+          SqlState.UNDEFINED_FUNCTION,
+              Pattern.compile(
+                  "(?s)(No match found for function|Cannot apply|Invalid number of arguments) .*"));
 
   private Planner() {}
 
@@ -295,7 +314,7 @@ final class Planner {
         }
       } while (tokens.getLast().kind != SqlBabelParserImpl.EOF);
     } catch (TokenMgrError e) {
-      throw TableException.invalid("%s", String.valueOf(e.getMessage()));
+      throw SqlState.SYNTAX_ERROR.error("%s", String.valueOf(e.getMessage()));
     }
     return tokens;
   }
@@ -344,8 +363,10 @@ final class Planner {
     return TableException.invalid("the statement is too deep");
   }
 
-  static Sql.Statement plan(String text, Map<String, Scan> tables, Runnable check) {
-    FutureTask<Sql.Statement> planning = new FutureTask<>(() -> prepare(text, tables, check));
+  static Sql.Statement plan(
+      String text, Map<String, Scan> tables, Map<Integer, Type> declared, Runnable check) {
+    FutureTask<Sql.Statement> planning =
+        new FutureTask<>(() -> prepare(text, tables, declared, check));
     try {
       while (!THREADS.tryAcquire(CHECK_MILLIS, TimeUnit.MILLISECONDS)) {
         check.run();
@@ -396,16 +417,10 @@ final class Planner {
         throw missing;
       }
       if (e instanceof CalciteContextException wrong) {
-        Throwable cause = wrong.getCause() == null ? wrong : wrong.getCause();
-        Matcher unknown = UNKNOWN_TABLE.matcher(String.valueOf(cause.getMessage()));
-        return unknown.matches()
-            ? TableException.invalid("%s is not among the keys of the query", unknown.group(1))
-            : TableException.invalid(
-                "line %d, column %d: %s",
-                wrong.getPosLine(), wrong.getPosColumn(), String.valueOf(cause.getMessage()));
+        return invalid(wrong);
       }
       if (e instanceof SqlParseException wrong) {
-        return TableException.invalid(
+        return SqlState.SYNTAX_ERROR.error(
             "%s", Objects.requireNonNull(wrong.getMessage()).lines().findFirst().orElse(""));
       }
     }
@@ -421,6 +436,23 @@ final class Planner {
         "the statement can't be planned: %s", reason.lines().findFirst().orElse(""));
   }
 
+  private static TableException invalid(CalciteContextException wrong) {
+    String reason =
+        String.valueOf((wrong.getCause() == null ? wrong : wrong.getCause()).getMessage());
+    Matcher unknown = UNKNOWN_TABLE.matcher(reason);
+    if (unknown.matches()) {
+      return SqlState.UNDEFINED_TABLE.error(
+          "%s is not among the keys of the query", unknown.group(1));
+    }
+    String message =
+        "line %s, column %s: %s".formatted(wrong.getPosLine(), wrong.getPosColumn(), reason);
+    return CONDITIONS.entrySet().stream()
+        .filter(condition -> condition.getValue().matcher(reason).matches())
+        .map(condition -> condition.getKey().error("%s", message))
+        .findAny()
+        .orElseGet(() -> TableException.invalid("%s", message));
+  }
+
   private static SqlNode parse(String text) throws SqlParseException {
     String stripped = text.stripTrailing();
     String query = stripped.endsWith(";") ? stripped.substring(0, stripped.length() - 1) : text;
@@ -428,24 +460,34 @@ final class Planner {
     return SqlParser.create(query + " ", PARSER).parseQuery();
   }
 
-  private static Sql.Statement prepare(String text, Map<String, Scan> tables, Runnable check)
+  private static Sql.Statement prepare(
+      String text, Map<String, Scan> tables, Map<Integer, Type> declared, Runnable check)
       throws SqlParseException {
     List<Token> tokens = scan(text);
-    // Count the ? placeholders in the tokens, because Calcite counts them only after its rewrites
-    // have duplicated some.
-    int parameters =
-        (int) tokens.stream().filter(token -> token.kind == SqlBabelParserImpl.HOOK).count();
+    // Calcite numbers placeholders by their position. This list maps those numbers to parameters.
+    Placeholders placeholders = new Placeholders();
+    List<Integer> indexes =
+        tokens.stream()
+            .filter(PostgresSyntax::isPlaceholder)
+            .map(token -> placeholders.index(token.image))
+            .toList();
     SqlNode parsed = parse(text);
     if (!parsed.isA(SqlKind.QUERY)) {
-      throw TableException.invalid("only queries can be run, not %s", parsed.getKind());
+      throw SqlState.FEATURE_NOT_SUPPORTED.error(
+          "only queries can be run, not %s", parsed.getKind());
     }
     adapt(parsed, 0, new ColumnNames(tokens));
+    Rewrites.unifyPlaceholders(parsed, indexes, new HashMap<>());
     parsed.accept(new Groupings());
     SqlTypes types = new SqlTypes(check);
-    CalciteSchema schema = CalciteSchema.createRootSchema(false, false);
+    CalciteSchema database = CalciteSchema.createRootSchema(false, false);
+    CalciteSchema schema = database.add(TableName.PUBLIC, new AbstractSchema());
     tables.forEach((name, table) -> schema.add(name, new Relation(table)));
-    CalciteCatalogReader catalog = new CalciteCatalogReader(schema, List.of(), types, config());
-    SqlValidator validator = new Validator(catalog, types, VALIDATOR, check);
+    CalciteCatalogReader catalog =
+        new CalciteCatalogReader(database, List.of(TableName.PUBLIC), types, config());
+    SqlValidator validator =
+        new Validator(
+            catalog, types, VALIDATOR, position -> declared.get(indexes.get(position)), check);
     SqlNode valid = validator.validate(parsed);
     // Check the grouping sets again, now that validation has normalized their keys.
     valid.accept(new Groupings());
@@ -468,7 +510,8 @@ final class Planner {
     return Planned.of(
         plan,
         selected.getRowType().getFieldNames(),
-        parameters,
+        indexes,
+        placeholders.count(),
         cluster.getRexBuilder(),
         types.columns());
   }
@@ -489,11 +532,13 @@ final class Planner {
    *
    * @param names the result column names, kept separately because the plan drops projections that
    *     only rename
+   * @param indexes the index of the parameter for each placeholder
    * @param wanted the number of parameters
    */
   private record Planned(
       RelNode plan,
       List<String> names,
+      List<Integer> indexes,
       int wanted,
       RexBuilder builder,
       boolean isShort,
@@ -506,7 +551,12 @@ final class Planner {
     private static final int SHORT = 8;
 
     static Planned of(
-        RelNode plan, List<String> names, int wanted, RexBuilder builder, int columns) {
+        RelNode plan,
+        List<String> names,
+        List<Integer> indexes,
+        int wanted,
+        RexBuilder builder,
+        int columns) {
       int operations = 1;
       RelNode last = plan;
       while (last.getInputs().size() == 1) {
@@ -515,17 +565,14 @@ final class Planner {
       }
       boolean isShort =
           operations <= SHORT && last.getInputs().isEmpty() && !(last instanceof TableFunctionScan);
-      return new Planned(plan, names, wanted, builder, isShort, columns);
+      return new Planned(plan, names, indexes, wanted, builder, isShort, columns);
     }
 
     @Override
-    public Plan plan(Map<String, Scan> tables, List<String> parameters, long now) {
-      if (parameters.size() != wanted) {
-        throw TableException.invalid(
-            "the statement has %d parameters, not %d", wanted, parameters.size());
-      }
+    public Plan plan(Map<String, Scan> tables, Parameters parameters, long now) {
+      parameters.checkCount(wanted);
       Plan rows =
-          new Relations(new HashMap<>(tables), new Scalars(builder, parameters, now))
+          new Relations(new HashMap<>(tables), new Scalars(builder, parameters, indexes, now))
               .translate(plan);
       return rows.fields().stream().map(Field::name).toList().equals(names)
           ? rows

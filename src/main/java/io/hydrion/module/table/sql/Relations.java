@@ -18,8 +18,6 @@ import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.JoinKind;
 import io.hydrion.module.table.plan.SortKey;
 import io.hydrion.module.table.plan.WindowCall;
-import io.hydrion.module.table.sql.text.SourceText;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -399,14 +397,9 @@ final class Relations {
       throw Scalars.unsupported(call.toString());
     }
     Expression otherwise = a.size() > 2 ? a.get(2) : new Literal(value.type(), null);
-    if (otherwise instanceof Literal constant
-        && otherwise.type().equals(Type.TEXT)
-        && constant.value() instanceof byte[] text) {
-      SourceText.check(new String(text, StandardCharsets.UTF_8), value.type());
-    }
     Type type = Expressions.choose(List.of(new Branch(Expressions.TRUE, value)), otherwise).type();
     return new WindowCall.Neighbour(
-        Expressions.cast(value, type), direction * rows, Expressions.cast(otherwise, type));
+        Expressions.cast(value, type), direction * rows, Scalars.implicitCast(otherwise, type));
   }
 
   private static Frame.Bound bound(
@@ -464,9 +457,7 @@ final class Relations {
       return plan;
     }
     return new Plan.Limit(
-        plan,
-        sort.offset == null ? 0 : scalars.count(sort.offset),
-        sort.fetch == null ? Long.MAX_VALUE : scalars.count(sort.fetch));
+        plan, scalars.count(sort.offset, 0), scalars.count(sort.fetch, Long.MAX_VALUE));
   }
 
   // ---- unions and constants

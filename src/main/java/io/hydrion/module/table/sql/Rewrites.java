@@ -3,18 +3,22 @@ package io.hydrion.module.table.sql;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.util.Bytes;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.function.Function;
 import org.apache.calcite.sql.JoinConditionType;
 import org.apache.calcite.sql.JoinType;
 import org.apache.calcite.sql.SqlBasicCall;
 import org.apache.calcite.sql.SqlCall;
 import org.apache.calcite.sql.SqlCharStringLiteral;
+import org.apache.calcite.sql.SqlDynamicParam;
 import org.apache.calcite.sql.SqlIntervalQualifier;
 import org.apache.calcite.sql.SqlJoin;
 import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlLiteral;
 import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlNodeList;
+import org.apache.calcite.sql.SqlOrderBy;
 import org.apache.calcite.sql.SqlUnknownLiteral;
 import org.apache.calcite.sql.SqlUtil;
 import org.apache.calcite.sql.fun.SqlCase;
@@ -38,9 +42,37 @@ final class Rewrites {
 
   /** Rewrites the direct children of a syntax node in place. */
   static void partsOf(SqlNode parent) {
+    replaceParts(parent, part -> rewrite(part, parent));
+  }
+
+  /**
+   * Gives all placeholders of a parameter the same number, so that Calcite finds {@code a + $1} of
+   * a select list in GROUP BY.
+   *
+   * @param indexes the index of the parameter for each placeholder
+   * @param numbers the numbers that parameters have been given so far
+   */
+  static void unifyPlaceholders(
+      SqlNode parent, List<Integer> indexes, Map<Integer, Integer> numbers) {
+    replaceParts(
+        parent,
+        part -> {
+          // The LIMIT and OFFSET of an ORDER BY node can't be replaced, and need not be.
+          if (part instanceof SqlDynamicParam own && !(parent instanceof SqlOrderBy)) {
+            Integer first = numbers.putIfAbsent(indexes.get(own.getIndex()), own.getIndex());
+            return first == null ? null : new SqlDynamicParam(first, own.getParserPosition());
+          }
+          unifyPlaceholders(part, indexes, numbers);
+          return null;
+        });
+  }
+
+  /** Replaces each child of a node for which a function returns another. */
+  private static void replaceParts(
+      SqlNode parent, Function<SqlNode, @Nullable SqlNode> replacement) {
     if (parent instanceof SqlNodeList list) {
       for (int i = 0; i < list.size(); i++) {
-        SqlNode other = list.get(i) == null ? null : rewrite(list.get(i), parent);
+        SqlNode other = list.get(i) == null ? null : replacement.apply(list.get(i));
         if (other != null) {
           list.set(i, other);
         }
@@ -48,7 +80,7 @@ final class Rewrites {
     } else if (parent instanceof SqlCall call) {
       List<SqlNode> parts = call.getOperandList();
       for (int i = 0; i < parts.size(); i++) {
-        SqlNode other = parts.get(i) == null ? null : rewrite(parts.get(i), parent);
+        SqlNode other = parts.get(i) == null ? null : replacement.apply(parts.get(i));
         if (other != null) {
           call.setOperand(i, other);
         }

@@ -1,6 +1,7 @@
 package io.hydrion.module.table.sql;
 
 import io.hydrion.module.table.data.Comparison;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression;
@@ -9,10 +10,12 @@ import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.Function;
 import io.hydrion.module.table.expression.Rewriter;
+import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.math.BigDecimal;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -36,6 +39,7 @@ import org.apache.calcite.sql.type.SqlTypeName;
 import org.apache.calcite.sql.type.SqlTypeUtil;
 import org.apache.calcite.util.Sarg;
 import org.apache.calcite.util.TimestampString;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Turns Calcite's scalar expressions into ours. Types are inferred again from the columns, so the
@@ -50,18 +54,20 @@ final class Scalars {
   private static final int DEPTH_MAX = 250;
 
   private final RexBuilder builder;
-  private final List<String> parameters;
+  private final Parameters parameters;
+  private final List<Integer> indexes;
   private final Literal now;
   private int depth;
 
   /**
    * Creates a translator for one execution of a statement.
    *
-   * @param parameters the values of the placeholders, as strings
+   * @param indexes the index of the parameter for each placeholder
    */
-  Scalars(RexBuilder builder, List<String> parameters, long now) {
+  Scalars(RexBuilder builder, Parameters parameters, List<Integer> indexes, long now) {
     this.now = new Literal(Type.TIMESTAMP, now);
     this.builder = builder;
+    this.indexes = indexes;
     this.parameters = parameters;
   }
 
@@ -82,7 +88,7 @@ final class Scalars {
     return switch (node) {
       case RexInputRef input -> columns.get(input.getIndex());
       case RexLiteral literal -> literal(literal);
-      case RexDynamicParam parameter -> parameter(parameter);
+      case RexDynamicParam parameter -> parameter(parameter, SqlTypes.of(parameter.getType()));
       case RexSubQuery unused -> throw unsupported("a subquery in this place");
       case RexCall call -> call(call, columns);
       default -> throw unsupported(node.toString());
@@ -91,7 +97,7 @@ final class Scalars {
 
   static TableException unsupported(String what) {
     String one = Printable.abbreviate(what, 100);
-    return TableException.invalid("'%s' can't be computed for tables", one);
+    return SqlState.FEATURE_NOT_SUPPORTED.error("'%s' can't be computed for tables", one);
   }
 
   private List<Expression> all(List<RexNode> nodes, List<Expression> columns) {
@@ -126,32 +132,34 @@ final class Scalars {
     return Objects.requireNonNull(literal.getValueAs(type));
   }
 
-  /** Converts the value of a {@code ?} placeholder to a literal. Numbers keep all their digits. */
-  private Literal parameter(RexDynamicParam parameter) {
-    int i = parameter.getIndex();
-    if (i >= parameters.size()) {
-      throw TableException.invalid("there is no value for parameter %d", i + 1);
-    }
-    String text = parameters.get(i);
-    Type type = SqlTypes.of(parameter.getType());
-    if (!type.isNumber() || type.isFloat()) {
-      return Expressions.literal(type, text);
-    }
-    try {
-      BigDecimal number = new BigDecimal(text.strip());
-      return number.scale() == 0 && number.precision() <= Type.MAX_PRECISION
-          ? Expressions.literal(number.longValueExact())
-          : type.isInteger() && number.scale() == 0
-              ? Expressions.literal(type, text)
-              : Expressions.literal(number);
-    } catch (NumberFormatException e) {
-      throw TableException.invalid("parameter %d is not a number", i + 1);
-    }
+  /** Casts an expression. A constant text is read as it is in an INSERT. */
+  static Expression implicitCast(Expression e, Type target) {
+    return e.type().equals(Type.TEXT)
+            && e instanceof Literal constant
+            && constant.value() instanceof byte[] text
+        ? SourceText.literal(new String(text, StandardCharsets.UTF_8), target)
+        : Expressions.cast(e, target);
   }
 
-  /** Evaluates a LIMIT or OFFSET argument, which must be an integer. */
-  long count(RexNode node) {
-    Literal count = (Literal) translate(node, List.of());
+  private Literal parameter(RexDynamicParam placeholder, Type context) {
+    return parameters.operand(indexes.get(placeholder.getIndex()), context);
+  }
+
+  /**
+   * Evaluates a LIMIT or OFFSET argument, which must be an integer. Returns {@code otherwise} if it
+   * is missing or NULL.
+   */
+  long count(@Nullable RexNode node, long otherwise) {
+    if (node == null) {
+      return otherwise;
+    }
+    Literal count =
+        node instanceof RexDynamicParam placeholder
+            ? parameter(placeholder, Type.I64)
+            : (Literal) translate(node, List.of());
+    if (count.value() == null) {
+      return otherwise;
+    }
     if (count.value() instanceof Long n && count.type().scale() == 0) {
       return n;
     }
@@ -227,8 +235,13 @@ final class Scalars {
       return function.of(a);
     }
     return switch (name) {
-      case "$CAST" -> Expressions.cast(a.getFirst(), SqlTypes.of(call.getType()));
-      case "$PARSE" -> Expressions.explicitCast(a.getFirst(), SqlTypes.of(call.getType()));
+      case "$CAST" -> implicitCast(a.getFirst(), SqlTypes.of(call.getType()));
+      case "$PARSE" -> {
+        Type type = SqlTypes.of(call.getType());
+        yield type.equals(Type.BYTES)
+            ? implicitCast(a.getFirst(), type)
+            : Expressions.explicitCast(a.getFirst(), type);
+      }
       case "NOW", "CURRENT_TIMESTAMP", "LOCALTIMESTAMP" -> {
         if (!a.isEmpty()) {
           throw unsupported(call.toString());
@@ -239,14 +252,7 @@ final class Scalars {
       case "+" ->
           Expressions.call(Function.ADD, a.getFirst().type().isInteger() ? a.reversed() : a);
       case "-" -> Expressions.call(Function.SUBTRACT, a);
-      case "$TRY_CAST" -> {
-        if (call.getOperands().getFirst() instanceof RexLiteral constant
-            && constant.getValue2() instanceof String text) {
-          SourceText.check(text, SqlTypes.of(call.getType()));
-        }
-        yield tryCast(a.getFirst(), call.getType());
-      }
-
+      case "$TRY_CAST" -> tryCast(a.getFirst(), call.getType());
       default -> throw unsupported(call.toString());
     };
   }
@@ -354,9 +360,10 @@ final class Scalars {
     if (name == SqlTypeName.TINYINT
         || name == SqlTypeName.SMALLINT
         || (name == SqlTypeName.DECIMAL && to.getPrecision() > Type.MAX_PRECISION)) {
-      throw TableException.invalid("there is no type %s in tables", to);
+      throw SqlState.FEATURE_NOT_SUPPORTED.error("there is no type %s in tables", to);
     }
-    return Expressions.tryCast(value, SqlTypes.of(to));
+    Type type = SqlTypes.of(to);
+    return type.equals(Type.BYTES) ? implicitCast(value, type) : Expressions.tryCast(value, type);
   }
 
   private Expression trim(RexCall call, List<Expression> columns) {

@@ -11,6 +11,7 @@ import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.sql.text.Description;
 import io.hydrion.module.table.sql.text.Parameterized;
+import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.util.OptionalDependency;
 import java.util.HashMap;
@@ -37,10 +38,10 @@ public final class Sql {
   private static final int BYTES_PER_COLUMN = 32;
 
   /**
-   * The plan cache key. A statement's plan depends only on its text and on the schemas of its
-   * tables.
+   * The plan cache key. A statement's plan depends only on its text, the schemas of its tables and
+   * the declared types of its parameters.
    */
-  private record Key(String text, Map<String, Schema> tables) {}
+  private record Key(String text, Map<String, Schema> tables, Map<Integer, Type> declared) {}
 
   /**
    * A prepared statement, which can be reused with any table contents, parameter values and current
@@ -53,7 +54,7 @@ public final class Sql {
      * @param tables the tables by name, which must have the schemas that the statement was prepared
      *     for
      */
-    Plan plan(Map<String, Scan> tables, List<String> parameters, long now);
+    Plan plan(Map<String, Scan> tables, Parameters parameters, long now);
 
     /** Whether the plan is a few operations on one table. */
     boolean isShort();
@@ -81,7 +82,7 @@ public final class Sql {
 
   private static int estimatedBytes(Key key, Statement statement) {
     return PLAN_BYTES
-        + BYTES_PER_CHARACTER * key.text.length()
+        + BYTES_PER_CHARACTER * (key.text.length() + key.declared.size())
         + BYTES_PER_COLUMN * statement.columns();
   }
 
@@ -89,7 +90,7 @@ public final class Sql {
    * Plans a query, a DESCRIBE or an EXPLAIN.
    *
    * @param tables the tables that it may refer to, each by the name of its scan
-   * @param parameters the values of its placeholders, as strings
+   * @param parameters the values of its placeholders
    * @param now the TIMESTAMP that NOW() has in this execution
    * @param budget is checked periodically. Loading the planner can take many seconds on a busy
    *     machine, and does not count towards its timeout.
@@ -97,7 +98,7 @@ public final class Sql {
    *     Calcite is missing
    */
   public static Plan plan(
-      String text, List<Scan> tables, List<String> parameters, long now, Budget budget) {
+      String text, List<Scan> tables, Parameters parameters, long now, Budget budget) {
     SourceText.checkLength(text);
     Description description = Description.of(text);
     return description == null
@@ -105,26 +106,33 @@ public final class Sql {
         : description.plan(tables, query -> planQuery(query, tables, parameters, now, budget));
   }
 
+  /** Plans a statement whose parameters are texts without declared types. */
+  public static Plan plan(
+      String text, List<Scan> tables, List<String> parameters, long now, Budget budget) {
+    return plan(text, tables, Parameters.of(parameters), now, budget);
+  }
+
   private static void load(Runnable check) {
     Schema schema = Schema.builder().column("a", Type.TEXT).column("b", Type.I64).build();
     Map<String, Scan> tables = Map.of("t", new Scan("t", Table.empty(schema)));
-    prepare(SAMPLE, tables, check).plan(tables, List.of(), 0);
+    prepare(SAMPLE, tables, Map.of(), check).plan(tables, Parameters.of(List.of()), 0);
     isLoaded = true;
   }
 
   private static Plan planQuery(
-      String text, List<Scan> tables, List<String> parameters, long now, Budget budget) {
+      String text, List<Scan> tables, Parameters parameters, long now, Budget budget) {
     Runnable check = budget::check;
     if (!isLoaded) {
       budget.runUntimed(() -> load(check));
     }
     Map<String, Scan> scans = byName(tables);
     Parameterized lookUp = parameters.isEmpty() ? Parameterized.of(text, tables) : null;
-    Statement shared = lookUp == null ? null : tryPlan(key(lookUp.text(), tables), scans, check);
+    Statement shared =
+        lookUp == null ? null : tryPlan(key(lookUp.text(), tables, parameters), scans, check);
     if (lookUp != null && shared != null) {
-      return shared.plan(scans, lookUp.parameters(), now);
+      return shared.plan(scans, Parameters.of(lookUp.parameters()), now);
     }
-    return statement(key(text, tables), scans, check).plan(scans, parameters, now);
+    return statement(key(text, tables, parameters), scans, check).plan(scans, parameters, now);
   }
 
   /**
@@ -132,12 +140,14 @@ public final class Sql {
    * this query for the same tables, and the plan is a few operators on a single table.
    */
   public static @Nullable Plan planIfShort(
-      String text, List<Scan> tables, List<String> parameters, long now) {
+      String text, List<Scan> tables, Parameters parameters, long now) {
     Parameterized lookUp = parameters.isEmpty() ? Parameterized.of(text, tables) : null;
-    Statement known = STATEMENTS.getIfPresent(key(lookUp == null ? text : lookUp.text(), tables));
+    Statement known =
+        STATEMENTS.getIfPresent(key(lookUp == null ? text : lookUp.text(), tables, parameters));
     return known == null || !known.isShort()
         ? null
-        : known.plan(byName(tables), lookUp == null ? parameters : lookUp.parameters(), now);
+        : known.plan(
+            byName(tables), lookUp == null ? parameters : Parameters.of(lookUp.parameters()), now);
   }
 
   private static Map<String, Scan> byName(List<Scan> tables) {
@@ -146,10 +156,10 @@ public final class Sql {
     return scans;
   }
 
-  private static Key key(String text, List<Scan> tables) {
+  private static Key key(String text, List<Scan> tables, Parameters parameters) {
     Map<String, Schema> schemas = new HashMap<>();
     tables.forEach(table -> schemas.put(table.name(), table.schema()));
-    return new Key(text, schemas);
+    return new Key(text, schemas, parameters.declaredTypes());
   }
 
   /**
@@ -172,14 +182,15 @@ public final class Sql {
     if (known != null) {
       return known;
     }
-    Statement planned = prepare(key.text, tables, check);
+    Statement planned = prepare(key.text, tables, key.declared, check);
     STATEMENTS.put(key, planned);
     return planned;
   }
 
-  private static Statement prepare(String text, Map<String, Scan> tables, Runnable check) {
+  private static Statement prepare(
+      String text, Map<String, Scan> tables, Map<Integer, Type> declared, Runnable check) {
     try {
-      return Planner.plan(SourceText.withoutComments(text), tables, check);
+      return Planner.plan(SourceText.normalize(text), tables, declared, check);
     } catch (NoClassDefFoundError e) {
       throw TableException.invalid("%s", OptionalDependency.SQL.neededBy("SQL"));
     }

@@ -1,5 +1,6 @@
 package io.hydrion.module.table.sql;
 
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import java.nio.charset.Charset;
@@ -155,7 +156,7 @@ final class SqlTypes extends SqlTypeFactoryImpl {
       case TIMESTAMP -> Type.TIMESTAMP;
       case CHAR, VARCHAR, NULL -> Type.TEXT;
       case BINARY, VARBINARY -> Type.BYTES;
-      default -> throw TableException.invalid("there is no type %s in tables", name);
+      default -> throw SqlState.FEATURE_NOT_SUPPORTED.error("there is no type %s in tables", name);
     };
   }
 

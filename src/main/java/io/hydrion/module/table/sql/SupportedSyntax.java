@@ -1,6 +1,7 @@
 package io.hydrion.module.table.sql;
 
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.sql.text.SourceText;
 import java.math.BigDecimal;
 import java.util.Set;
 import java.util.TreeSet;
@@ -10,6 +11,7 @@ import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.sql.SqlBasicCall;
 import org.apache.calcite.sql.SqlBasicTypeNameSpec;
 import org.apache.calcite.sql.SqlCall;
+import org.apache.calcite.sql.SqlCharStringLiteral;
 import org.apache.calcite.sql.SqlDataTypeSpec;
 import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlNode;
@@ -90,6 +92,10 @@ final class SupportedSyntax {
     refuseIf(cast.operandCount() > 2, "CAST ... FORMAT");
     if (cast.operand(1) instanceof SqlDataTypeSpec spec
         && spec.getTypeNameSpec() instanceof SqlBasicTypeNameSpec type) {
+      if (type.getTypeName().getSimple().equals("TIMESTAMP")
+          && cast.operand(0) instanceof SqlCharStringLiteral text) {
+        SourceText.checkNoOffset(text.getValueAs(String.class));
+      }
       refuseIf(type.getCharSetName() != null, "CHARACTER SET");
       refuseIf(
           type.getTypeName().getSimple().equals("TIMESTAMP")

@@ -84,6 +84,7 @@ final class Tokens {
     if (all.size() == 1) {
       throw TableException.invalid("there is no query");
     }
+    PostgresSyntax.respell(all);
     for (int i = 0; i + 2 < all.size(); i++) {
       respell(all.subList(i, all.size()));
     }
@@ -398,11 +399,11 @@ final class Tokens {
     }
   }
 
-  private static List<Token> tokens(Token place, int... kinds) {
+  static List<Token> tokens(Token place, int... kinds) {
     return Arrays.stream(kinds).mapToObj(kind -> token(kind, place)).toList();
   }
 
-  private static Token token(int kind, Token place) {
+  static Token token(int kind, Token place) {
     Token token = new Token();
     token.kind = kind;
     token.image = SqlBabelParserImpl.tokenImage[kind].replace("\"", "");

@@ -2,11 +2,14 @@ package io.hydrion.module.table.sql;
 
 import io.hydrion.config.Config;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.IntFunction;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.sql.SqlBasicCall;
@@ -23,6 +26,7 @@ import org.apache.calcite.sql.SqlOrderBy;
 import org.apache.calcite.sql.SqlSelect;
 import org.apache.calcite.sql.SqlWindow;
 import org.apache.calcite.sql.SqlWithItem;
+import org.apache.calcite.sql.fun.SqlCase;
 import org.apache.calcite.sql.fun.SqlStdOperatorTable;
 import org.apache.calcite.sql.parser.SqlParserPos;
 import org.apache.calcite.sql.type.SqlTypeName;
@@ -45,23 +49,34 @@ final class Validator extends SqlValidatorImpl {
   private static final Pattern CLOCK =
       Pattern.compile("(?i)CURRENT_DATE|(CURRENT_|LOCAL)TIMESTAMP");
 
+  /** The functions whose arguments after the first are integers. */
+  private static final Pattern TAKES_COUNTS = Pattern.compile("(?i)ROUND|LEFT|RIGHT|SUBSTR(ING)?");
+
+  /** The type that the client has declared for each placeholder. */
+  private final IntFunction<@Nullable Type> declared;
+
   private final Runnable check;
   private final Map<SqlValidatorNamespace, String> aliases = new HashMap<>();
 
-  Validator(SqlValidatorCatalogReader catalog, SqlTypes types, Config config, Runnable check) {
+  Validator(
+      SqlValidatorCatalogReader catalog,
+      SqlTypes types,
+      Config config,
+      IntFunction<@Nullable Type> declared,
+      Runnable check) {
     super(new Operators(), catalog, types, config);
+    this.declared = declared;
     this.check = check;
   }
 
   @Override
   public RelDataType deriveType(SqlValidatorScope scope, SqlNode node) {
     check.run();
-    if (node instanceof SqlCall call
-        && getValidatedNodeTypeIfKnown(node) == null
-        && Operators.isArithmetic(call)) {
-      inferParameters(scope, call);
-      if (call instanceof SqlBasicCall sum
-          && (call.getKind() == SqlKind.PLUS || call.getKind() == SqlKind.MINUS)) {
+    if (getValidatedNodeTypeIfKnown(node) == null) {
+      inferParameters(scope, node);
+      if (node instanceof SqlBasicCall sum
+          && Operators.isArithmetic(sum)
+          && (sum.getKind() == SqlKind.PLUS || sum.getKind() == SqlKind.MINUS)) {
         adaptToDates(scope, sum);
       }
     }
@@ -89,11 +104,8 @@ final class Validator extends SqlValidatorImpl {
    */
   @Override
   protected void inferUnknownTypes(RelDataType type, SqlValidatorScope scope, SqlNode node) {
-    if (node instanceof SqlCall call && Operators.isArithmetic(call)) {
-      // Infer parameter types before Calcite does, since it would type the ? in "date + ?" as a
-      // date.
-      inferParameters(scope, call);
-    }
+    // Infer parameter types before Calcite does, since it would type the ? in "date + ?" as a date.
+    inferParameters(scope, node);
     if (!(node instanceof SqlDynamicParam)) {
       super.inferUnknownTypes(type, scope, node);
     } else if (!isTyped(node)) {
@@ -123,9 +135,50 @@ final class Validator extends SqlValidatorImpl {
     }
   }
 
-  private void inferParameters(SqlValidatorScope scope, SqlCall call) {
-    inferParameter(scope, call.operand(0), call.operand(1), call.getKind() == SqlKind.PLUS);
-    inferParameter(scope, call.operand(1), call.operand(0), true);
+  /**
+   * Gives a placeholder its declared type, or those among a call's operands the types that Calcite
+   * does not find.
+   */
+  private void inferParameters(SqlValidatorScope scope, SqlNode node) {
+    SqlTypes types = (SqlTypes) typeFactory;
+    if (node instanceof SqlDynamicParam own
+        && declared.apply(own.getIndex()) instanceof Type type) {
+      setValidatedNodeType(node, types.of(type, true));
+    } else if (node instanceof SqlCase choice) {
+      List<SqlNode> values = new ArrayList<>(choice.getThenOperands());
+      values.add(Objects.requireNonNull(choice.getElseOperand()));
+      inferAll(
+          scope,
+          values,
+          () ->
+              values.stream()
+                  .map(value -> deriveType(scope, value))
+                  .filter(
+                      type ->
+                          !type.equals(unknownType)
+                              && !SqlTypeUtil.isNull(type)
+                              && !SqlTypeUtil.isCharacter(type))
+                  .findFirst()
+                  .orElse(unknownType));
+    } else if (node instanceof SqlCall call && Operators.isArithmetic(call)) {
+      inferParameter(scope, call.operand(0), call.operand(1), call.getKind() == SqlKind.PLUS);
+      inferParameter(scope, call.operand(1), call.operand(0), true);
+    } else if (node instanceof SqlCall call
+        && call.operandCount() > 1
+        && TAKES_COUNTS.matcher(call.getOperator().getName()).matches()) {
+      inferAll(
+          scope,
+          call.getOperandList().subList(1, call.operandCount()),
+          () -> types.of(Type.I32, true));
+    }
+  }
+
+  private void inferAll(SqlValidatorScope scope, List<SqlNode> nodes, Supplier<RelDataType> type) {
+    for (SqlNode node : nodes) {
+      if (node instanceof SqlDynamicParam && !isTyped(node)) {
+        inferUnknownTypes(type.get(), scope, node);
+      }
+    }
   }
 
   private void inferParameter(

@@ -112,7 +112,7 @@ class CacheTablesTest extends StoreServers {
     check(
         client,
         "TABLE.LOAD t FROM HASHES * REPLACE",
-        "-ERR key 'wide', column 'f7': 'x' is not a valid I32");
+        "-ERR key 'wide', column 'f7': 'x' is not a valid I32 (SQLSTATE 22P02)");
     assertThat(sql("SELECT COUNT(*) FROM t")).isEqualTo("[[2004]]");
   }
 

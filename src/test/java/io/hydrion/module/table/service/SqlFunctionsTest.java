@@ -137,7 +137,8 @@ class SqlFunctionsTest extends CommandTest {
     assertThat(sql("DESCRIBE \"t\";")).isEqualTo(list("id", "I64", "NO"));
     assertThat(sql("desc SELECT MAX(seen) FROM t"))
         .isEqualTo(list("MAX(seen)", "TIMESTAMP", "YES"));
-    assertThat(sql("DESCRIBE u")).isEqualTo("-ERR 'u' is not among the keys of the query");
+    assertThat(sql("DESCRIBE u"))
+        .isEqualTo("-ERR 'u' is not among the keys of the query (SQLSTATE 42P01)");
     assertThat(sql("EXPLAIN SELECT * FROM t WHERE id = ?", "2"))
         .asString()
         .contains("Scan t where id = 2");

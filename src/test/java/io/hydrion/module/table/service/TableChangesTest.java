@@ -331,13 +331,21 @@ class TableChangesTest extends CommandTest {
     run("TABLE.CREATE", "t", "SCHEMA", "2", "id", "I64", "name", "TEXT");
     run("TABLE.INSERT", "t", "ROWS", "2", "1", "a", "5000000000", "b");
     Object before = run("DUMP", "t");
-    check("-ERR column 'id' can't be NULL", "TABLE.UPDATE", "t", "SET", "1", "id", "NULL");
+    check(
+        "-ERR column 'id' can't be NULL (SQLSTATE 23502)",
+        "TABLE.UPDATE",
+        "t",
+        "SET",
+        "1",
+        "id",
+        "NULL");
     check("-ERR syntax error", "TABLE.DELETE", "t", "IF", "TRUE");
     check("-ERR syntax error", "TABLE.UPDATE", "t", "SET", "1", "id", "1", "WHERE");
     check("-ERR no such key", "TABLE.DELETE", "none", "WHERE", "TRUE");
-    check("-ERR there is no column 'x'", "TABLE.UPDATE", "t", "SET", "1", "x", "1");
-    check("-ERR there is no column 'x'", "TABLE.INDEX", "t", "x");
-    check("-ERR there is no column 'x'", "TABLE.ALTER", "t", "DROP", "x");
+    check(
+        "-ERR there is no column 'x' (SQLSTATE 42703)", "TABLE.UPDATE", "t", "SET", "1", "x", "1");
+    check("-ERR there is no column 'x' (SQLSTATE 42703)", "TABLE.INDEX", "t", "x");
+    check("-ERR there is no column 'x' (SQLSTATE 42703)", "TABLE.ALTER", "t", "DROP", "x");
     check("-ERR there are two columns 'id'", "TABLE.ALTER", "t", "RENAME", "name", "id");
     check(
         "-ERR column 'x' needs a value for the rows that are there",

@@ -74,7 +74,7 @@ class TableSqlTest extends CommandTest {
         "1",
         "Rome");
     assertThat(run("TABLE.SQL", "1", "sales:24", sql, "PARAMS", "3", "Rome", "x", "1"))
-        .isEqualTo("-ERR parameter 2 is not a number");
+        .isEqualTo("-ERR parameter 2 is not a number (SQLSTATE 22P02)");
   }
 
   @Test
@@ -157,7 +157,7 @@ class TableSqlTest extends CommandTest {
     // The low bytes of these two characters are CR and LF.
     assertThatThrownBy(() -> client.call("TABLE.QUERY", "1", "städte", "FILTER", "\"čĊ+OK\" = 1"))
         .isInstanceOfSatisfying(
-            CommandException.class, e -> assertThat(e.reply()).endsWith("+OK'"));
+            CommandException.class, e -> assertThat(e.reply()).endsWith("+OK' (SQLSTATE 42703)"));
   }
 
   @Test

@@ -415,7 +415,7 @@ class TablesTest extends CommandTest {
         "t",
         "sales.csv");
     check(
-        "-ERR line 3, column 1 (n): 'x' is not a valid I32",
+        "-ERR line 3, column 1 (n): 'x' is not a valid I32 (SQLSTATE 22P02)",
         "TABLE.LOAD",
         "t",
         "n\n1\nx\n",
@@ -426,10 +426,11 @@ class TablesTest extends CommandTest {
     createSales();
     String before = csvOf("sales");
     check(
-        "-ERR line 2, column 3 (day): the dates may be %d/%m/%Y or %m/%d/%Y: give the date format",
+        "-ERR line 2, column 3 (day): the dates may be %d/%m/%Y or %m/%d/%Y: give the date format"
+            + " (SQLSTATE 22000)",
         "TABLE.LOAD", "sales", "id,city,day\n7,Bern,01/02/2024\n", "REPLACE");
     check(
-        "-ERR line 3, column 2 (city): the column can't be NULL",
+        "-ERR line 3, column 2 (city): the column can't be NULL (SQLSTATE 23502)",
         "TABLE.LOAD",
         "sales",
         "id,city,day\n7,Bern,13/02/2024\n8,,14/02/2024\n");
@@ -508,7 +509,7 @@ class TablesTest extends CommandTest {
       assertThat(run(command)).asString().startsWith("-ERR ");
     }
     assertThat(run("TABLE.INSERT", "sales", "NULL", "-", "ROWS", "1", "-", "a", "1", "2024-01-01"))
-        .isEqualTo("-ERR column 'id' can't be NULL");
+        .isEqualTo("-ERR column 'id' can't be NULL (SQLSTATE 23502)");
     assertThat(run("TABLE.LOAD", "sales", "FORMAT", "ARROW", "nonsense"))
         .asString()
         .startsWith("-ERR ");

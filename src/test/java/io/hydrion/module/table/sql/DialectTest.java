@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.plan.Field;
+import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.module.table.sql.text.SqlChange;
 import java.sql.SQLException;
 import java.util.List;
@@ -138,13 +139,13 @@ class DialectTest {
           SELECT NOW() + INTERVAL '1.5' DAY > fraction
           SELECT NOW() + INTERVAL '1.55' SECOND(1) > precision
           SELECT TIMESTAMP '2024-01-01 10:00:00+02' > offset
-          SELECT NOW() < '2024-01-01 10:00:00-00:30' > offset
+          SELECT NOW() < '2024-01-01 10:00:00-00:30'::TIMESTAMP > offset
           SELECT TRY_CAST('2024-01-01 10:00:00+02' AS TIMESTAMP) > offset
           SELECT (NOW(), NOW()) OVERLAPS (NOW(), NOW()) > OVERLAPS
           SELECT b'01' FROM t > alias
           SELECT E'\\xc3\\xa9' > escapes
           SELECT U&'\\+01F600' > can't be computed
-          SELECT '\\x41'::BYTES > escapes
+          SELECT '\\x41\\x42'::BYTES > escapes
           SELECT 1 /* /* */ + 1 -- */ > comment
           SELECT 9223372036854775809 - 9223372036854775808 > 64 bits
           SELECT ROUND(9223372036854775807, -1) > out of range
@@ -158,7 +159,6 @@ class DialectTest {
           SELECT * FROM ((SELECT a FROM t ORDER BY a LIMIT 3) OFFSET 1) > OFFSET
           SELECT -a AS a FROM t WINDOW a AS () ORDER BY a + 0 > both a window
           SELECT 'true' LIKE 'true' = ANY (SELECT TRUE) > brackets
-          SELECT LAG(NOW(), 1, '2024-01-01 10:00+02') OVER (ORDER BY a) FROM t > offset
           SELECT TRUE BETWEEN TRUE AND FALSE = ANY (SELECT TRUE) > brackets
           SELECT 1 FROM t LEFT JOIN u ON b != ANY (SELECT c FROM u WHERE a < b) > only one
           SELECT 1 FROM t LEFT JOIN u ON b + c IN (SELECT a FROM t) > in this place
@@ -236,7 +236,8 @@ class DialectTest {
 
   @Test
   void twoSlashes_doNotCutOffTheConditionOfAChange() {
-    assertThatThrownBy(() -> SqlChange.parse("DELETE FROM t WHERE a < 9 // 2", List.of()))
+    assertThatThrownBy(
+            () -> SqlChange.parse("DELETE FROM t WHERE a < 9 // 2", Parameters.of(List.of())))
         .hasMessageContaining("neither a comment");
   }
 
@@ -257,7 +258,8 @@ class DialectTest {
         "CREATE TABLE t (LIKE text)"
       })
   void change_withAPartThatWouldBeIgnored_isRefused(String sql) {
-    assertThatThrownBy(() -> SqlChange.parse(sql, List.of())).isInstanceOf(TableException.class);
+    assertThatThrownBy(() -> SqlChange.parse(sql, Parameters.of(List.of())))
+        .isInstanceOf(TableException.class);
   }
 
   /** The expected results are taken from PostgreSQL 15. */

@@ -17,6 +17,7 @@ import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.sql.text.Parameterized;
+import io.hydrion.module.table.sql.text.Parameters;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
@@ -112,7 +113,9 @@ class LookUpTest {
           """)
   void otherValues_needNoPlanning(String first, String second) {
     cached("SELECT * FROM t WHERE " + first);
-    assertThat(Sql.planIfShort("SELECT * FROM t WHERE " + second, List.of(table), List.of(), 0))
+    assertThat(
+            Sql.planIfShort(
+                "SELECT * FROM t WHERE " + second, List.of(table), Parameters.of(List.of()), 0))
         .isNotNull();
   }
 
@@ -186,7 +189,11 @@ class LookUpTest {
     Map<String, Scan> tables = Map.of("t", table);
     assertThat(outcome(() -> cached(sql)))
         .as("seed %d: %s", seed, sql)
-        .isEqualTo(outcome(() -> Planner.plan(sql, tables, () -> {}).plan(tables, List.of(), 0)));
+        .isEqualTo(
+            outcome(
+                () ->
+                    Planner.plan(sql, tables, Map.of(), () -> {})
+                        .plan(tables, Parameters.of(List.of()), 0)));
     return true;
   }
 

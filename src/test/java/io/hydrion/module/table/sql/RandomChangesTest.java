@@ -114,7 +114,7 @@ class RandomChangesTest extends StoreServers {
       // DuckDB's narrower types may overflow where ours do not.
       if (!e.getMessage().contains("Out of Range")) {
         assertThat(e.getMessage()).as("%s", which).contains("NOT NULL constraint");
-        assertThat(sql(server, table, change.ours())).asString().endsWith("can't be NULL");
+        assertThat(sql(server, table, change.ours())).asString().contains("can't be NULL");
       }
     }
     assertThat(rows(server, table))

@@ -1,182 +1,191 @@
 package io.hydrion.module.table.sql.text;
 
 import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.sql.text.SqlChange.Constant;
 import io.hydrion.module.table.sql.text.SqlChange.Fragment;
 import io.hydrion.module.table.sql.text.SqlChange.IfExists;
 import io.hydrion.module.table.sql.text.SqlChange.Operand;
-import io.hydrion.util.Bytes;
-import io.hydrion.util.text.Printable;
 import java.math.BigDecimal;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /** Splits a statement that changes a table into its clauses (decision 148). */
 final class ChangeParser {
-  private static final String WORD = "[\\p{L}_$][\\p{L}\\p{N}_$]*+";
-  private static final String DIGITS = "(?:\\d++\\.?+\\d*+|\\.\\d++)(?:[eE][+-]?\\d++)?";
-  static final Pattern TOKEN =
+  /** Words that begin a feature of SQL that tables lack, as opposed to a syntax error. */
+  private static final Pattern UNSUPPORTED =
       Pattern.compile(
-          String.join(
-              "|",
-              "(?<blank>\\s++|(?:--|//)[^\\r\\n]*+|/\\*.*?(?:\\*/|\\z))",
-              "[eE]'(?:[^'\\\\]++|\\\\.|'')*+'",
-              "(?:'[^']*+')++",
-              "(?:\"[^\"]*+\")++",
-              WORD,
-              DIGITS,
-              "."),
-          Pattern.DOTALL);
-  private static final Pattern NAME = Pattern.compile(WORD);
-  private static final Pattern SIZED_TYPE =
-      Pattern.compile("(DECIMAL|NUMERIC) .*|((VAR)?(CHAR|BINARY)|TEXT) \\d+|TIMESTAMP 6");
-  private static final Pattern NUMBER = Pattern.compile("[+-]?" + DIGITS);
+          "(?i)PRIMARY|FOREIGN|UNIQUE|CHECK|CONSTRAINT|REFERENCES|DEFAULT|GENERATED|COLLATE|LIKE|RETURNING|ON|FROM|USING|CASCADE|TEMP(ORARY)?|INDEX|SCHEMA|DATABASE");
 
   /** The maximum length of a numeric literal that is parsed exactly. Longer literals become F64. */
   private static final int EXACT_LENGTH_MAX = 40;
 
-  /** A token, its position, and how many placeholders precede it. */
-  private record Token(String text, int start, int placeholders) {}
-
   private final String text;
-  private final List<String> parameters;
+  private final Parameters parameters;
+  private final SqlLexer in;
+  private final Placeholders placeholders = new Placeholders();
 
-  /** The statement's tokens, ending with an empty sentinel token. */
-  private final List<Token> tokens = new ArrayList<>();
+  /** How many more tokens and list items the statement, or the current row of VALUES, may have. */
+  private int tokensLeft = SourceText.LENGTH_MAX;
 
-  private int at;
-
-  ChangeParser(String text, List<String> parameters) {
-    SourceText.checkLength(text);
+  ChangeParser(String text, Parameters parameters) {
     this.text = text;
     this.parameters = parameters;
-    int placeholders = 0;
-    for (Matcher found = TOKEN.matcher(text); found.find(); ) {
-      SourceText.check(found.group());
-      if (found.start("blank") < 0) {
-        tokens.add(new Token(found.group(), found.start(), placeholders));
-        placeholders += found.group().equals("?") ? 1 : 0;
-      }
-    }
-    if (!tokens.isEmpty() && tokens.getLast().text.equals(";")) {
-      tokens.removeLast();
-    }
-    tokens.add(new Token("", text.length(), placeholders));
-    if (placeholders != parameters.size()) {
-      throw TableException.invalid(
-          "the statement has %d parameters, not %d", placeholders, parameters.size());
-    }
+    in = new SqlLexer(text);
   }
 
   SqlChange parse() {
+    if (in.accept("INSERT")) {
+      return insert();
+    }
     SqlChange change;
-    if (accept("INSERT")) {
-      change = insert();
-    } else if (accept("UPDATE")) {
+    if (in.accept("UPDATE")) {
       change = update();
-    } else if (accept("DELETE")) {
+    } else if (in.accept("DELETE")) {
       change = delete();
-    } else if (accept("CREATE")) {
+    } else if (in.accept("TRUNCATE", "TABLE") || in.accept("TRUNCATE")) {
+      String table = table();
+      change = new SqlChange.Update(table, table, List.of(), List.of(), new Fragment("TRUE"));
+    } else if (in.accept("CREATE", "INDEX")) {
+      change = createIndex();
+    } else if (in.accept("CREATE")) {
       change = create();
     } else {
-      expect("DROP", "TABLE");
-      boolean mayBeMissing = accept("IF", "EXISTS");
-      change = new SqlChange.Drop(name(), mayBeMissing);
+      expect("DROP");
+      expect("TABLE");
+      boolean mayBeMissing = in.accept("IF", "EXISTS");
+      change = new SqlChange.Drop(table(), mayBeMissing);
     }
-    if (!isAt("")) {
+    finish();
+    return change;
+  }
+
+  private void finish() {
+    in.accept(";");
+    if (!in.isAtEnd()) {
       throw unexpected("the end");
     }
-    return change;
+    parameters.checkCount(placeholders.count());
   }
 
   private SqlChange insert() {
     expect("INTO");
-    String table = name();
-    boolean isQuery = isAt("(", "SELECT") || isAt("(", "WITH") || isAt("(", "(");
-    List<String> columns = isAt("(") && !isQuery ? distinct(bracketed(this::name)) : List.of();
-    return new SqlChange.Insert(
-        table,
-        columns,
-        accept("VALUES") ? new SqlChange.Tuples(list(() -> bracketed(this::operand))) : query());
+    String table = table();
+    boolean isQuery = in.isAt("(", "SELECT") || in.isAt("(", "WITH") || in.isAt("(", "(");
+    List<String> columns =
+        in.isAt("(") && !isQuery ? distinct(bracketed(in::nameAsWritten)) : List.of();
+    if (in.accept("VALUES")) {
+      SqlToken first = in.peek(0);
+      return new SqlChange.Insert(
+          table,
+          columns,
+          new SqlChange.Tuples(() -> new ChangeParser(text, parameters).rows(first)));
+    }
+    Fragment query = query();
+    finish();
+    return new SqlChange.Insert(table, columns, query);
+  }
+
+  /**
+   * Parses one row at a time, so that a long list takes little memory, and no time while the table
+   * is locked.
+   */
+  private Iterator<List<Operand>> rows(SqlToken first) {
+    parameters.checkCount(SqlStatements.parameterCount(text));
+    in.seek(first);
+    return new Iterator<>() {
+      private boolean hasNext = true;
+
+      @Override
+      public boolean hasNext() {
+        return hasNext;
+      }
+
+      @Override
+      public List<Operand> next() {
+        tokensLeft = SourceText.LENGTH_MAX;
+        List<Operand> row = bracketed(ChangeParser.this::operand);
+        hasNext = in.accept(",");
+        if (!hasNext) {
+          finish();
+        }
+        return row;
+      }
+    };
   }
 
   private SqlChange update() {
-    String table = name();
-    String alias = accept("AS") || !isAt("SET") ? name() : table;
+    String table = table();
+    String alias = in.accept("AS") || !in.isAt("SET") ? in.nameAsWritten() : table;
     expect("SET");
     List<String> columns = new ArrayList<>();
     List<Operand> values = new ArrayList<>();
     do {
-      columns.add(name());
+      columns.add(in.nameAsWritten());
       expect("=");
       values.add(operand());
-    } while (accept(","));
+    } while (in.accept(","));
     return new SqlChange.Update(table, alias, distinct(columns), values, condition());
   }
 
   private SqlChange delete() {
     expect("FROM");
-    String table = name();
-    String alias =
-        accept("AS") || !(isAt("WHERE") || isAt("LIMIT") || isAt("RETURNING") || isAt(""))
-            ? name()
-            : table;
+    String table = table();
+    boolean hasAlias = in.accept("AS") || !(isAfterValue() || in.isAt("LIMIT") || in.isAt("USING"));
+    String alias = hasAlias ? in.nameAsWritten() : table;
     return new SqlChange.Update(table, alias, List.of(), List.of(), condition());
   }
 
+  /** An index is identified by its column, so its name is not kept. */
+  private SqlChange createIndex() {
+    if (in.accept("IF", "NOT", "EXISTS") || !in.isAt("ON")) {
+      in.name();
+    }
+    expect("ON");
+    String table = table();
+    in.accept("USING", "HASH");
+    List<String> columns = bracketed(in::nameAsWritten);
+    if (columns.size() > 1) {
+      throw SqlState.FEATURE_NOT_SUPPORTED.error("an index has one column");
+    }
+    return new SqlChange.CreateIndex(table, columns.getFirst());
+  }
+
   private SqlChange create() {
-    IfExists ifExists = accept("OR", "REPLACE") ? IfExists.REPLACE : IfExists.FAIL;
+    IfExists ifExists = in.accept("OR", "REPLACE") ? IfExists.REPLACE : IfExists.FAIL;
     expect("TABLE");
-    if (ifExists == IfExists.FAIL && accept("IF", "NOT", "EXISTS")) {
+    if (ifExists == IfExists.FAIL && in.accept("IF", "NOT", "EXISTS")) {
       ifExists = IfExists.KEEP;
     }
-    String table = name();
-    if (accept("AS")) {
+    String table = table();
+    if (in.accept("AS")) {
       return new SqlChange.Create(table, ifExists, query());
     }
     Schema.Builder schema = Schema.builder();
-    expect("(");
-    do {
-      if (isAt("LIKE")) {
-        throw unexpected("a name");
-      }
-      String column = name();
-      Type type = type();
-      boolean hasDictionary = accept("DICT");
-      schema.add(column, type, accept("NULL") || !accept("NOT", "NULL"), hasDictionary);
-    } while (accept(","));
-    expect(")");
+    bracketed(() -> column(schema));
     return new SqlChange.Create(table, ifExists, new SqlChange.Columns(schema.build()));
   }
 
-  private Type type() {
-    String name = accept("DOUBLE", "PRECISION") ? "F64" : Bytes.upper(name());
-    String digits = isAt("(") ? String.join(",", bracketed(this::next)) : "";
-    if (!digits.isEmpty() && !SIZED_TYPE.matcher(name + " " + digits).matches()) {
-      throw TableException.invalid(
-          "there is no type %s in tables", Printable.abbreviate(name + "(" + digits + ")", 64));
+  private Schema.Builder column(Schema.Builder schema) {
+    if (in.isAt("LIKE") || in.isAt("CONSTRAINT") || in.peek(1).is("KEY") || in.peek(1).is("(")) {
+      throw unexpected("a column");
     }
-    return switch (name) {
-      case "BOOLEAN" -> Type.BOOL;
-      case "TINYINT", "SMALLINT", "INT", "INTEGER" -> Type.I32;
-      case "BIGINT" -> Type.I64;
-      case "REAL" -> Type.F32;
-      case "FLOAT", "DOUBLE" -> Type.F64;
-      case "DECIMAL", "NUMERIC" ->
-          Type.parse("DECIMAL(" + (digits.isEmpty() ? "18,3" : digits) + ")");
-      case "CHAR", "VARCHAR" -> Type.TEXT;
-      case "BINARY", "VARBINARY", "BLOB", "BYTEA" -> Type.BYTES;
-      default -> Type.parse(name);
-    };
+    String name = in.nameAsWritten();
+    Type type = TypeNames.parse(in);
+    boolean hasDictionary = in.accept("DICT");
+    return schema.add(name, type, in.accept("NULL") || !in.accept("NOT", "NULL"), hasDictionary);
   }
 
   private static List<String> distinct(List<String> columns) {
@@ -196,64 +205,126 @@ final class ChangeParser {
    * error positions still match the original.
    */
   private Fragment query() {
-    int from = at;
-    at = tokens.size() - 1;
-    Fragment query = fragment(from);
-    String before = text.substring(0, tokens.get(from).start).replaceAll("\\S", " ");
-    return new Fragment(before + query.text(), query.parameters());
+    String before = text.substring(0, in.peek(0).start());
+    SourceText.checkLength(before);
+    return new Fragment(
+        SourceText.blank(before) + fragment(tokensUntil(this::isAfterQuery)).text());
   }
 
   private Fragment condition() {
-    return accept("WHERE") ? expression() : new Fragment("TRUE", List.of());
+    return in.accept("WHERE") ? fragment(tokensUntil(this::isAfterValue)) : new Fragment("TRUE");
   }
 
-  private Fragment expression() {
-    int from = at;
-    int depth = 0;
-    while (!isAt("") && (depth > 0 || !(isAt(",") || isAt(")") || isAt("WHERE")))) {
-      depth += isAt("(") ? 1 : isAt(")") ? -1 : 0;
-      at++;
+  private boolean isAfterQuery() {
+    return in.isAtEnd() || in.isAt(";") || in.isAt("RETURNING");
+  }
+
+  private boolean isAfterValue() {
+    return in.isAt(",") || in.isAt(")") || in.isAt("WHERE") || isAfterQuery();
+  }
+
+  /** Consumes at least one token, and stops where a condition holds outside all brackets. */
+  private List<SqlToken> tokensUntil(BooleanSupplier isDone) {
+    List<SqlToken> tokens = new ArrayList<>();
+    for (int depth = 0; !in.isAtEnd() && (depth > 0 || !isDone.getAsBoolean()); ) {
+      count();
+      SqlToken token = in.next();
+      depth += token.is("(") || token.is("[") ? 1 : token.is(")") || token.is("]") ? -1 : 0;
+      tokens.add(token);
     }
-    return fragment(from);
+    if (tokens.isEmpty()) {
+      throw unexpected("a value or a query");
+    }
+    return tokens;
   }
 
   /**
-   * Returns the SQL text and parameter values from token {@code from} through the last token
-   * consumed.
+   * Returns the text of some tokens, with numbered placeholders. It shortens {@code public.t.c} to
+   * {@code t.c}, because the query for a change knows its table by an alias.
    */
-  private Fragment fragment(int from) {
-    if (from == at) {
-      throw unexpected("a value or a query");
+  private Fragment fragment(List<SqlToken> tokens) {
+    StringBuilder copy = new StringBuilder();
+    int end = tokens.getFirst().start();
+    for (int i = 0; i < tokens.size(); i++) {
+      SqlToken token = tokens.get(i);
+      copy.append(text, end, token.start());
+      if (token.kind() == SqlToken.Kind.PARAMETER) {
+        copy.append(" $").append(placeholders.index(token.text()) + 1).append(' ');
+      } else if (i + 3 < tokens.size()
+          && tokens.get(i + 1).is(".")
+          && tokens.get(i + 3).is(".")
+          && token.value().equalsIgnoreCase(TableName.PUBLIC)) {
+        copy.append(' ');
+        i++;
+      } else {
+        copy.append(token.text());
+      }
+      end = tokens.get(i).end();
     }
-    Token first = tokens.get(from);
-    Token last = tokens.get(at - 1);
-    return new Fragment(
-        text.substring(first.start, last.start + last.text.length()),
-        parameters.subList(first.placeholders, tokens.get(at).placeholders));
+    return new Fragment(copy.toString());
   }
 
   private Operand operand() {
-    int from = at;
-    Fragment value = expression();
-    String written = value.text();
-    if (written.equals("?")) {
-      return new Constant(type -> Expressions.literal(type, value.parameters().getFirst()));
-    } else if (written.equalsIgnoreCase("NULL")) {
-      return new Constant(type -> new Literal(type, null));
-    } else if (at == from + 1 && isQuoted(written, '\'')) {
-      return new Constant(
-          type -> {
-            SourceText.check(written, type);
-            return Expressions.literal(type, unquoted(written));
-          });
-    } else if (written.equalsIgnoreCase("TRUE") || written.equalsIgnoreCase("FALSE")) {
-      return constant(Expressions.literal(Type.BOOL, written));
-    }
-    return NUMBER.matcher(written).matches() ? constant(number(written)) : value;
+    List<SqlToken> tokens = tokensUntil(this::isAfterValue);
+    Constant constant = constant(tokens);
+    return constant == null ? fragment(tokens) : constant;
   }
 
-  private static Constant constant(Literal value) {
-    return new Constant(type -> (Literal) Expressions.cast(value, type));
+  /**
+   * Reads a literal or a placeholder, also with the cast and the brackets that drivers add. Returns
+   * null for any other expression, which then needs the planner.
+   */
+  private @Nullable Constant constant(List<SqlToken> all) {
+    boolean isBracketed = all.size() > 2 && all.getFirst().is("(") && all.getLast().is(")");
+    List<SqlToken> tokens = isBracketed ? all.subList(1, all.size() - 1) : all;
+    SqlToken first = tokens.getFirst();
+    if (tokens.size() == 1) {
+      return constant(first);
+    }
+    SqlToken second = tokens.get(1);
+    if (tokens.size() == 2
+        && (first.is("-") || first.is("+"))
+        && second.kind() == SqlToken.Kind.NUMBER) {
+      return converted(() -> number(first.text() + second.text()));
+    }
+    return second.is("::")
+        ? cast(first, new SqlLexer(text.substring(second.end(), tokens.getLast().end())))
+        : null;
+  }
+
+  private @Nullable Constant constant(SqlToken token) {
+    if (token.kind() == SqlToken.Kind.PARAMETER) {
+      int index = placeholders.index(token.text());
+      return new Constant(type -> parameters.assigned(index, type));
+    } else if (token.kind() == SqlToken.Kind.STRING) {
+      return new Constant(type -> SourceText.literal(token.value(), type));
+    } else if (token.kind() == SqlToken.Kind.NUMBER) {
+      return converted(() -> number(token.text()));
+    } else if (token.is("TRUE") || token.is("FALSE")) {
+      return converted(() -> Expressions.literal(Type.BOOL, token.text()));
+    }
+    return token.is("NULL") ? new Constant(type -> new Literal(type, null)) : null;
+  }
+
+  private @Nullable Constant cast(SqlToken value, SqlLexer rest) {
+    String written = TypeNames.read(rest);
+    // A cast to a decimal may have more digits than a column, so it is left to the planner.
+    Type type = rest.isAtEnd() && !TypeNames.isDecimal(written) ? TypeNames.of(written) : null;
+    if (type == null) {
+      return null;
+    }
+    if (value.kind() == SqlToken.Kind.STRING && !type.equals(Type.BYTES)) {
+      if (type.equals(Type.TIMESTAMP) && !written.contains("TZ")) {
+        SourceText.checkNoOffset(value.value());
+      }
+      return converted(() -> Expressions.explicitCast(Expressions.literal(value.value()), type));
+    }
+    Constant constant = constant(value);
+    return constant == null ? null : converted(() -> constant.as().apply(type));
+  }
+
+  private static Constant converted(Supplier<Expression> value) {
+    return new Constant(type -> (Literal) Expressions.cast(value.get(), type));
   }
 
   private static Literal number(String text) {
@@ -268,72 +339,38 @@ final class ChangeParser {
 
   // ---- tokens
 
-  private <T> List<T> list(Supplier<T> item) {
-    List<T> items = new ArrayList<>();
-    do {
-      items.add(item.get());
-    } while (accept(","));
-    return items;
-  }
-
   private <T> List<T> bracketed(Supplier<T> item) {
     expect("(");
-    List<T> items = list(item);
+    List<T> items = new ArrayList<>();
+    do {
+      count();
+      items.add(item.get());
+    } while (in.accept(","));
     expect(")");
     return items;
   }
 
-  private String name() {
-    String name = tokens.get(at).text;
-    if (!isQuoted(name, '"') && !NAME.matcher(name).matches()) {
-      throw unexpected("a name");
+  private void count() {
+    if (--tokensLeft < 0) {
+      throw TableException.invalid("the statement is too complex");
     }
-    return isQuoted(next(), '"') ? unquoted(name) : name;
   }
 
-  static boolean isQuoted(String token, char quote) {
-    return token.length() > 1 && token.charAt(0) == quote;
+  private String table() {
+    return TableName.readAsWritten(in);
   }
 
-  static String unquoted(String token) {
-    String quote = token.substring(0, 1);
-    return token.substring(1, token.length() - 1).replace(quote + quote, quote);
-  }
-
-  private String next() {
-    if (isAt("")) {
-      throw unexpected("more");
-    }
-    return tokens.get(at++).text;
-  }
-
-  private boolean isAt(String... words) {
-    for (int i = 0; i < words.length; i++) {
-      if (!tokens.get(at + i).text.equalsIgnoreCase(words[i])) {
-        return false;
-      }
-    }
-    return true;
-  }
-
-  private boolean accept(String... words) {
-    boolean isThere = isAt(words);
-    at += isThere ? words.length : 0;
-    return isThere;
-  }
-
-  private void expect(String... words) {
-    for (String word : words) {
-      if (!accept(word)) {
-        throw unexpected("'" + word + "'");
-      }
+  private void expect(String word) {
+    if (!in.accept(word)) {
+      throw unexpected("'" + word + "'");
     }
   }
 
   private TableException unexpected(String wanted) {
-    String found = Printable.abbreviate(tokens.get(at).text, 64);
-    return TableException.invalid(
-        "syntax error: %s is expected, not %s",
-        wanted, found.isEmpty() ? "the end" : "'" + found + "'");
+    String found = in.peek(0).text();
+    return UNSUPPORTED.matcher(found).matches()
+        ? SqlState.FEATURE_NOT_SUPPORTED.error(
+            "'%s' is not supported here: %s is expected", found, wanted)
+        : in.unexpected(wanted);
   }
 }

@@ -4,7 +4,7 @@ import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
-import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.plan.Explain;
 import io.hydrion.module.table.plan.Optimizer;
@@ -14,7 +14,6 @@ import io.hydrion.util.text.Printable;
 import java.util.Comparator;
 import java.util.List;
 import java.util.function.Function;
-import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -31,7 +30,7 @@ public final class Description {
   private final String query;
 
   /**
-   * The table name if the keyword is followed by a single word, as in {@code DESCRIBE t}. Otherwise
+   * The table name if the keyword is followed by a single name, as in {@code DESCRIBE t}. Otherwise
    * null.
    */
   private final @Nullable String table;
@@ -44,23 +43,17 @@ public final class Description {
 
   /** Parses a DESCRIBE or EXPLAIN statement, or returns null for any other statement. */
   public static @Nullable Description of(String text) {
-    List<MatchResult> words =
-        ChangeParser.TOKEN
-            .matcher(text)
-            .results()
-            .filter(token -> token.start("blank") < 0 && !token.group().equals(";"))
-            .limit(3)
-            .toList();
-    if (words.isEmpty() || !KEYWORD.matcher(words.getFirst().group()).matches()) {
+    SqlLexer in = new SqlLexer(text);
+    SqlToken first = in.next();
+    if (!KEYWORD.matcher(first.text()).matches()) {
       return null;
     }
-    MatchResult first = words.getFirst();
+    String table = in.peek(0).isName() && !in.isAtQuery() ? TableName.readAsWritten(in) : null;
+    in.accept(";");
     return new Description(
-        first.group().equalsIgnoreCase("EXPLAIN"),
-        text.substring(0, first.start())
-            + " ".repeat(first.group().length())
-            + text.substring(first.end()),
-        words.size() == 2 ? words.getLast().group() : null);
+        first.is("EXPLAIN"),
+        SourceText.blank(text.substring(0, first.end())) + text.substring(first.end()),
+        in.isAtEnd() ? table : null);
   }
 
   /**
@@ -93,14 +86,13 @@ public final class Description {
     return scan(rows);
   }
 
-  private static Plan.Scan find(String word, List<Plan.Scan> tables) {
-    String name = ChangeParser.isQuoted(word, '"') ? ChangeParser.unquoted(word) : word;
+  private static Plan.Scan find(String name, List<Plan.Scan> tables) {
     return tables.stream()
         .filter(scan -> scan.name().equalsIgnoreCase(name))
         .max(Comparator.comparing(scan -> scan.name().equals(name)))
         .orElseThrow(
             () ->
-                TableException.invalid(
+                SqlState.UNDEFINED_TABLE.error(
                     "'%s' is not among the keys of the query", Printable.abbreviate(name, 100)));
   }
 

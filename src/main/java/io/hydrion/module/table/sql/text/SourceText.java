@@ -1,20 +1,32 @@
 package io.hydrion.module.table.sql.text;
 
+import io.hydrion.memory.Budget;
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.SqlState;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.ValueText;
+import io.hydrion.module.table.expression.Expression.Literal;
+import io.hydrion.util.Bytes;
+import java.util.HexFormat;
 import java.util.regex.Pattern;
 
 /**
- * Checks the comments and string literals of an SQL statement, which SQL dialects interpret
+ * Reads the comments and string literals of an SQL statement, which SQL dialects interpret
  * differently. Does not depend on Calcite.
  */
 public final class SourceText {
-  /** The longest statement, in characters. */
-  private static final int LENGTH_MAX = 1 << 16;
+  /** The longest query, in characters. */
+  public static final int LENGTH_MAX = 1 << 16;
 
-  private static final Pattern PLAIN_ESCAPES =
-      Pattern.compile("(?:[^\\\\]++|\\\\[bfnrt'\\\\]|\\\\u\\p{XDigit}{4})*+");
   private static final Pattern OFFSET = Pattern.compile(":[\\d.]++\\s*+[+-][0:]*+[1-9]");
+  private static final Pattern HEX = Pattern.compile("\\\\x\\p{XDigit}*+");
+
+  /** What PostgreSQL's drivers append to a date: midnight, the client's offset, or both. */
+  private static final Pattern AFTER_DATE =
+      Pattern.compile("([ T]00:00[0:.]*+)? ?(Z|[+-][\\d:]++)?");
+
+  private static final int DATE_LENGTH = "2000-01-01".length();
 
   private SourceText() {}
 
@@ -25,50 +37,71 @@ public final class SourceText {
   }
 
   /**
-   * Replaces block comments by blanks. Calcite fails to find the end of some comments, and mistakes
-   * others for optimizer hints.
+   * Replaces comments by blanks, and all forms of strings by the standard one. Calcite lacks dollar
+   * quotes, fails to find the end of some comments, and mistakes others for optimizer hints.
    *
    * @throws TableException for a comment or a string that would be misread
    */
-  public static String withoutComments(String text) {
-    return ChangeParser.TOKEN
-        .matcher(text)
-        .replaceAll(
-            found -> {
-              String token = found.group();
-              check(token);
-              return token.startsWith("/*") ? token.replaceAll("\\S", " ") : "$0";
-            });
+  public static String normalize(String text) {
+    StringBuilder plain = new StringBuilder();
+    int end = 0;
+    for (SqlToken token : SqlLexer.tokens(text)) {
+      plain.append(blank(text.substring(end, token.start())));
+      boolean isSpecial = token.kind() == SqlToken.Kind.STRING && !token.text().startsWith("'");
+      plain.append(isSpecial ? " '" + token.value().replace("'", "''") + "' " : token.text());
+      end = token.end();
+    }
+    return plain.toString();
   }
 
-  /** Refuses a token that Calcite would misread. */
-  static void check(String token) {
-    if (token.startsWith("//")) {
+  /** Replaces text by spaces, so that what follows keeps its line and column. */
+  static String blank(String text) {
+    return text.isBlank() ? text : text.replaceAll("\\S", " ");
+  }
+
+  /**
+   * Refuses an offset in a string that is explicitly a TIMESTAMP without a zone. DuckDB and
+   * PostgreSQL would drop it.
+   */
+  public static void checkNoOffset(String text) {
+    if (OFFSET.matcher(text).find()) {
       throw TableException.invalid(
-          "// is neither a comment nor an operator: use -- or FLOOR(a / b)");
-    }
-    if (token.startsWith("/*") && (token.indexOf("/*", 2) > 0 || token.indexOf("*/", 2) < 0)) {
-      throw TableException.invalid("a comment must end, and can't contain another");
-    }
-    if (token.regionMatches(true, 0, "E'", 0, 2) && !PLAIN_ESCAPES.matcher(token).matches()) {
-      throw TableException.invalid(
-          "the escapes of E'...' are \\b \\f \\n \\r \\t \\' \\\\ and \\uXXXX");
+          "a TIMESTAMP can't have an offset: write it in UTC, or use TIMESTAMPTZ");
     }
   }
 
   /**
-   * Checks a string that is about to become a value of a type.
+   * Reads a string literal as a value of a type.
    *
-   * @throws TableException if DuckDB and PostgreSQL would get another value: they drop the offset
-   *     of a time, and decode backslashes in bytes
+   * @throws TableException if it is invalid, or if it has escapes for bytes other than PostgreSQL's
+   *     hex format
    */
-  public static void check(String text, Type type) {
-    if (type.equals(Type.TIMESTAMP) && OFFSET.matcher(text).find()) {
-      throw TableException.invalid(
-          "a TIMESTAMP in a statement can't have an offset: write it in UTC, or use PARAMS");
+  public static Literal literal(String text, Type type) {
+    if (type.equals(Type.BYTES) && text.contains("\\") && !isHex(text)) {
+      throw SqlState.INVALID_TEXT_REPRESENTATION.error(
+          "BYTES have no escapes: write them as '\\x5C41' or X'5C41'");
     }
-    if (type.equals(Type.BYTES) && text.contains("\\")) {
-      throw TableException.invalid("BYTES have no escapes: write them as X'5C41', or use PARAMS");
+    return value(Bytes.utf8(text), type);
+  }
+
+  /** Reads a literal or a parameter in our own text format, or as PostgreSQL's drivers write it. */
+  static Literal value(byte[] text, Type type) {
+    if (type.equals(Type.BYTES)) {
+      String hex = text.length > 0 && text[0] == '\\' ? Bytes.string(text) : "";
+      return new Literal(type, isHex(hex) ? HexFormat.of().parseHex(hex, 2, hex.length()) : text);
     }
+    int length = text.length;
+    if (type.equals(Type.DATE)
+        && length > DATE_LENGTH
+        && AFTER_DATE.matcher(Bytes.string(text, DATE_LENGTH, length - DATE_LENGTH)).matches()) {
+      length = DATE_LENGTH;
+    }
+    ColumnBuilder value = new ColumnBuilder(type, Budget.NONE);
+    ValueText.append(value, text, 0, length);
+    return new Literal(type, value.view().get(0));
+  }
+
+  private static boolean isHex(String text) {
+    return text.length() % 2 == 0 && HEX.matcher(text).matches();
   }
 }

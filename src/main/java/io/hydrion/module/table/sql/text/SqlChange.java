@@ -18,7 +18,7 @@ public sealed interface SqlChange {
    * @param parameters the values of its placeholders
    * @throws TableException if it is invalid
    */
-  static SqlChange parse(String text, List<String> parameters) {
+  static SqlChange parse(String text, Parameters parameters) {
     return new ChangeParser(text, parameters).parse();
   }
 
@@ -31,11 +31,17 @@ public sealed interface SqlChange {
   /** Where the rows of an INSERT or a CREATE TABLE come from. */
   sealed interface RowSource {}
 
-  /** A query or an expression, with the values of its placeholders. */
-  record Fragment(String text, List<String> parameters) implements Operand, RowSource {}
+  /**
+   * A query or an expression. Its placeholders have the form {@code $n}, numbered as in the whole
+   * statement.
+   */
+  record Fragment(String text) implements Operand, RowSource {}
 
-  /** The rows of a VALUES clause. */
-  record Tuples(List<List<Operand>> rows) implements RowSource {}
+  /**
+   * The rows of a VALUES clause. They are parsed as they are iterated, which may throw {@link
+   * TableException}.
+   */
+  record Tuples(Iterable<List<Operand>> rows) implements RowSource {}
 
   /** The column definitions of a CREATE TABLE that creates an empty table. */
   record Columns(Schema schema) implements RowSource {}
@@ -49,6 +55,9 @@ public sealed interface SqlChange {
 
   /** A parsed CREATE TABLE statement. */
   record Create(String table, IfExists ifExists, RowSource source) implements SqlChange {}
+
+  /** A parsed CREATE INDEX statement. */
+  record CreateIndex(String table, String column) implements SqlChange {}
 
   /** A parsed DROP TABLE statement. */
   record Drop(String table, boolean mayBeMissing) implements SqlChange {}

@@ -1,0 +1,91 @@
+package io.hydrion.module.table.sql;
+
+import io.hydrion.util.Bytes;
+import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import org.apache.calcite.sql.parser.babel.SqlBabelParserImpl;
+import org.apache.calcite.sql.parser.babel.Token;
+
+/** Rewrites the tokens of PostgreSQL's spellings into those that Calcite's grammar has. */
+final class PostgresSyntax {
+  private static final Pattern PLACEHOLDER = Pattern.compile("\\?|\\$\\d+");
+
+  private PostgresSyntax() {}
+
+  static boolean isPlaceholder(Token token) {
+    return PLACEHOLDER.matcher(token.image).matches();
+  }
+
+  /** Rewrites a statement in place. Its last token is the end of the input. */
+  static void respell(List<Token> all) {
+    for (int i = 0; i + 1 < all.size(); i++) {
+      List<Token> rest = all.subList(i, all.size());
+      if (isPlaceholder(rest.getFirst())) {
+        rest.getFirst().kind = SqlBabelParserImpl.HOOK;
+      }
+      switch (Bytes.upper(rest.getFirst().image)) {
+        case "TIMESTAMP", "TIMESTAMPTZ" -> timestamp(rest);
+        case "LIMIT", "OFFSET" -> count(rest.subList(1, rest.size()));
+        case "FETCH" -> count(rest.subList(2, rest.size()));
+        default -> {}
+      }
+    }
+  }
+
+  /**
+   * Reduces the names of timestamp types to one word, and turns {@code TIMESTAMPTZ 'text'} into a
+   * cast.
+   */
+  private static void timestamp(List<Token> tokens) {
+    Token type = tokens.getFirst();
+    List<Token> rest = tokens.subList(1, tokens.size());
+    remove(rest, "\\(", "6", "\\)");
+    if (!remove(rest, "WITHOUT", "TIME", "ZONE") && remove(rest, "WITH", "TIME", "ZONE")) {
+      type.kind = SqlBabelParserImpl.IDENTIFIER;
+      type.image = "TIMESTAMPTZ";
+    }
+    if (startsWith(tokens, "TIMESTAMPTZ", "'.*")) {
+      tokens.addAll(
+          0, List.of(tokens.remove(1), Tokens.token(SqlBabelParserImpl.INFIX_CAST, type)));
+    }
+  }
+
+  /**
+   * Removes the brackets, quotes and cast that drivers put around a number of rows: {@code
+   * ('5'::int4)}, {@code $1::INTEGER}.
+   */
+  private static void count(List<Token> tokens) {
+    String value = "\\?|\\$?\\d+|'\\d+'";
+    String integer = "INT[248]?|INTEGER|BIGINT";
+    int at = startsWith(tokens, "\\(") ? 1 : 0;
+    if (!startsWith(tokens.subList(at, tokens.size()), value)) {
+      return;
+    }
+    Token count = tokens.get(at);
+    remove(tokens.subList(at + 1, tokens.size()), "::", integer);
+    if (remove(tokens, "\\(", value, "\\)")) {
+      tokens.addFirst(count);
+    }
+    if (count.kind == SqlBabelParserImpl.QUOTED_STRING) {
+      count.kind = SqlBabelParserImpl.UNSIGNED_INTEGER_LITERAL;
+      count.image = count.image.replace("'", "");
+    }
+  }
+
+  /** Returns whether the first tokens match some regular expressions, in any letter case. */
+  static boolean startsWith(List<Token> tokens, String... patterns) {
+    return tokens.size() > patterns.length
+        && IntStream.range(0, patterns.length)
+            .allMatch(i -> tokens.get(i).image.matches("(?is)" + patterns[i]));
+  }
+
+  /** Removes the first tokens if they match, and returns whether they did. */
+  static boolean remove(List<Token> tokens, String... patterns) {
+    boolean isThere = startsWith(tokens, patterns);
+    if (isThere) {
+      tokens.subList(0, patterns.length).clear();
+    }
+    return isThere;
+  }
+}

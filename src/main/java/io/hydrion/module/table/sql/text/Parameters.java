@@ -1,0 +1,150 @@
+package io.hydrion.module.table.sql.text;
+
+import io.hydrion.module.table.data.SqlState;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.expression.Expression.Literal;
+import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.util.Bytes;
+import java.math.BigDecimal;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The parameters of one execution of a statement. A value is read as its declared type, or else as
+ * the type that its place in the statement implies. Used by one thread at a time.
+ */
+public final class Parameters {
+  /** The longest number that is parsed exactly. It bounds the time that parsing takes. */
+  private static final int DIGITS_MAX = 4096;
+
+  private final List<byte @Nullable []> values;
+  private final List<Type.@Nullable Kind> declared;
+  private final boolean describes;
+  private final @Nullable Type[] implied;
+  private boolean isCountChecked;
+
+  /**
+   * Creates the parameters.
+   *
+   * @param values each value as text, as raw bytes for BYTES, or null for NULL
+   * @param declared each declared type, or null where it is to be inferred
+   * @param describes whether the statement is only being described, so that null means "not known
+   *     yet"
+   */
+  public Parameters(
+      List<byte @Nullable []> values, List<Type.@Nullable Kind> declared, boolean describes) {
+    this.values = values;
+    this.declared = declared;
+    this.describes = describes;
+    implied = new @Nullable Type[values.size()];
+  }
+
+  /** Creates parameters without declared types. */
+  public static Parameters of(List<String> texts) {
+    List<byte @Nullable []> values = new ArrayList<>();
+    texts.forEach(text -> values.add(Bytes.utf8(text)));
+    return new Parameters(values, Collections.nCopies(texts.size(), null), false);
+  }
+
+  public boolean isEmpty() {
+    return values.isEmpty();
+  }
+
+  /** Returns the declared types, by the index of their parameters. */
+  public Map<Integer, Type> declaredTypes() {
+    Map<Integer, Type> types = new HashMap<>();
+    for (int i = 0; i < declared.size(); i++) {
+      if (declared.get(i) != null) {
+        types.put(i, type(i, Type.TEXT));
+      }
+    }
+    return types;
+  }
+
+  /** Returns the type of each parameter once the statement is planned. TEXT stands for any type. */
+  public List<Type> types() {
+    return IntStream.range(0, implied.length)
+        .mapToObj(i -> type(i, Objects.requireNonNullElse(implied[i], Type.TEXT)))
+        .toList();
+  }
+
+  /**
+   * Checks that the statement has a parameter for each value. Only the first call checks: later
+   * ones are for the queries within a change, which use some of its parameters.
+   */
+  public void checkCount(int count) {
+    if (!isCountChecked && count != values.size()) {
+      throw TableException.invalid("the statement has %d parameters, not %d", count, values.size());
+    }
+    isCountChecked = true;
+  }
+
+  /** Returns a parameter as the value of a column or a cast. */
+  Literal assigned(int index, Type target) {
+    Type type = use(index, target);
+    return type.kind() == target.kind()
+        ? parse(index, target)
+        : (Literal) Expressions.cast(operand(index, target), target);
+  }
+
+  /**
+   * Returns a parameter as an operand. Like a literal, an exact number keeps all its digits, and an
+   * integer is an I64.
+   *
+   * @param context the type that the surrounding expression implies
+   */
+  public Literal operand(int index, Type context) {
+    Type type = use(index, context);
+    byte[] value = values.get(index);
+    if (!type.isNumber() || type.isFloat()) {
+      return parse(index, type);
+    }
+    boolean isDeclared = declared.get(index) != null;
+    if (value == null || value.length > DIGITS_MAX || (isDeclared && type.isInteger())) {
+      return parse(index, type.isInteger() ? Type.I64 : type);
+    }
+    try {
+      BigDecimal number = new BigDecimal(Bytes.string(value).strip());
+      if (isDeclared || number.scale() != 0) {
+        return Expressions.literal(number);
+      }
+      return number.precision() <= Type.MAX_PRECISION
+          ? Expressions.literal(number.longValueExact())
+          : type.isInteger() ? parse(index, type) : Expressions.literal(number);
+    } catch (NumberFormatException e) {
+      throw SqlState.INVALID_TEXT_REPRESENTATION.error("parameter %d is not a number", index + 1);
+    }
+  }
+
+  private Type use(int index, Type context) {
+    if (implied[index] == null || Type.TEXT.equals(implied[index])) {
+      implied[index] = context;
+    }
+    return type(index, context);
+  }
+
+  private Type type(int index, Type context) {
+    Type.Kind kind = declared.get(index);
+    return kind == null
+        ? context
+        : new Type(kind, kind == Type.Kind.DECIMAL ? Type.MAX_PRECISION : 0, 0);
+  }
+
+  private Literal parse(int index, Type type) {
+    byte[] value = values.get(index);
+    if (value == null) {
+      // ROUND, NTILE and series refuse NULL, so a description is planned with a sample value.
+      return new Literal(type, describes && type.storage() == Type.Storage.LONG ? 1L : null);
+    }
+    return declared.get(index) == Type.Kind.BYTES
+        ? new Literal(type, value)
+        : SourceText.value(value, type);
+  }
+}

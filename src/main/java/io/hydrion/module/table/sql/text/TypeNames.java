@@ -1,0 +1,86 @@
+package io.hydrion.module.table.sql.text;
+
+import io.hydrion.module.table.data.SqlState;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** The SQL names of the column types: the standard's, PostgreSQL's, DuckDB's and our own. */
+public final class TypeNames {
+  private static final Pattern SIZED =
+      Pattern.compile(
+          "((VAR)?(CHAR|BINARY)|CHARACTER|TEXT)\\(\\d+\\)|TIMESTAMP(TZ)?\\(6\\)|FLOAT\\(53\\)");
+
+  private TypeNames() {}
+
+  /**
+   * Returns the type that an upper-case word names, or null. DECIMAL is left to the caller, since
+   * it has parameters.
+   */
+  public static @Nullable Type find(String name) {
+    return switch (name) {
+      case "BOOL", "BOOLEAN" -> Type.BOOL;
+      case "I32", "TINYINT", "SMALLINT", "INT", "INTEGER", "INT2", "INT4" -> Type.I32;
+      case "I64", "BIGINT", "INT8" -> Type.I64;
+      case "F32", "REAL", "FLOAT4" -> Type.F32;
+      case "F64", "FLOAT", "DOUBLE", "FLOAT8" -> Type.F64;
+      case "DATE" -> Type.DATE;
+      case "TIMESTAMP", "TIMESTAMPTZ" -> Type.TIMESTAMP;
+      case "TEXT", "CHAR", "CHARACTER", "VARCHAR", "STRING" -> Type.TEXT;
+      case "BYTES", "BINARY", "VARBINARY", "BLOB", "BYTEA" -> Type.BYTES;
+      default -> null;
+    };
+  }
+
+  /**
+   * Consumes a type, and returns it as one upper-case word with any parameters, such as {@code
+   * TIMESTAMPTZ(6)}.
+   */
+  static String read(SqlLexer in) {
+    String name =
+        in.accept("DOUBLE", "PRECISION")
+            ? "DOUBLE"
+            : in.accept("CHARACTER", "VARYING") || in.accept("CHAR", "VARYING")
+                ? "VARCHAR"
+                : Bytes.upper(in.name());
+    String size = "";
+    if (in.accept("(")) {
+      size = "(" + in.next().text() + (in.accept(",") ? "," + in.next().text() : "") + ")";
+      in.expect(")");
+    }
+    boolean hasZone =
+        name.startsWith("TIME")
+            && !in.accept("WITHOUT", "TIME", "ZONE")
+            && in.accept("WITH", "TIME", "ZONE");
+    return name + (hasZone ? "TZ" : "") + size;
+  }
+
+  /** Returns the type for a result of {@link #read}, or null if tables have no such type. */
+  static @Nullable Type of(String written) {
+    if (isDecimal(written)) {
+      String digits = written.substring("DECIMAL".length());
+      return Type.parse("DECIMAL" + (digits.isEmpty() ? "(18,3)" : digits));
+    }
+    return find(
+        SIZED.matcher(written).matches() ? written.substring(0, written.indexOf('(')) : written);
+  }
+
+  static boolean isDecimal(String written) {
+    return written.startsWith("DECIMAL") || written.startsWith("NUMERIC");
+  }
+
+  /** Consumes the type of a column. Throws {@link TableException} if tables have no such type. */
+  public static Type parse(SqlLexer in) {
+    String written = read(in);
+    Type type = of(written);
+    if (type == null) {
+      throw SqlState.FEATURE_NOT_SUPPORTED.error(
+          "unknown type '%s': there are BOOLEAN, INTEGER, BIGINT, REAL, DOUBLE, DECIMAL(p,s), DATE,"
+              + " TIMESTAMP, TEXT, BYTEA",
+          Printable.abbreviate(written, 64));
+    }
+    return type;
+  }
+}
