@@ -38,6 +38,7 @@ import org.apache.calcite.sql.validate.SqlValidatorCatalogReader;
 import org.apache.calcite.sql.validate.SqlValidatorImpl;
 import org.apache.calcite.sql.validate.SqlValidatorNamespace;
 import org.apache.calcite.sql.validate.SqlValidatorScope;
+import org.apache.calcite.util.Litmus;
 import org.jspecify.annotations.Nullable;
 
 /** Checks names and types. A parameter in arithmetic gets the type of the other operand. */
@@ -51,6 +52,9 @@ final class Validator extends SqlValidatorImpl {
 
   /** The functions whose arguments after the first are integers. */
   private static final Pattern TAKES_COUNTS = Pattern.compile("(?i)ROUND|LEFT|RIGHT|SUBSTR(ING)?");
+
+  private static final Pattern TAKES_NUMBERS =
+      Pattern.compile("(?i)ABS|SIGN|FLOOR|CEIL|SQRT|EXP|LN|LOG10|POWER|-");
 
   /** The type that the client has declared for each placeholder. */
   private final IntFunction<@Nullable Type> declared;
@@ -145,21 +149,7 @@ final class Validator extends SqlValidatorImpl {
         && declared.apply(own.getIndex()) instanceof Type type) {
       setValidatedNodeType(node, types.of(type, true));
     } else if (node instanceof SqlCase choice) {
-      List<SqlNode> values = new ArrayList<>(choice.getThenOperands());
-      values.add(Objects.requireNonNull(choice.getElseOperand()));
-      inferAll(
-          scope,
-          values,
-          () ->
-              values.stream()
-                  .map(value -> deriveType(scope, value))
-                  .filter(
-                      type ->
-                          !type.equals(unknownType)
-                              && !SqlTypeUtil.isNull(type)
-                              && !SqlTypeUtil.isCharacter(type))
-                  .findFirst()
-                  .orElse(unknownType));
+      inferBranches(scope, choice);
     } else if (node instanceof SqlCall call && Operators.isArithmetic(call)) {
       inferParameter(scope, call.operand(0), call.operand(1), call.getKind() == SqlKind.PLUS);
       inferParameter(scope, call.operand(1), call.operand(0), true);
@@ -170,7 +160,38 @@ final class Validator extends SqlValidatorImpl {
           scope,
           call.getOperandList().subList(1, call.operandCount()),
           () -> types.of(Type.I32, true));
+    } else if (node instanceof SqlCall call
+        && TAKES_NUMBERS.matcher(call.getOperator().getName()).matches()) {
+      inferAll(
+          scope, call.getOperandList(), () -> types.of(Type.decimal(Type.MAX_PRECISION, 0), true));
     }
+  }
+
+  /** Gives the placeholders among the values of a CASE the type of the other values. */
+  private void inferBranches(SqlValidatorScope scope, SqlCase choice) {
+    List<SqlNode> values = new ArrayList<>(choice.getThenOperands());
+    values.add(Objects.requireNonNull(choice.getElseOperand()));
+    List<SqlNode> places = new ArrayList<>(values);
+    for (int i = 0; i + 1 < values.size(); i++) {
+      // COALESCE has become WHEN x IS NOT NULL THEN x, and Calcite converts only the first x.
+      SqlNode value = values.get(i);
+      Names.parts(choice.getWhenOperands().get(i))
+          .filter(part -> part.equalsDeep(value, Litmus.IGNORE))
+          .forEach(places::add);
+    }
+    inferAll(
+        scope,
+        places,
+        () ->
+            values.stream()
+                .map(value -> deriveType(scope, value))
+                .filter(
+                    type ->
+                        !type.equals(unknownType)
+                            && !SqlTypeUtil.isNull(type)
+                            && !SqlTypeUtil.isCharacter(type))
+                .findFirst()
+                .orElse(unknownType));
   }
 
   private void inferAll(SqlValidatorScope scope, List<SqlNode> nodes, Supplier<RelDataType> type) {
