@@ -37,6 +37,7 @@ once() {
 # The Debian packages that the steps need. A script may add its own.
 packages=(redis-server redis-tools tcl tcl-tls openssl dpkg-dev shellcheck lua5.1 g++ libfaketime nftables
   iproute2 procps python3 python3-yaml e2fsprogs chromium chromium-driver curl prometheus haproxy)
+command -v npm >/dev/null || packages+=(nodejs npm)
 
 install_programs() {
   local missing=() package as_root=()

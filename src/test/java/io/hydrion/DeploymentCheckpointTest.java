@@ -126,6 +126,21 @@ class DeploymentCheckpointTest {
   }
 
   @Test
+  void restore_bringsBackConsumerGroups() {
+    try (LocalDeployment deployment = start(0, 0)) {
+      run(deployment, "EVENT.APPEND a placed\nEVENT.GROUP CREATE g");
+      DeploymentCheckpoint checkpoint = deployment.checkpoint();
+      run(deployment, "EVENT.READGROUP g w\nEVENT.ACK g w 0");
+      deployment.restore(checkpoint);
+      assertThat(KeptServers.run(deployment.primary().client(), words("EVENT.READGROUP g w")))
+          .contains("placed");
+      deployment.reset();
+      assertThat(KeptServers.run(deployment.primary().client(), words("EVENT.READGROUP g w")))
+          .contains("NOGROUP");
+    }
+  }
+
+  @Test
   void restore_bringsBackEveryKindOfState() {
     restore_worksInEveryTopology(0, 0, "");
   }

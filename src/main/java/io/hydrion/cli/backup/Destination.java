@@ -73,9 +73,16 @@ final class Destination {
       return "keys";
     } else if (!node.functions().isEmpty()) {
       return "functions";
+    } else if (groups(node) > 0) {
+      return "consumer groups";
     }
     Object events = node.call("EVENT.READALL", "COUNT", "1", "WITHDELETED");
     return NodeClient.list(events).isEmpty() ? null : "events";
+  }
+
+  /** The number of a node's consumer groups of events. A sharded cluster refuses the question. */
+  static int groups(NodeClient node) throws IOException {
+    return node.attempt("EVENT.GROUP", "LIST") instanceof List<?> groups ? groups.size() : 0;
   }
 
   private static void requirePrimary(Member node, NodeClient client) throws IOException {

@@ -10,6 +10,7 @@ import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.store.catalog.CatalogEntry;
+import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.ByteArrayOutputStream;
@@ -17,6 +18,8 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.Collections;
+import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
@@ -43,6 +46,9 @@ public final class Restore {
   private final long bytes;
   private long checkedBytes;
   private long events;
+
+  /** For each log of a consumer group, whether the group exists after the records so far. */
+  private final Map<ByteKey, Boolean> groups = new HashMap<>();
 
   /**
    * Reads all of a backup, and fails if it is incomplete or damaged.
@@ -137,6 +143,7 @@ public final class Restore {
         }
         destination.stores.suspendOwn(router, databases);
         new Sender(destination, router, allowsEviction).sendAll();
+        reportGroups(router);
       } catch (IOException e) {
         destination.stores.abandon(target);
         progress.say("The target has only a part of the backup. Empty it before the next attempt.");
@@ -147,6 +154,19 @@ public final class Restore {
     progress.say(
         "Restored %s keys, %s events and %s function libraries."
             .formatted(destination.keys(), events, destination.libraries()));
+  }
+
+  private void reportGroups(CommandRouter router) throws IOException {
+    int count = Collections.frequency(groups.values(), true);
+    if (count == 0) {
+      return;
+    }
+    int restored = Destination.groups(router.client(router.map().owner(0)));
+    progress.say(
+        restored >= count
+            ? "Restored " + count + " consumer groups."
+            : "Warning: %s of %s consumer groups were not restored. They need a single server or a replication group that has never had events or consumer groups."
+                .formatted(count - restored, count));
   }
 
   private final class Sender implements RdbPayloads.Sink {
@@ -244,6 +264,12 @@ public final class Restore {
           name,
           value,
           record -> {
+            if (record.kind() == EventRecord.Kind.GROUP) {
+              groups.put(new ByteKey(record.streamBytes()), record.data().length > 0);
+              if (router.map().isCluster()) {
+                return;
+              }
+            }
             byte[] copy = new byte[record.size()];
             record.put(copy, 0);
             records.add(new Entry(ShardMap.slot(record.streamBytes()), copy));

@@ -115,6 +115,25 @@ class BackupTest extends Deployments {
   }
 
   @Test
+  void consumerGroups_comeBackWhereEventsKeepTheirPositions() throws Exception {
+    Hydrion source = server();
+    call(source, "EVENT.APPEND a x EVENT y EVENT z");
+    call(source, "EVENT.GROUP CREATE g");
+    call(source, "EVENT.READGROUP g w COUNT 2");
+    call(source, "EVENT.NACK g w 0 PARK");
+    assertSucceeds(backup(source.port()));
+    Hydrion target = server();
+    assertSucceeds(restore(target.port()));
+    assertThat(call(target, "EVENT.GROUP LIST")).contains("lag, 1, pending, 1, parked, 1");
+    Hydrion used = server();
+    call(used, "EVENT.GROUP CREATE other");
+    assertFails(restore(used.port()), "has consumer groups");
+    call(used, "EVENT.GROUP DESTROY other");
+    assertSucceeds(restore(used.port()));
+    assertThat(output()).contains("1 of 1 consumer groups were not restored");
+  }
+
+  @Test
   void timeSeries_comeBackWithTheirRules() throws Exception {
     Hydrion source = server();
     call(source, "TS.CREATE a");
@@ -182,10 +201,13 @@ class BackupTest extends Deployments {
   @Test
   void eventsOfOneServer_keepTheirPositionsInACluster() throws Exception {
     Hydrion source = server();
+    call(source, "EVENT.GROUP CREATE g");
     fill(source);
     assertSucceeds(backup(source.port()));
     Hydrion target = cluster(3).getFirst();
     assertSucceeds(restore(target.port()));
+    assertThat(output()).contains("1 of 1 consumer groups were not restored");
+    assertThat(direct(target.port(), "EVENT.GROUP LIST")).contains("not a sharded cluster");
     assertThat(allEvents(target)).isEqualTo(allEvents(source));
   }
 

@@ -41,13 +41,13 @@ import org.jspecify.annotations.Nullable;
  * guarded like keys.
  */
 public final class EventCommands {
-  private static final String SINCE = "0.1.0";
+  static final String SINCE = "0.1.0";
 
   /**
    * Flags that forbid event commands in transactions and scripts, because the commands wait for the
    * disk.
    */
-  private static final int ALONE = NOSCRIPT | NO_MULTI;
+  static final int ALONE = NOSCRIPT | NO_MULTI;
 
   private static final int READ = READONLY | CommandFlags.BLOCKING | ALONE;
 
@@ -153,7 +153,7 @@ public final class EventCommands {
             .run(this::unsubscribe));
   }
 
-  private static CommandDefinition.Builder row(String name, int arity, int flags) {
+  static CommandDefinition.Builder row(String name, int arity, int flags) {
     return CommandDefinition.row(name, arity, "event", SINCE, flags)
         .trait(CommandTrait.EXTERNAL_STATE);
   }

@@ -20,6 +20,7 @@ import io.hydrion.module.event.segment.DiskHealth;
 import io.hydrion.module.event.service.ClusterEvents;
 import io.hydrion.module.event.service.EventDirectives;
 import io.hydrion.module.event.service.EventService;
+import io.hydrion.module.event.service.GroupService;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -55,9 +56,12 @@ public final class EventModule implements ServerModule {
   public void load(ModuleContext context) {
     EventService events = new EventService(context);
     context.addCommands(new EventCommands(events).table());
+    GroupService groups = new GroupService(context, events);
+    context.addCommands(new GroupCommands(events, groups, context.environment().clock()).table());
     context.addRoutes(gateway -> new EventGrpc(gateway, events));
     context.addRoutes(gateway -> new EventRoutes(gateway, events));
     context.addInfo(new InfoSection("Stats", Shown.BY_DEFAULT, out -> report(events, out)));
+    context.addInfo(new InfoSection("Stats", Shown.BY_DEFAULT, groups::report));
     context.addHealthCheck(() -> check(events));
     context.addReadinessCheck(events::fault);
     context.addLivenessCheck(
@@ -76,7 +80,10 @@ public final class EventModule implements ServerModule {
           context.environment().timers().every(POLL_MILLIS, streams::poll);
           return streams;
         });
-    context.data().budget().register(MemoryBudget.Part.EVENTS, events::indexMemory);
+    context
+        .data()
+        .budget()
+        .register(MemoryBudget.Part.EVENTS, () -> events.indexMemory() + groups.memory());
     context.data().budget().register(MemoryBudget.Part.APPENDS, events::appendsMemory);
     context.environment().timers().every(RETRY_MILLIS, () -> retryOpen(context, events));
     context.onPurge(events::purge);

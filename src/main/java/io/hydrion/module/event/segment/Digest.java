@@ -17,6 +17,7 @@ public record Digest(long high, long low) implements Comparable<Digest> {
   private static final long TOMBSTONE = 0xc2b2ae3d27d4eb4fL;
   private static final long GENERATION = 0x165667b19e3779f9L;
   private static final long RETENTION = 0x27d4eb2f165667c5L;
+  private static final long GROUP = 0x85ebca77c2b2ae63L;
 
   public static Digest of(byte[] a, int off, int len, Digest seed) {
     return new Digest(
@@ -52,6 +53,11 @@ public record Digest(long high, long low) implements Comparable<Digest> {
   /** Returns the index key under which one field of this event stream's retention is stored. */
   public Digest ofRetention(int field) {
     return new Digest(high ^ (field + 1) * RETENTION, low);
+  }
+
+  /** Returns the index key under which one field of this consumer group's log is stored. */
+  public Digest ofGroup(int field) {
+    return new Digest(high ^ (field + 1) * GROUP, low);
   }
 
   /**

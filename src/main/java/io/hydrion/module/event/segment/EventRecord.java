@@ -63,12 +63,17 @@ public final class EventRecord {
      * Sets an event stream's retention limits. Events before this record's version are permanently
      * expired.
      */
-    RETENTION(9);
+    RETENTION(9),
+    /**
+     * The state of a consumer group, or a change to it. It belongs to no event stream. The version
+     * of a change is the position after the group's previous record; that of a whole state is 0.
+     */
+    GROUP(10);
 
     /**
      * The record kinds, indexed by on-disk code. Codes 6 and 7 are used by {@link EventSegments}.
      */
-    private static final @Nullable Kind[] BY_CODE = new Kind[RETENTION.code + 1];
+    private static final @Nullable Kind[] BY_CODE = new Kind[GROUP.code + 1];
 
     static {
       for (Kind kind : values()) {

@@ -105,7 +105,8 @@ public final class EventRepair implements Closeable {
     if (!lost.isEmpty()) {
       report.accept(
           "A lost record may be a deletion or a retention. Then deleted or expired events come"
-              + " back: repeat EVENT.DELETE and EVENT.RETAIN after the repair.");
+              + " back: repeat EVENT.DELETE and EVENT.RETAIN after the repair. A consumer group"
+              + " that has lost a record returns to an earlier state: check EVENT.GROUP LIST.");
     }
     if (lost.containsKey(end) && !replacements.containsKey(end - 1)) {
       replace(end - 1, Kind.NO_SNAPSHOT, FILLER, 0);
@@ -124,7 +125,7 @@ public final class EventRepair implements Closeable {
         switch (record.kind()) {
           case EVENT, ERASED, DELETION -> record.version();
           case SNAPSHOT -> Math.max(known.nextVersion, record.version() + 1);
-          case NO_SNAPSHOT, RESET, RETENTION -> known.nextVersion;
+          case NO_SNAPSHOT, RESET, RETENTION, GROUP -> known.nextVersion;
         };
     long position = known.lastPosition;
     for (long version = known.nextVersion; version != needed; version++) {

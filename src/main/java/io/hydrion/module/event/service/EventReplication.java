@@ -9,6 +9,7 @@ import io.hydrion.module.event.AppendResult;
 import io.hydrion.module.event.segment.DiskHealth;
 import io.hydrion.module.event.segment.EventCopies;
 import io.hydrion.module.event.store.EventStore;
+import io.hydrion.module.event.store.ReadMemory;
 import io.hydrion.module.event.store.StoreReplication;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.protocol.Errors;
@@ -227,12 +228,14 @@ public final class EventReplication implements ReplicatedState {
   }
 
   private void write(EventStore store, long first, AuxFields to) throws IOException {
-    long end = store.end();
-    for (long from = first; from < end; ) {
-      StoreReplication.Records records =
-          new StoreReplication(store).records(from, events.readMemory());
-      to.add(AUX_FIELD, records.bytes());
-      from = records.bytes().length == 0 ? end : records.next();
+    try (ReadMemory.Held<Long> copied = new StoreReplication(store).beginCopy()) {
+      long end = copied.value();
+      for (long from = first; from < end; ) {
+        StoreReplication.Records records =
+            new StoreReplication(store).records(from, events.readMemory());
+        to.add(AUX_FIELD, records.bytes());
+        from = records.bytes().length == 0 ? end : records.next();
+      }
     }
   }
 

@@ -3,6 +3,7 @@ package io.hydrion.module.event.service;
 import io.hydrion.execution.session.Session;
 import io.hydrion.module.event.AppendException;
 import io.hydrion.module.event.Event;
+import io.hydrion.module.event.group.GroupException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
@@ -101,7 +102,9 @@ public final class EventReplies {
   public static String error(Throwable thrown) {
     Throwable why =
         thrown instanceof CompletionException e && e.getCause() != null ? e.getCause() : thrown;
-    if (why instanceof AppendException refusal) {
+    if (why instanceof GroupException) {
+      return String.valueOf(why.getMessage());
+    } else if (why instanceof AppendException refusal) {
       String text = String.valueOf(refusal.getMessage());
       return switch (refusal.reason()) {
         case WRONG_VERSION -> "WRONGVERSION " + withVersion(refusal);

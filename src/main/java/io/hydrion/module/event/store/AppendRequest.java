@@ -77,6 +77,9 @@ final class AppendRequest {
   /** Whether the source store may have skipped positions before this record. */
   boolean mayFollowGap;
 
+  /** The conditions of a consumer group's new record; null for any other request. */
+  GroupLog.@Nullable Write groupWrite;
+
   /** The location and time of a record in the store it is copied from. */
   record Original(AppendResult where, long timeMillis, boolean isMoved) {}
 
@@ -171,6 +174,9 @@ final class AppendRequest {
    * another store never do, since they must stay in order.
    */
   boolean freesSpace() {
+    if (groupWrite != null) {
+      return groupWrite.mayUseReserve();
+    }
     return isNew() && kind != EventRecord.Kind.EVENT && kind != EventRecord.Kind.SNAPSHOT;
   }
 
@@ -187,7 +193,7 @@ final class AppendRequest {
   boolean isListed() {
     return switch (kind) {
       case EVENT, ERASED, SNAPSHOT, NO_SNAPSHOT -> true;
-      case DELETION, RESET, RETENTION -> false;
+      case DELETION, RESET, RETENTION, GROUP -> false;
     };
   }
 

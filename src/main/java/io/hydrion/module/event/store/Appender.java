@@ -106,6 +106,9 @@ final class Appender {
   private long next;
   private long probedNanos;
 
+  /** Whether an event from another store has got a different position here. */
+  private boolean hasDisplacedEvents;
+
   /**
    * Why the disk reserve could not be filled, or null. If set, the current batch accepts only
    * requests that free space.
@@ -366,6 +369,7 @@ final class Appender {
       if (current != null
           && request.isNew()
           && request.kind != Kind.RESET
+          && request.kind != Kind.GROUP
           && current.divert(request)) {
         request.future.whenComplete((where, failure) -> waiting.addAndGet(-request.memory()));
         continue;
@@ -476,6 +480,10 @@ final class Appender {
         adopt(request, request.original);
         return;
       }
+      if (request.groupWrite != null) {
+        changeGroup(request, request.groupWrite);
+        return;
+      }
       if (request.idDigest != null) {
         AppendResult before = find(request, request.idDigest);
         if (before != null) {
@@ -510,6 +518,28 @@ final class Appender {
       Retentions.encode(retentions.of(request.key), request.content.data());
     }
     accept(request, next, retentions.first(request.key, nextVersion, end), clock.millis());
+  }
+
+  /** Appends a consumer group's record, if it follows from the group's records so far. */
+  private void changeGroup(AppendRequest request, GroupLog.Write write) throws IOException {
+    long groupEnd = deletedBefore(GroupIndex.endKey(request.stream));
+    if (!serves(request.streamName) || !write.follows(groupEnd)) {
+      throw new AppendException(Reason.BUSY, "the group could not be saved; try again", -1);
+    }
+    accept(request, next, write.isBase() ? 0 : groupEnd, clock.millis());
+    write.accepted(next);
+  }
+
+  /**
+   * Whether a consumer group's record from a backup is valid here. It refers to events and to the
+   * group's previous record by their positions, so all of those must have kept theirs.
+   */
+  private boolean canRestoreGroup(AppendRequest request) throws IOException {
+    return !hasDisplacedEvents
+        && request.position() >= next
+        && request.position() <= writer.segment().first() + SPAN_MAX
+        && (request.version == 0
+            || request.version == deletedBefore(GroupIndex.endKey(request.stream)));
   }
 
   /** Appends a record at the position it has in another store, unless it is already there. */
@@ -550,11 +580,14 @@ final class Appender {
           // Do not copy a reset record: it applies only to the store that the event stream came
           // from.
           case RESET -> true;
+          case GROUP -> !canRestoreGroup(request);
           case DELETION -> version <= index.deletedBefore(stream);
           case EVENT, ERASED -> version < nextVersion && hasVersion(request, original);
         };
     if (isThere) {
       request.where = new AppendResult(next, version, true);
+    } else if (request.kind == Kind.GROUP) {
+      accept(request, request.position(), version, original.timeMillis());
     } else if (version == nextVersion
         || request.kind.isOfSnapshots()
         || request.kind == Kind.RETENTION) {
@@ -567,6 +600,7 @@ final class Appender {
               ? Math.max(retentions.floor(stream), Math.min(version, nextVersion))
               : nextVersion;
       accept(request, Math.max(next, wanted), stored, original.timeMillis());
+      hasDisplacedEvents |= request.kind == Kind.EVENT && next - 1 != request.position();
     } else {
       throw new AppendException(
           Reason.DIVERGED,
@@ -674,6 +708,8 @@ final class Appender {
     }
     if (request.kind == Kind.RETENTION) {
       retentions.index(request.key, position, nextVersion, request.content.data(), deletions::put);
+    } else if (request.kind == Kind.GROUP) {
+      GroupIndex.add(index, request.stream, position, nextVersion, deletions::put);
     } else if (request.kind == Kind.DELETION) {
       deletions.put(request.key, nextVersion);
     } else if (request.kind == Kind.RESET) {

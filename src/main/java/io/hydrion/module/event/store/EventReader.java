@@ -76,7 +76,7 @@ final class EventReader {
   }
 
   /** The digest under which an event stream is indexed now. */
-  private Digest key(String stream) throws IOException {
+  Digest key(String stream) throws IOException {
     return index.current(digest(Bytes.utf8(stream)));
   }
 
@@ -213,7 +213,7 @@ final class EventReader {
             : record.event();
       }
       case DELETION -> hasDeletions && !isReset(record) ? record.event() : null;
-      case SNAPSHOT, NO_SNAPSHOT, RESET, RETENTION -> null;
+      case SNAPSHOT, NO_SNAPSHOT, RESET, RETENTION, GROUP -> null;
     };
   }
 
@@ -255,7 +255,7 @@ final class EventReader {
     }
   }
 
-  private long firstRetained(Digest stream) throws IOException {
+  long firstRetained(Digest stream) throws IOException {
     return retentions.position(stream) < 0
         ? 0
         : retentions.first(stream, nextVersion(stream), end.getAsLong());
@@ -388,7 +388,7 @@ final class EventReader {
   }
 
   /** The position and version of a stream's last visible event; both are -1 if there is none. */
-  private AppendResult last(Digest stream, long to) throws IOException {
+  AppendResult last(Digest stream, long to) throws IOException {
     for (long i = index.nextVersion(stream) - 1; i >= 0; i--) {
       long[] position = index.positions(stream, i, 1, to);
       if (position.length > 0) {

@@ -107,7 +107,9 @@ public final class EventStore implements Closeable {
   private final OpenFiles files;
   private final DiskHealth health;
   private final DiskReserve reserve;
+  final EventSegments segments;
   final EventIndex index;
+  final GroupIndex groups;
   final SegmentWriter writer;
   final Subscriptions subscriptions = new Subscriptions();
   final Appender appender;
@@ -168,7 +170,7 @@ public final class EventStore implements Closeable {
     lock = EventSegments.lock(disk, directory);
     files = new OpenFiles(disk);
     try {
-      EventSegments segments = new EventSegments(disk, directory, files);
+      segments = new EventSegments(disk, directory, files);
       health = segments.health();
       long end = segments.open();
       reserve = new DiskReserve(segments, environment.segmentBytes);
@@ -198,8 +200,10 @@ public final class EventStore implements Closeable {
               threads,
               subscriptions);
       reader = new EventReader(index, segments, retentions, appender::end);
+      groups = new GroupIndex(index, appender::end);
       scavenger =
-          new Scavenger(segments, reader, writer, reserve, appender, threads, environment.clock);
+          new Scavenger(
+              segments, reader, groups, writer, reserve, appender, threads, environment.clock);
       reserve.fill(writer.size());
     } catch (IOException | RuntimeException e) {
       files.close();
@@ -252,6 +256,8 @@ public final class EventStore implements Closeable {
         }
         case DELETION -> index.delete(stream, record.version());
         case RESET -> index.delete(name.ofGenerations(), record.position() + 1);
+        case GROUP ->
+            GroupIndex.add(index, name, record.position(), record.version(), index::delete);
         case RETENTION ->
             retentions.index(
                 stream, record.position(), record.version(), record.data(), index::delete);

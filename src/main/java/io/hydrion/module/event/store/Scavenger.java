@@ -47,6 +47,7 @@ final class Scavenger {
 
   private final EventSegments segments;
   private final EventReader reader;
+  private final GroupIndex groups;
   private final SegmentWriter writer;
   private final DiskReserve reserve;
   private final Appender appender;
@@ -58,6 +59,7 @@ final class Scavenger {
   Scavenger(
       EventSegments segments,
       EventReader reader,
+      GroupIndex groups,
       SegmentWriter writer,
       DiskReserve reserve,
       Appender appender,
@@ -65,6 +67,7 @@ final class Scavenger {
       Clock clock) {
     this.segments = segments;
     this.reader = reader;
+    this.groups = groups;
     this.writer = writer;
     this.reserve = reserve;
     this.appender = appender;
@@ -90,6 +93,8 @@ final class Scavenger {
       case EVENT ->
           reader.isDeleted(record) || reader.isBelowFloor(record) ? Verdict.ERASED : Verdict.KEPT;
       case SNAPSHOT, NO_SNAPSHOT -> verdictOnSnapshot(record, end);
+      case GROUP ->
+          record.position() < end - 1 && groups.isObsolete(record) ? Verdict.DROPPED : Verdict.KEPT;
       case ERASED, DELETION, RESET, RETENTION -> Verdict.KEPT;
     };
   }
@@ -182,9 +187,12 @@ final class Scavenger {
         });
   }
 
-  /** Removes only expired events, from segments where enough has expired to justify a rewrite. */
+  /**
+   * Removes only expired events and obsolete records of consumer groups, from segments that have
+   * enough of them to justify a rewrite.
+   */
   private void sweep() throws IOException {
-    if (!reader.retentions.isUsed()) {
+    if (!reader.retentions.isUsed() && !groups.isUsed()) {
       return;
     }
     List<EventSegment> all = segments.list();
@@ -204,19 +212,14 @@ final class Scavenger {
     }
     long least = segments.disk().size(old.file()) / SHARE;
     EventReader.Expiry expiry = reader.expiry();
-    if (eventBytes(old, record -> record.version() < expiry.first(record)) >= least) {
+    if (sweptBytes(old, record -> record.version() < expiry.first(record)) >= least) {
       raiseFloors(old, end(old), failure -> {}); // the next sweep tries again
-      if (eventBytes(old, reader::isBelowFloor) >= least) {
+      if (sweptBytes(old, reader::isBelowFloor) >= least) {
         if (isActive) {
           appender.closeSegment();
         }
-        rewrite(
-            old,
-            end(old),
-            record ->
-                record.kind() == EventRecord.Kind.EVENT && reader.isBelowFloor(record)
-                    ? Verdict.ERASED
-                    : Verdict.KEPT);
+        long end = end(old);
+        rewrite(old, end, record -> sweepVerdict(record, end, reader::isBelowFloor));
       }
     }
   }
@@ -235,13 +238,21 @@ final class Scavenger {
     T of(EventRecord record) throws IOException;
   }
 
-  private long eventBytes(EventSegment segment, Judge<Boolean> counts) throws IOException {
+  private Verdict sweepVerdict(EventRecord record, long end, Judge<Boolean> hasExpired)
+      throws IOException {
+    if (record.kind() == EventRecord.Kind.EVENT) {
+      return hasExpired.of(record) ? Verdict.ERASED : Verdict.KEPT;
+    }
+    return record.kind() == EventRecord.Kind.GROUP ? verdict(record, end) : Verdict.KEPT;
+  }
+
+  private long sweptBytes(EventSegment segment, Judge<Boolean> hasExpired) throws IOException {
     long bytes = 0;
     RecordCursor cursor = new RecordCursor(segments, end(segment));
     cursor.seek(segment.first());
     while (cursor.next()) {
       EventRecord record = cursor.record();
-      bytes += record.kind() == EventRecord.Kind.EVENT && counts.of(record) ? record.size() : 0;
+      bytes += sweepVerdict(record, cursor.end(), hasExpired) == Verdict.KEPT ? 0 : record.size();
     }
     return bytes;
   }

@@ -104,6 +104,15 @@ public final class StoreReplication {
   }
 
   /**
+   * Returns the end of a copy of this store. Until the result is closed, scavenging keeps the
+   * records that consumer groups had at that position.
+   */
+  public ReadMemory.Held<Long> beginCopy() {
+    store.groups.copies.incrementAndGet();
+    return new ReadMemory.Held<>(store.end(), store.groups.copies::decrementAndGet);
+  }
+
+  /**
    * Returns the known corruption in the event log that would make {@link #records} fail, or null if
    * there is none.
    */
@@ -176,6 +185,8 @@ public final class StoreReplication {
         mine = own.atOrAfter(mine.position() + 1)) {
       if (isAborted.getAsBoolean()) {
         throw new IOException("aborted");
+      } else if (mine.kind() == EventRecord.Kind.GROUP) {
+        continue; // a consumer group's progress cannot be imported into another history
       }
       EventRecord found = theirs == null ? null : theirs.atOrAfter(mine.position());
       if (found == null
@@ -270,7 +281,8 @@ public final class StoreReplication {
 
   /**
    * Reads a batch like {@link #records}, but keeps only the records of the selected event streams.
-   * Omits superseded snapshots and retention settings, and records written before a {@link #reset}.
+   * Omits consumer groups, superseded snapshots and retention settings, and records written before
+   * a {@link #reset}.
    */
   public Records export(long from, Predicate<byte[]> streams, ReadMemory memory)
       throws IOException {
@@ -280,7 +292,8 @@ public final class StoreReplication {
     for (int at = 0, size; at < all.bytes.length; at += size) {
       record.read(all.bytes, at, all.bytes.length);
       size = record.size();
-      if (!store.reader.isReset(record)
+      if (record.kind() != EventRecord.Kind.GROUP
+          && !store.reader.isReset(record)
           && streams.test(record.streamBytes())
           && (!record.kind().isOfSnapshots() || store.reader.isLastSnapshot(record))
           && (record.kind() != EventRecord.Kind.RETENTION

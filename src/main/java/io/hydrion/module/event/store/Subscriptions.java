@@ -1,6 +1,7 @@
 package io.hydrion.module.event.store;
 
 import io.hydrion.module.event.segment.Digest;
+import io.hydrion.module.event.segment.EventRecord;
 import java.nio.charset.StandardCharsets;
 import java.util.HashSet;
 import java.util.List;
@@ -81,7 +82,8 @@ final class Subscriptions {
 
   /** Wakes the readers that the new events may affect. */
   void appended(List<AppendRequest> batch) {
-    if (!ofPrefixes.isEmpty()) {
+    if (!ofPrefixes.isEmpty()
+        && batch.stream().anyMatch(each -> each.kind != EventRecord.Kind.GROUP)) {
       wakePrefixes(batch);
     }
     if (!ofStreams.isEmpty()) {

@@ -1,0 +1,337 @@
+package io.hydrion.module.event.group;
+
+import io.hydrion.module.event.segment.EventRecord;
+import io.hydrion.module.event.store.GroupReads;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.NavigableSet;
+import java.util.Objects;
+import java.util.SequencedSet;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/** What a consumer group has yet to finish. It records its changes for the log. Not thread-safe. */
+final class GroupState {
+  /*
+   * The group passes over its events once, with a cursor. Each event before the cursor is finished,
+   * pending, parked, or in a backlog. An event joins the backlog of its event stream when that
+   * stream has pending events. A backlog is only a range of versions, so the cursor can pass any
+   * number of events of a stuck stream.
+   *
+   * The events that a consumer holds are always the first in their stream's queue, and share a
+   * lease. So the first event says when the stream may go to another consumer.
+   */
+
+  /** The estimated memory of a pending event, a parked event or a queue, with a short name. */
+  private static final int UNIT_BYTES = 320;
+
+  /** An event counts once more for each time that its stream's name has this many characters. */
+  private static final int UNIT_CHARS = 64;
+
+  /** How far the cursor may move before that alone is worth a record. */
+  private static final int UNSAVED_MAX = 1 << 16;
+
+  /** The unfinished events of one event stream: the pending ones, and then the backlog. */
+  static final class StreamQueue {
+    final String stream;
+    private final ArrayDeque<Long> positions = new ArrayDeque<>(2);
+
+    /** The backlog's first version, and the version after its last. */
+    long from;
+
+    long to;
+
+    private StreamQueue(String stream) {
+      this.stream = stream;
+    }
+  }
+
+  final GroupSettings settings;
+
+  /** The next position to look at; for a group over one event stream, the next version. */
+  long cursor;
+
+  long acknowledged;
+  long skipped;
+
+  /** Whether the last reply was a redelivery. Not saved. */
+  boolean hasJustRetried;
+
+  /** Whether the last operation left the group at its limit of pending events. Not saved. */
+  boolean wasFull;
+
+  /** The group has {@code counted} events from the cursor up to this position. Not saved. */
+  private long countedTo;
+
+  private long counted;
+
+  private Map<Long, PendingEvent> pending = new HashMap<>();
+  private Map<String, StreamQueue> queues = new HashMap<>();
+  private final NavigableMap<Long, PendingEvent> parked = new TreeMap<>();
+
+  /** The queues that have only a backlog, the longest waiting first. */
+  private SequencedSet<StreamQueue> ready = new LinkedHashSet<>();
+
+  /** The first pending event of each queue, by the time at which it is due. */
+  private final NavigableSet<PendingEvent> heads = new TreeSet<>(GroupState::compareDue);
+
+  private long backlog;
+  private int pendingUnits;
+  private int parkedUnits;
+  private int queueUnits;
+
+  private GroupRecord changes = new GroupRecord();
+  private Set<StreamQueue> changedBacklogs = new LinkedHashSet<>();
+  private long savedCursor;
+
+  GroupState(GroupSettings settings) {
+    this.settings = settings;
+  }
+
+  private static int compareDue(PendingEvent a, PendingEvent b) {
+    int order = Long.compare(a.lease().dueMillis(), b.lease().dueMillis());
+    return order != 0 ? order : Long.compare(a.position(), b.position());
+  }
+
+  private static int units(String stream) {
+    return 1 + stream.length() / UNIT_CHARS;
+  }
+
+  // ---- queries
+
+  Collection<PendingEvent> pending() {
+    return pending.values();
+  }
+
+  NavigableMap<Long, PendingEvent> parked() {
+    return parked;
+  }
+
+  /** Returns the event at a position if the consumer holds it; else null. */
+  @Nullable PendingEvent held(String consumer, long position) {
+    PendingEvent event = pending.get(position);
+    return event != null && event.lease().isHeld() && event.lease().consumer().equals(consumer)
+        ? event
+        : null;
+  }
+
+  /** Returns the event that is next to be delivered again; null if none is pending. */
+  @Nullable PendingEvent nextDue() {
+    return heads.isEmpty() ? null : heads.first();
+  }
+
+  /** Returns a queue whose backlog can be delivered now, or null. */
+  @Nullable StreamQueue nextReady() {
+    return ready.isEmpty() ? null : ready.getFirst();
+  }
+
+  /** Whether an event stream has pending events or a backlog. */
+  boolean isBusy(String stream) {
+    return queues.containsKey(stream);
+  }
+
+  boolean canDeliver(int limit) {
+    return pendingUnits < limit;
+  }
+
+  boolean canPark(int limit) {
+    return parkedUnits < limit;
+  }
+
+  long bytes() {
+    return (long) UNIT_BYTES * (pendingUnits + parkedUnits + queueUnits);
+  }
+
+  // ---- changes
+
+  /** Updates a pending event, or adds it to the end of its queue. */
+  void put(PendingEvent event) {
+    changes.event(event, false);
+    Long position = event.position();
+    StreamQueue queue = queue(event.stream());
+    PendingEvent old = pending.put(position, event);
+    if (old == null) {
+      queue.positions.add(position);
+      pendingUnits += units(queue.stream);
+    } else {
+      heads.remove(old);
+    }
+    if (position.equals(queue.positions.peek())) {
+      heads.add(event);
+      if (queue.from < queue.to) {
+        ready.remove(queue);
+      }
+    }
+  }
+
+  void park(PendingEvent event) {
+    remove(event.position());
+    changes.event(event, true);
+    parked.put(event.position(), event);
+    parkedUnits += units(event.stream());
+  }
+
+  /** Forgets a pending or parked event. */
+  void remove(long position) {
+    changes.removed(position);
+    PendingEvent event = pending.remove(position);
+    if (event == null) {
+      event = parked.remove(position);
+      parkedUnits -= event == null ? 0 : units(event.stream());
+      return;
+    }
+    pendingUnits -= units(event.stream());
+    StreamQueue queue = queue(event.stream());
+    queue.positions.remove(position);
+    if (heads.remove(event) && !queue.positions.isEmpty()) {
+      heads.add(pending.get(queue.positions.peek()));
+    }
+    settle(queue);
+  }
+
+  /** Takes the events after one in its queue from their consumer, so that they follow it again. */
+  void releaseAfter(PendingEvent first, long nowMillis) {
+    queue(first.stream()).positions.stream()
+        .dropWhile(position -> position != first.position())
+        .skip(1)
+        .map(position -> Objects.requireNonNull(pending.get(position)))
+        .takeWhile(event -> event.lease().isHeld())
+        .toList()
+        .forEach(event -> put(event.released(nowMillis)));
+  }
+
+  /** Parks an event whose last permitted delivery has failed, if the limit allows that. */
+  boolean parkIfExhausted(PendingEvent event, int limit) {
+    boolean parks =
+        settings.maxDeliveries() > 0
+            && event.deliveries() >= settings.maxDeliveries()
+            && canPark(limit);
+    if (parks) {
+      park(event);
+    }
+    return parks;
+  }
+
+  /** Adds the versions from {@code from} to before {@code to} to an event stream's backlog. */
+  void extendBacklog(String stream, long from, long to) {
+    StreamQueue queue = queue(stream);
+    setBacklog(stream, queue.from < queue.to ? Math.min(queue.from, from) : from, to);
+  }
+
+  void setBacklog(String stream, long from, long to) {
+    StreamQueue queue = queue(stream);
+    backlog += (to - from) - (queue.to - queue.from);
+    if (from == to) {
+      ready.remove(queue);
+    }
+    queue.from = from;
+    queue.to = to;
+    changedBacklogs.add(queue);
+    settle(queue);
+  }
+
+  private StreamQueue queue(String stream) {
+    StreamQueue queue = queues.get(stream);
+    if (queue == null) {
+      queue = new StreamQueue(stream);
+      queues.put(stream, queue);
+      queueUnits += units(stream);
+    }
+    return queue;
+  }
+
+  /** Marks a queue without pending events as ready, or drops it if it has no backlog either. */
+  private void settle(StreamQueue queue) {
+    if (!queue.positions.isEmpty()) {
+      return;
+    } else if (queue.from < queue.to) {
+      ready.add(queue);
+      return;
+    }
+    queues.remove(queue.stream);
+    queueUnits -= units(queue.stream);
+    if (queues.isEmpty()) {
+      // Hash tables never shrink, and an idle group should not keep large ones.
+      queues = new HashMap<>();
+      pending = new HashMap<>();
+      ready = new LinkedHashSet<>();
+    }
+  }
+
+  // ---- the cursor and the lag
+
+  /** Returns the name of a record's event stream if the record is one of the group's events. */
+  @Nullable String streamOf(EventRecord record) {
+    String stream = GroupReads.streamOf(record);
+    return stream != null && stream.startsWith(settings.prefix()) ? stream : null;
+  }
+
+  /** Moves the cursor past a record. */
+  void pass(long position, boolean isOwnEvent) {
+    cursor = position + 1;
+    counted -= isOwnEvent && position < countedTo ? 1 : 0;
+  }
+
+  /**
+   * Returns the group's progress. The count of the events after the cursor continues from the last
+   * call until the reads have cost {@code costMax}, and each position beyond counts as an event.
+   */
+  GroupStatus status(GroupReads reads, long costMax) throws IOException {
+    String stream = settings.stream();
+    long ahead = stream == null ? countAhead(reads, costMax) : reads.nextVersion(stream) - cursor;
+    return new GroupStatus(
+        settings,
+        backlog + Math.max(0, ahead),
+        pending.size(),
+        parked.size(),
+        acknowledged,
+        skipped);
+  }
+
+  private long countAhead(GroupReads reads, long costMax) throws IOException {
+    countedTo = Math.max(countedTo, cursor);
+    while (countedTo < reads.end() && reads.cost() < costMax) {
+      EventRecord record = reads.atOrAfter(countedTo);
+      counted += record != null && streamOf(record) != null ? 1 : 0;
+      countedTo = record == null ? reads.end() : record.position() + 1;
+    }
+    return counted + reads.end() - countedTo;
+  }
+
+  // ---- saving
+
+  /** Whether there are changes that the group could not cheaply repeat after a restart. */
+  boolean needsSaving() {
+    return !changes.isEmpty() || cursor - savedCursor >= UNSAVED_MAX;
+  }
+
+  /** Returns a record of the whole state, or of the changes since the last record. */
+  byte[] save(boolean isBase) {
+    GroupRecord record = isBase ? new GroupRecord() : changes;
+    if (isBase) {
+      record.settings(settings);
+      parked.values().forEach(event -> record.event(event, true));
+      for (StreamQueue queue : queues.values()) {
+        queue.positions.forEach(at -> record.event(Objects.requireNonNull(pending.get(at)), false));
+      }
+    }
+    for (StreamQueue queue : isBase ? queues.values() : changedBacklogs) {
+      record.backlog(queue.stream, queue.from, queue.to);
+    }
+    markSaved();
+    return record.finish(this);
+  }
+
+  void markSaved() {
+    changes = new GroupRecord();
+    changedBacklogs = new LinkedHashSet<>();
+    savedCursor = cursor;
+  }
+}

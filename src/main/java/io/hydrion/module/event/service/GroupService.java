@@ -1,0 +1,126 @@
+package io.hydrion.module.event.service;
+
+import static io.hydrion.execution.metrics.MetricFamily.gauge;
+
+import io.hydrion.execution.metrics.MetricFamily;
+import io.hydrion.execution.metrics.MetricSink;
+import io.hydrion.module.ModuleContext;
+import io.hydrion.module.event.AppendException;
+import io.hydrion.module.event.group.EventGroups;
+import io.hydrion.module.event.group.GroupStatus;
+import io.hydrion.module.event.store.EventStore;
+import io.hydrion.module.event.store.GroupLog;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The consumer groups of the server's current event store, with their timers and metrics.
+ * Thread-safe.
+ */
+public final class GroupService {
+  /** How often blocked consumers are woken for timeouts. */
+  private static final long WAKE_MILLIS = 100;
+
+  private static final long MEASURE_MILLIS = 1000;
+
+  private static final MetricFamily GROUPS =
+      gauge("event_groups", "Consumer groups of events; 0 on a replica");
+
+  /** A figure that is reported for each group, and as a sum. */
+  private record Figure(MetricFamily each, MetricFamily sum, ToLongFunction<GroupStatus> value) {
+    Figure(String name, String help, ToLongFunction<GroupStatus> value) {
+      this(
+          gauge("event_group_" + name, help + ", by consumer group"),
+          gauge("event_groups_" + name, help + ", in all consumer groups"),
+          value);
+    }
+  }
+
+  private static final List<Figure> FIGURES =
+      List.of(
+          new Figure("lag", "Events that have not been delivered yet", GroupStatus::lag),
+          new Figure("pending", "Events that wait for an acknowledgement", GroupStatus::pending),
+          new Figure("parked", "Events that are parked", GroupStatus::parked));
+
+  private record Opened(EventStore store, EventGroups groups) {}
+
+  private final ModuleContext context;
+  private final EventService events;
+  private final AtomicBoolean isMeasuring = new AtomicBoolean();
+  private volatile @Nullable Opened opened;
+  private volatile List<GroupStatus> measured = List.of();
+
+  public GroupService(ModuleContext context, EventService events) {
+    this.context = context;
+    this.events = events;
+    context.environment().timers().every(MEASURE_MILLIS, this::measure);
+  }
+
+  /** Returns the groups of the store that {@link EventService#store} has returned. */
+  public EventGroups of(EventStore store) {
+    Opened current = opened;
+    return current != null && current.store == store ? current.groups : open(store);
+  }
+
+  private synchronized EventGroups open(EventStore store) {
+    Opened current = opened;
+    if (store != events.ifOpen()) {
+      throw new AppendException(
+          AppendException.Reason.BUSY, "the events are being replaced; try again", -1);
+    } else if (current != null && current.store == store) {
+      return current.groups;
+    }
+    EventGroups groups =
+        new EventGroups(
+            store,
+            events.readMemory(),
+            context.environment().clock(),
+            context.data().budget()::smallShare);
+    opened = new Opened(store, groups);
+    if (current == null) {
+      context
+          .environment()
+          .timers()
+          .every(WAKE_MILLIS, () -> Objects.requireNonNull(opened).groups.wakeDue());
+    }
+    return groups;
+  }
+
+  /** The estimated memory of all groups, in bytes. */
+  public long memory() {
+    Opened current = opened;
+    return current == null ? 0 : current.groups.bytes();
+  }
+
+  /** Updates the metrics in the background, so that INFO never waits for the disk. */
+  private void measure() {
+    if (events.ifOpen() == null
+        || context.replication().link() != null
+        || context.environment().settings().isSharded()) {
+      measured = List.of();
+    } else if (isMeasuring.compareAndSet(false, true)) {
+      // After a failure, which the store reports itself, the last figures stay.
+      events
+          .<List<GroupStatus>>call(
+              store ->
+                  GroupLog.isUsed(store) ? of(store).list(EventGroups.Caller.INTERNAL) : List.of())
+          .thenAccept(groups -> measured = groups)
+          .whenComplete((none, failure) -> isMeasuring.set(false));
+    }
+  }
+
+  /** Reports the figures of the last second. */
+  public void report(MetricSink out) {
+    List<GroupStatus> groups = measured;
+    out.put(GROUPS, groups.size());
+    for (Figure figure : FIGURES) {
+      out.put(figure.sum, groups.stream().mapToLong(figure.value).sum());
+      for (GroupStatus group : groups) {
+        out.sample(figure.each, figure.value.applyAsLong(group), "group", group.settings().name());
+      }
+    }
+  }
+}

@@ -1,0 +1,397 @@
+package io.hydrion.module.event.store;
+
+import static io.hydrion.module.event.group.EventGroups.Caller.INTERNAL;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.hydrion.module.event.AppendException;
+import io.hydrion.module.event.Event;
+import io.hydrion.module.event.NewEvent;
+import io.hydrion.module.event.Retention;
+import io.hydrion.module.event.SyncPolicy;
+import io.hydrion.module.event.group.EventGroups;
+import io.hydrion.module.event.group.EventGroups.Delivery;
+import io.hydrion.module.event.group.GroupSettings;
+import io.hydrion.module.event.group.GroupStatus;
+import io.hydrion.module.event.segment.EventRepair;
+import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Tests consumer groups on a simulated disk: their order, their bounds, and their records. */
+class EventGroupsTest {
+  private static final long TIMEOUT = 1000;
+  private static final long[] ALL = {};
+
+  private final TestStore test = new TestStore(new Random(1));
+  private EventGroups groups;
+  private Thread appender;
+  private long bytesMax = Long.MAX_VALUE;
+
+  @BeforeEach
+  void start() throws IOException {
+    test.store =
+        new EventStore(
+            TestStore.DIR, SyncPolicy.everyWrite(), test.environment(test.disk, 16_000, 1000));
+    groups = groupsOf(test);
+    Appender running = test.store.appender;
+    appender = Thread.ofPlatform().daemon().start(() -> running.run(() -> {}));
+  }
+
+  @AfterEach
+  void stop() throws InterruptedException {
+    test.store.appender.stop();
+    appender.join();
+  }
+
+  private EventGroups groupsOf(TestStore of) {
+    return new EventGroups(of.store, new ReadMemory(1 << 20, null), test.clock, () -> bytesMax);
+  }
+
+  private void cutPower() throws Exception {
+    stop();
+    test.disk = test.disk.afterPowerCut();
+    start();
+  }
+
+  private void create(String stream, String prefix, int maxDeliveries) throws IOException {
+    groups.create(INTERNAL, new GroupSettings("g", stream, prefix, TIMEOUT, maxDeliveries), 0);
+  }
+
+  private void append(String stream, int count) {
+    test.store.append(stream, Collections.nCopies(count, TestStore.event("", "data")), -1).join();
+  }
+
+  private Delivery deliver(String consumer, int count) throws IOException {
+    try (ReadMemory.Held<Delivery> held = groups.read(INTERNAL, "g", consumer, count)) {
+      return held.value();
+    }
+  }
+
+  private List<Event> read(String consumer, int count) throws IOException {
+    return deliver(consumer, count).events();
+  }
+
+  private int ack(String consumer, List<Event> events) throws IOException {
+    return groups.acknowledge(
+        INTERNAL, "g", consumer, events.stream().mapToLong(Event::position).toArray());
+  }
+
+  private static List<String> names(List<Event> events) {
+    return events.stream().map(event -> event.stream() + event.version()).toList();
+  }
+
+  private List<String> drain() throws IOException {
+    List<String> all = new ArrayList<>();
+    for (List<Event> events; !(events = read("drain", 1000)).isEmpty(); ack("drain", events)) {
+      all.addAll(names(events));
+    }
+    return all;
+  }
+
+  private GroupStatus status() throws IOException {
+    return groups.status(INTERNAL, "g");
+  }
+
+  /** What the workers of the random test know of one event stream. */
+  private static final class Known {
+    long appended;
+    long handled;
+    String holder = "";
+    long heldTo;
+    long dueMillis;
+  }
+
+  @ParameterizedTest
+  @CsvSource({", ''", ", a", "a0, ''"})
+  void randomWork_keepsEachStreamInOrderWithOneConsumer(String stream, String prefix)
+      throws Exception {
+    Random random = new Random(TestSeed.get());
+    create(stream, prefix, 0);
+    Map<String, Known> streams = new HashMap<>();
+    Map<String, List<Event>> batches = new HashMap<>();
+    for (int step = 0; step < TestEffort.times(600); step++) {
+      String consumer = "c" + random.nextInt(3);
+      List<Event> batch = batches.computeIfAbsent(consumer, none -> new ArrayList<>());
+      int choice = random.nextInt(100);
+      if (choice < 15) {
+        String name = (random.nextBoolean() ? "a" : "b") + random.nextInt(3);
+        int count = 1 + random.nextInt(4);
+        append(name, count);
+        if (name.startsWith(stream == null ? prefix : stream)) {
+          streams.computeIfAbsent(name, none -> new Known()).appended += count;
+        }
+      } else if (choice < 22) {
+        test.clock.advanceMillis(random.nextLong(TIMEOUT));
+      } else if (choice < 24) {
+        test.store.scavenge().join();
+        cutPower();
+      } else if (choice < 27) {
+        batch.clear(); // the worker crashes
+      } else if (batch.isEmpty()) {
+        batch.addAll(read(consumer, 1 + random.nextInt(8)));
+        checkDelivery(streams, consumer, batch);
+      } else {
+        answer(streams, consumer, batch.removeFirst(), choice < 33);
+      }
+      GroupStatus status = status();
+      assertThat(status.lag() + status.pending())
+          .isEqualTo(
+              streams.values().stream().mapToLong(known -> known.appended - known.handled).sum());
+    }
+    test.clock.advanceMillis(TIMEOUT);
+    drain();
+    assertThat(status().acknowledged())
+        .isEqualTo(streams.values().stream().mapToLong(known -> known.appended).sum());
+    assertThat(groups.bytes()).isZero();
+  }
+
+  private void checkDelivery(Map<String, Known> streams, String consumer, List<Event> batch) {
+    long now = test.clock.millis();
+    Set<String> seen = new HashSet<>();
+    for (Event event : batch) {
+      Known known = streams.get(event.stream());
+      if (seen.add(event.stream())) {
+        assertThat(known.heldTo == known.handled || known.dueMillis <= now).isTrue();
+        known.holder = consumer;
+        known.heldTo = known.handled;
+        known.dueMillis = now + TIMEOUT;
+      }
+      assertThat(event.version()).isEqualTo(known.heldTo++);
+    }
+    if (batch.isEmpty()) {
+      assertThat(streams.values())
+          .allMatch(
+              known ->
+                  known.handled == known.appended
+                      || (known.heldTo > known.handled && known.dueMillis > now));
+    }
+  }
+
+  private void answer(Map<String, Known> streams, String consumer, Event event, boolean fails)
+      throws IOException {
+    Known known = streams.get(event.stream());
+    boolean holds = known.holder.equals(consumer) && event.version() < known.heldTo;
+    assertThat(
+            fails
+                ? groups.release(INTERNAL, "g", consumer, event.position(), 0)
+                : ack(consumer, List.of(event)))
+        .isEqualTo(holds ? 1 : 0);
+    if (holds && fails) {
+      known.heldTo = known.handled;
+    } else if (holds) {
+      known.handled++;
+    }
+  }
+
+  @Test
+  void eventThatCrashesWorkers_isParkedAlone_andCanBeReplayed() throws Exception {
+    create(null, "", 2);
+    append("a", 3);
+    append("b", 1);
+    List<String> handled = new ArrayList<>();
+    for (int i = 0; i < 7; i++) {
+      List<Event> events = read("c", 10);
+      if (!names(events).contains("a1")) {
+        handled.addAll(names(events));
+        ack("c", events);
+      }
+      test.clock.advanceMillis(TIMEOUT);
+    }
+    assertThat(handled).containsExactlyInAnyOrder("a0", "a2", "b0");
+    cutPower();
+    assertThat(groups.unpark(INTERNAL, "g", ALL, true)).isOne();
+    assertThat(drain()).containsExactly("a1");
+  }
+
+  @Test
+  void eventThatAlwaysFails_doesNotStarveOtherStreams() throws IOException {
+    create(null, "", 0);
+    append("a", 1);
+    append("b", 1);
+    for (int i = 0; i < 2; i++) {
+      groups.release(INTERNAL, "g", "c", read("c", 1).getFirst().position(), 0);
+    }
+    assertThat(names(read("c", 1))).containsExactly("b0");
+  }
+
+  @Test
+  void stuckStream_takesConstantMemory_andHoldsUpNoOther() throws IOException {
+    create(null, "", 0);
+    append("hot", 10_000);
+    append("hot", 10_000);
+    append("b", 1);
+    assertThat(status().lag()).isEqualTo(20_001);
+    assertThat(groups.bytes()).isZero();
+    read("stalled", 1);
+    assertThat(drain()).containsExactly("b0");
+    assertThat(groups.bytes()).isLessThan(1000);
+    assertThat(status().lag()).isEqualTo(19_999);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, 10000", "6350, 100"})
+  void consumerThatNeverAcknowledges_isStoppedAtTheLimit(int nameLength, int limit)
+      throws IOException {
+    create(null, "", 0);
+    for (int i = 0; i < 12; i++) {
+      append("s".repeat(nameLength) + i, limit / 10);
+    }
+    List<Event> held = new ArrayList<>();
+    while (held.addAll(read("c", limit / 10))) {
+      assertThat(groups.bytes()).isLessThan(4 << 20);
+    }
+    assertThat(held).hasSize(limit);
+    CompletableFuture<Void> signal = deliver("other", 1).signal();
+    assertThat(signal).isNotDone();
+    ack("c", held.subList(0, 1));
+    assertThat(signal).isDone();
+  }
+
+  @Test
+  void atTheLimitOfParkedEvents_aFailingEventIsRetried() throws IOException {
+    bytesMax = 0;
+    create("a", "", 2);
+    append("a", 11);
+    for (Event event : read("c", 100)) {
+      groups.park(INTERNAL, "g", "c", event.position());
+    }
+    for (int i = 1; i < 5; i++) {
+      Delivery delivery = deliver("c", 1);
+      assertThat(delivery.deliveries()).isEqualTo(i);
+      assertThatThrownBy(
+              () -> groups.park(INTERNAL, "g", "c", delivery.events().getFirst().position()))
+          .hasMessageContaining("too many");
+      test.clock.advanceMillis(TIMEOUT);
+    }
+    assertThat(groups.unpark(INTERNAL, "g", ALL, false)).isEqualTo(10);
+    assertThat(drain()).isEmpty();
+    assertThat(status().parked()).isOne();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"a, true", "a, false", ", true", ", false"})
+  void removedEvents_areSkippedAndCounted_whereverTheyWait(String stream, boolean deletes)
+      throws IOException {
+    create(stream, "", 0);
+    append("a", 4);
+    groups.park(INTERNAL, "g", "c", read("c", 2).getFirst().position());
+    assertThat(drain()).isEmpty();
+    append("a", 2);
+    (deletes ? test.store.delete("a", -1) : test.store.setRetention("a", new Retention(1, 0)))
+        .join();
+    append("a", 1);
+    if (stream == null) {
+      test.store.purge().join();
+    }
+    groups.unpark(INTERNAL, "g", ALL, true);
+    test.clock.advanceMillis(TIMEOUT);
+    assertThat(drain()).containsExactly("a6");
+    assertThat(status()).isEqualTo(new GroupStatus(status().settings(), 0, 0, 0, 1, 6));
+  }
+
+  @Test
+  void largeEvents_comeInSmallerReplies() throws IOException {
+    create(null, "", 0);
+    for (int size : new int[] {1, 100_000, 100_000, 500_000, 1}) {
+      test.store.append("a", new NewEvent("", "", new byte[size]), -1).join();
+    }
+    assertThat(ack("c", read("c", 10))).isEqualTo(2);
+    assertThat(drain()).containsExactly("a2", "a3", "a4");
+  }
+
+  @Test
+  void fullDisk_takesAcknowledgements_andARefusedReadSkipsNothing() throws IOException {
+    create(null, "", 0);
+    append("a", 3);
+    List<Event> first = read("c", 1);
+    test.store.appender.closeSegment();
+    test.disk.setCapacity(test.disk.used());
+    assertThat(ack("c", first)).isOne();
+    assertThatThrownBy(() -> read("c", 1)).hasCauseInstanceOf(AppendException.class);
+    test.disk.setCapacity(Long.MAX_VALUE);
+    assertThat(drain()).containsExactly("a1", "a2");
+  }
+
+  @Test
+  void recordAfterARefusedOne_isRefusedToo() throws IOException {
+    GroupLog log = new GroupLog(test.store, 0);
+    AtomicInteger calls = new AtomicInteger();
+    test.store.appender.refuse(
+        () ->
+            calls.incrementAndGet() == 2
+                ? new AppendException(AppendException.Reason.BUSY, "", -1)
+                : null);
+    for (int i = 0; i < 3; i++) {
+      log.write(new byte[1], i == 0, false);
+    }
+    assertThatThrownBy(log.confirmation()::run).hasMessageContaining("could not be saved");
+    assertThat(new GroupLog(test.store, 0).load()).hasSize(1);
+  }
+
+  @Test
+  void obsoleteRecords_areSwept_butNotDuringACopy() throws Exception {
+    create(null, "", 0);
+    append("stuck", 4);
+    groups.park(INTERNAL, "g", "stalled", read("stalled", 3).getFirst().position());
+    append("a", 500);
+    for (int i = 0; i < 499; i++) {
+      ack("c", read("c", 1));
+    }
+    ReadMemory.Held<Long> copy = new StoreReplication(test.store).beginCopy();
+    assertThat(test.store.scavenge().join().bytes()).isZero();
+    copy.close();
+    long used = test.disk.used();
+    GroupStatus before = status();
+    test.clock.advanceMillis(61_000);
+    test.store.runOnce();
+    assertThat(test.disk.used()).isLessThan(used - 30_000);
+    TestStore replica = TestStore.open();
+    test.replicateTo(replica);
+    assertThat(groupsOf(replica).list(INTERNAL)).containsExactly(before);
+    TestStore restored = TestStore.open();
+    new StoreReplication(restored.store)
+        .restore(new StoreReplication(test.store).records(0).bytes());
+    assertThat(groupsOf(restored).list(INTERNAL)).containsExactly(before);
+    cutPower();
+    assertThat(drain()).containsExactly("stuck1", "a499", "stuck2", "stuck3");
+  }
+
+  @Test
+  void afterARepairLostAChange_theGroupRepeatsEvents() throws Exception {
+    create(null, "", 0);
+    append("a", 2);
+    ack("victim", read("victim", 1));
+    stop();
+    test.store.close();
+    Path file = test.store.segments.list().getFirst().file();
+    byte[] bytes = test.disk.bytes(file);
+    bytes[Bytes.string(bytes).indexOf("victim")]++;
+    test.disk.put(file, bytes);
+    try (EventRepair repair = new EventRepair(test.disk, TestStore.DIR, line -> {})) {
+      assertThat(repair.check()).isFalse();
+      repair.repair();
+    }
+    start();
+    assertThat(drain()).containsExactly("a0", "a1");
+    cutPower();
+    assertThat(drain()).isEmpty();
+  }
+}
