@@ -32,7 +32,7 @@ public record Selection(
   public static final int TYPES_MAX = 100;
 
   /** The maximum total length of a filter's event types and stream name prefix, in characters. */
-  private static final int FILTER_MAX = 8192;
+  public static final int FILTER_MAX = 8192;
 
   public Selection {
     if (from < (isBackward ? -1 : 0)) {

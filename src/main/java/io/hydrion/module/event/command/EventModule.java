@@ -54,7 +54,7 @@ public final class EventModule implements ServerModule {
 
   @Override
   public void load(ModuleContext context) {
-    EventService events = new EventService(context);
+    EventService events = context.shared(EventService.class, EventService::new);
     context.addCommands(new EventCommands(events).table());
     GroupService groups = new GroupService(context, events);
     context.addCommands(new GroupCommands(events, groups, context.environment().clock()).table());

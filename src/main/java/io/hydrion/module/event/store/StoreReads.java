@@ -17,6 +17,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -101,6 +102,23 @@ public final class StoreReads {
       throw new AppendException(AppendException.Reason.CLOSED, "the event store is closed", -1);
     }
     return appended;
+  }
+
+  /**
+   * Passes pages of up to {@code most} events to a visitor, until they end or it returns false. The
+   * visitor counts their memory itself. In a cluster, a scan of all streams fails if streams move
+   * meanwhile.
+   */
+  public void scan(Selection which, int most, Predicate<List<Event>> visitor) throws IOException {
+    EventFeed.Source source = source(which.stream());
+    Selection next = which;
+    Page page;
+    do {
+      try (Held<Page> held = source.page(next, most)) {
+        page = held.value();
+      }
+      next = which.from(page.next());
+    } while (visitor.test(page.events()) && !page.isLast());
   }
 
   /**

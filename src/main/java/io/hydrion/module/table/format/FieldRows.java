@@ -29,7 +29,8 @@ import org.jspecify.annotations.Nullable;
  * and values.
  */
 public final class FieldRows {
-  private static final String ADVICE = "create the table first, with the fields that you want";
+  private static final String ADVICE =
+      "declare the columns that you want, with CREATE TABLE or as in hashes('h:*') AS h (n INT)";
 
   /**
    * The maximum batch size in bytes. It is small because encoding makes several unaccounted copies

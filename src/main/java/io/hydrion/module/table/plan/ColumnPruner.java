@@ -18,13 +18,18 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
+import java.util.function.BiConsumer;
 
 /**
  * Removes unused columns wherever they would be computed or held in memory. A scan keeps all its
  * columns, because it reads them only on demand.
  */
 final class ColumnPruner {
-  private ColumnPruner() {}
+  private final BiConsumer<Scan, BitSet> reads;
+
+  private ColumnPruner(BiConsumer<Scan, BitSet> reads) {
+    this.reads = reads;
+  }
 
   /**
    * A plan with at least the required columns of the original.
@@ -45,9 +50,14 @@ final class ColumnPruner {
   }
 
   static Plan prune(Plan plan) {
+    return prune(plan, (scan, columns) -> {});
+  }
+
+  /** Prunes a plan, and reports which columns of each scan are used above it. */
+  static Plan prune(Plan plan, BiConsumer<Scan, BitSet> reads) {
     BitSet all = new BitSet();
     all.set(0, plan.fields().size());
-    return exact(plan, all).plan;
+    return new ColumnPruner(reads).exact(plan, all).plan;
   }
 
   private static BitSet wanted(List<Expression> expressions) {
@@ -59,7 +69,7 @@ final class ColumnPruner {
   }
 
   /** Prunes a plan to exactly the wanted columns, keeping their order. */
-  private static Pruned exact(Plan plan, BitSet wanted) {
+  private Pruned exact(Plan plan, BitSet wanted) {
     Pruned pruned = prune(plan, wanted);
     int[] places = new int[plan.fields().size()];
     List<Expression> columns = new ArrayList<>();
@@ -76,9 +86,10 @@ final class ColumnPruner {
     return new Pruned(same ? pruned.plan : new Project(pruned.plan, columns, names), places);
   }
 
-  private static Pruned prune(Plan plan, BitSet wanted) {
+  private Pruned prune(Plan plan, BitSet wanted) {
     return switch (plan) {
       case Scan scan -> {
+        reads.accept(scan, wanted);
         int[] places = new int[scan.fields().size()];
         Arrays.setAll(places, i -> i);
         yield new Pruned(scan, places);
@@ -118,7 +129,7 @@ final class ColumnPruner {
     };
   }
 
-  private static Pruned project(Project project, BitSet wanted) {
+  private Pruned project(Project project, BitSet wanted) {
     int[] places = new int[project.names().size()];
     List<Expression> kept = new ArrayList<>();
     List<String> names = new ArrayList<>();
@@ -133,7 +144,7 @@ final class ColumnPruner {
     return new Pruned(new Project(input.plan, input.moved(kept), names), places);
   }
 
-  private static Pruned join(Join join, BitSet wanted) {
+  private Pruned join(Join join, BitSet wanted) {
     int width = join.left().fields().size();
     int rightWidth = join.right().fields().size();
     BitSet both = wanted(List.of(join.condition()));
@@ -163,7 +174,7 @@ final class ColumnPruner {
     return new Pruned(plan, leftOnly ? left.places : places);
   }
 
-  private static Pruned aggregate(Aggregate aggregate, BitSet wanted) {
+  private Pruned aggregate(Aggregate aggregate, BitSet wanted) {
     int keys = aggregate.keys().size();
     int[] places = new int[aggregate.names().size()];
     List<AggregateCall> calls = new ArrayList<>();
@@ -187,7 +198,7 @@ final class ColumnPruner {
         new Aggregate(input.plan, input.moved(aggregate.keys()), moved, names), places);
   }
 
-  private static Pruned window(Window window, BitSet wanted) {
+  private Pruned window(Window window, BitSet wanted) {
     int width = window.input().fields().size();
     List<Expression> used = new ArrayList<>(window.partition());
     window.order().forEach(key -> used.add(key.value()));

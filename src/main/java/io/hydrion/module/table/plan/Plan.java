@@ -10,6 +10,7 @@ import io.hydrion.module.table.expression.Expression.Input;
 import io.hydrion.module.table.expression.Expressions;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Function;
 
 /** A node of a relational query plan. Its expressions refer to input columns by position. */
 public sealed interface Plan {
@@ -31,6 +32,35 @@ public sealed interface Plan {
       case Limit limit -> List.of(limit.input);
       case Union union -> union.inputs;
       case Distinct distinct -> List.of(distinct.input);
+    };
+  }
+
+  /** Returns a copy of this plan in which each scan is replaced by a plan with the same columns. */
+  default Plan replaceScans(Function<Scan, Plan> by) {
+    List<Plan> below = new ArrayList<>();
+    for (Plan input : inputs()) {
+      below.add(input.replaceScans(by));
+    }
+    return switch (this) {
+      case Scan scan -> by.apply(scan);
+      case Filter filter -> new Filter(below.getFirst(), filter.condition);
+      case Project project -> new Project(below.getFirst(), project.expressions, project.names);
+      case Join join ->
+          new Join(
+              below.getFirst(),
+              below.getLast(),
+              join.kind,
+              join.leftKeys,
+              join.rightKeys,
+              join.condition);
+      case Aggregate groups ->
+          new Aggregate(below.getFirst(), groups.keys, groups.calls, groups.names);
+      case Window window ->
+          new Window(below.getFirst(), window.partition, window.order, window.calls, window.names);
+      case Sort sort -> new Sort(below.getFirst(), sort.keys);
+      case Limit limit -> new Limit(below.getFirst(), limit.offset, limit.count);
+      case Union union -> new Union(below);
+      case Distinct distinct -> new Distinct(below.getFirst());
     };
   }
 

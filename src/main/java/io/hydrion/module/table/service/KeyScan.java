@@ -33,26 +33,17 @@ import org.jspecify.annotations.Nullable;
 final class KeyScan {
   /** The kind of data that is loaded as table rows: key metadata, hashes or JSON documents. */
   enum Source {
-    KEYS("pttl", "name"),
-    HASHES("hgetall", "__key"),
-    JSON("json.get", "__key");
+    KEYS("pttl"),
+    HASHES("hgetall"),
+    JSON("json.get");
 
     /**
      * The command that the user's ACL permissions must allow on a key for that key to be included.
      */
     private final String command;
 
-    /** The name of the table column that holds the Redis key names. */
-    final String keyColumn;
-
-    Source(String command, String keyColumn) {
+    Source(String command) {
       this.command = command;
-      this.keyColumn = keyColumn;
-    }
-
-    /** Returns whether the table's columns are inferred from the fields in the keys' values. */
-    boolean hasFields() {
-      return this != KEYS;
     }
 
     private boolean includes(Entry key) {
@@ -77,22 +68,13 @@ final class KeyScan {
   private static final int VALUE_BYTES = 32;
 
   private final Source source;
-  private final List<byte[]> fields;
-  private final DocumentFields documentFields;
   private final Keyspace keyspace;
   private final int database;
   final KeyWalk walk;
 
-  /**
-   * Creates a scan, after checking the user's ACL permissions.
-   *
-   * @param fields the hash or JSON fields to read; empty for all
-   */
-  KeyScan(
-      Request request, Source source, byte[] glob, List<byte[]> fields, @Nullable Cluster cluster) {
+  /** Creates a scan, after checking the user's ACL permissions. */
+  KeyScan(Request request, Source source, byte[] glob, @Nullable Cluster cluster) {
     this.source = source;
-    this.fields = fields;
-    documentFields = new DocumentFields(source == Source.JSON ? fields : List.of());
     keyspace = request.keyspace();
     database = request.db().index();
     walk = new KeyWalk(request, glob, source.command, cluster);
@@ -107,18 +89,26 @@ final class KeyScan {
         .orElseThrow(() -> new CommandError(Errors.SYNTAX));
   }
 
-  /** Reads the page of rows that starts at a cursor; see {@link KeyWalk#read}. */
-  Page read(long cursor, Budget memory) {
-    RowReader reader = new RowReader(memory);
+  /**
+   * Reads the page of rows that starts at a cursor; see {@link KeyWalk#read}.
+   *
+   * @param fields the hash or JSON fields to read; empty for all
+   */
+  Page read(long cursor, List<byte[]> fields, Budget memory) {
+    RowReader reader = new RowReader(fields, memory);
     return new Page(walk.read(cursor, WORK_PER_PAGE, reader), reader.rows);
   }
 
   /** Collects the rows of one page. Each field counts as one unit of work. */
   private final class RowReader extends KeyWalk.Reader {
     final List<List<byte[]>> rows = new ArrayList<>();
+    final List<byte[]> fields;
+    final DocumentFields documentFields;
     final Budget memory;
 
-    RowReader(Budget memory) {
+    RowReader(List<byte[]> fields, Budget memory) {
+      this.fields = fields;
+      documentFields = new DocumentFields(source == Source.JSON ? fields : List.of());
       this.memory = memory;
     }
 

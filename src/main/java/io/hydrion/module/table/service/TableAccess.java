@@ -45,6 +45,13 @@ public final class TableAccess {
     return new CommandError(Bytes.string(Bytes.utf8(e.reply())));
   }
 
+  /**
+   * Returns the error for a key that is not among a command's arguments, and that ACL rules deny.
+   */
+  static CommandError keyDenied() {
+    return new CommandError("NOPERM No permissions to access a key");
+  }
+
   /** The table at an existing key. */
   static TableValue table(Request request, Entry entry) {
     if (entry.isObject()

@@ -5,7 +5,6 @@ import static io.hydrion.module.table.service.TableAccess.refusing;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 import static io.hydrion.protocol.spec.CommandFlags.ADMIN;
 
-import io.hydrion.cluster.Cluster;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.query.Cursors;
@@ -25,7 +24,6 @@ import io.hydrion.module.table.gpu.GpuEngine;
 import io.hydrion.module.table.plan.Explain;
 import io.hydrion.module.table.plan.Optimizer;
 import io.hydrion.module.table.plan.Plan;
-import io.hydrion.module.timeseries.command.LabelIndex;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -38,8 +36,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /** TABLE.*: tables of typed columns, each a {@link TableValue}. */
 public final class TableCommands {
@@ -93,9 +89,8 @@ public final class TableCommands {
   private final RunningQueries running;
   private final AtomicLong lastCursorId = new AtomicLong();
 
-  public TableCommands(
-      TableService tables, Supplier<@Nullable Cluster> cluster, LabelIndex labels) {
-    cache = new CacheTables(tables, cluster, labels);
+  public TableCommands(TableService tables) {
+    cache = new CacheTables(tables);
     this.tables = tables;
     changes = new TableChanges(tables);
     running = new RunningQueries(tables.runner);
@@ -169,14 +164,15 @@ public final class TableCommands {
             .run(running::kill),
         row("TABLE.LOAD", -3, "table", SINCE, WRITE | DENYOOM | TOP_LEVEL_ONLY)
             .syntax(
-                "key <<[FORMAT <ARROW | CSV | PARQUET>] data> | <FROM <HASHES | JSON | KEYS>"
-                    + " pattern> | <FROM SERIES condition [condition ...]>> [APPEND | REPLACE]"
+                "key <<[FORMAT <ARROW | CSV | PARQUET>] data> | <FROM <HASHES | JSON | KEYS |"
+                    + " EVENTS> pattern> | <FROM SERIES condition [condition ...]>> [APPEND |"
+                    + " REPLACE]"
                     + LOAD_OPTIONS)
             .keys(1, 1, 1, "RW INSERT")
             .complexity("O(N), N = bytes; with FROM, N = keys of the database")
             .summary(
-                "Adds the rows of a file, keys or samples to a table, or replaces the table with"
-                    + " them.")
+                "Adds the rows of a file, keys, samples or events to a table, or replaces the"
+                    + " table with them.")
             .event("table.load")
             .run(refusing(this::load)),
         row("TABLE.OPTIMIZE", 2, "table", SINCE, WRITE | TOP_LEVEL_ONLY, "key")

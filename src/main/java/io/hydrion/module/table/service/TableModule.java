@@ -13,7 +13,6 @@ import io.hydrion.execution.metrics.MetricSink;
 import io.hydrion.module.ModuleContext;
 import io.hydrion.module.ServerModule;
 import io.hydrion.module.table.gpu.GpuStatus;
-import io.hydrion.module.timeseries.command.LabelIndex;
 import io.hydrion.store.object.ObjectType;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
@@ -54,8 +53,7 @@ public final class TableModule implements ServerModule {
   @Override
   public void load(ModuleContext context) {
     TableService tables = new TableService(context);
-    context.addCommands(
-        new TableCommands(tables, context::cluster, LabelIndex.of(context)).table());
+    context.addCommands(new TableCommands(tables).table());
     context.addCommands(new CodecCommands(tables).table());
     context.addInfo(
         new InfoSection("GPU", Shown.WITH_ALL, out -> report(tables.gpu().status(), out)));

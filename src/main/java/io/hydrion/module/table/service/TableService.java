@@ -17,6 +17,7 @@ import java.util.function.Supplier;
 /** Passes the queries of tables to the {@link QueryRunner}, and owns the GPU. Thread-safe. */
 public final class TableService implements AutoCloseable {
   final QueryRunner runner;
+  final LiveSources sources;
   private final Clock clock;
   private final int threads = Runtime.getRuntime().availableProcessors();
   private final WorkMemory work;
@@ -24,6 +25,7 @@ public final class TableService implements AutoCloseable {
 
   public TableService(ModuleContext context) {
     runner = context.queries();
+    sources = context.shared(LiveSources.class, LiveSources::new);
     work = context.data().budget().work();
     clock = context.environment().clock();
     gpu = new GpuEngine(clock);

@@ -14,6 +14,7 @@ import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The arguments of the commands that read samples. As in Redis, unknown arguments are ignored. */
@@ -222,11 +223,20 @@ final class RangeArguments {
    * Parses the label conditions in arguments {@code from} (inclusive) to {@code to} (exclusive).
    */
   static LabelConditions filter(Request request, int from, int to) {
-    LabelConditions filter = new LabelConditions();
     for (int i = from; i < to; i++) {
-      request.budget().reserve(CONDITION_GROWTH * (8L + request.length(i)));
-      require(filter.add(request.text(i)), "failed parsing labels");
+      request.budget().reserve(conditionBytes(request.length(i)));
     }
+    return filter(IntStream.range(from, to).mapToObj(request::text));
+  }
+
+  /** Returns the memory to reserve before a condition of the given length is parsed. */
+  static long conditionBytes(int length) {
+    return CONDITION_GROWTH * (8L + length);
+  }
+
+  static LabelConditions filter(Stream<String> conditions) {
+    LabelConditions filter = new LabelConditions();
+    conditions.forEach(condition -> require(filter.add(condition), "failed parsing labels"));
     require(filter.hasMatcher(), "please provide at least one matcher");
     return filter;
   }

@@ -37,7 +37,6 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -130,28 +129,47 @@ public final class SeriesSearch {
     }
   }
 
+  /** Creates a copy of a search that reads a range of time. */
+  private SeriesSearch(
+      SeriesSearch search, long fromMillis, long toMillis, List<byte[]> conditions) {
+    index = search.index;
+    filter = search.filter;
+    part = search.part;
+    keyspace = search.keyspace;
+    database = search.database;
+    clock = search.clock;
+    permission = search.permission;
+    fanOut = search.fanOut;
+    reading = range(fromMillis, toMillis);
+    Stream<String> head =
+        Stream.of("TS.MRANGE", Long.toString(fromMillis), Long.toString(toMillis), "FILTER");
+    command = Stream.concat(head.map(Bytes::of), conditions.stream()).toList();
+  }
+
+  /** A search whose range of time is chosen when it runs. */
+  public interface Samples {
+    /** Runs the search for an inclusive range; see {@link SeriesSearch#run}. */
+    Collection<Match> between(long fromMillis, long toMillis, Budget budget);
+  }
+
   /**
-   * Prepares to read all samples of the matching series. The user needs the ACL permissions for
-   * TS.MRANGE.
-   *
-   * @param from the position of the first condition
-   * @param to the position after the last one
+   * Prepares to read samples of the series that match conditions. The user needs the ACL
+   * permissions for TS.MRANGE.
    */
-  public static SeriesSearch ofAllSamples(LabelIndex index, Request request, int from, int to) {
+  public static Samples ofSamples(LabelIndex index, Request request, List<byte[]> conditions) {
     KeyPermission permission = Authorization.keysOf(request, "ts.mrange");
-    RangeQuery all = new RangeQuery(0, Long.MAX_VALUE, false);
-    return new SeriesSearch(
-        index,
-        request,
-        permission,
-        RangeArguments.filter(request, from, to),
-        (series, latest) -> capture(all, series, latest),
-        null,
-        () ->
-            Stream.concat(
-                    Stream.of("TS.MRANGE", "-", "+", "FILTER").map(Bytes::of),
-                    IntStream.range(from, to).mapToObj(request::copy))
-                .toList());
+    conditions.forEach(
+        each -> request.budget().reserve(RangeArguments.conditionBytes(each.length)));
+    LabelConditions filter = RangeArguments.filter(conditions.stream().map(Bytes::string));
+    SeriesSearch all =
+        new SeriesSearch(
+            index, request, permission, filter, range(0, Long.MAX_VALUE), null, List::of);
+    return (from, to, budget) -> new SeriesSearch(all, from, to, conditions).run(budget);
+  }
+
+  private static Reading range(long fromMillis, long toMillis) {
+    RangeQuery query = new RangeQuery(fromMillis, toMillis, false);
+    return (series, latest) -> capture(query, series, latest);
   }
 
   static Function<Budget, SampleList> capture(

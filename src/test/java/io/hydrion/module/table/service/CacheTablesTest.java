@@ -100,7 +100,7 @@ class CacheTablesTest extends StoreServers {
     for (String pattern : List.of("wide", "many:*", "binary", "cases", "reserved")) {
       assertThat(run(client, "TABLE.LOAD t FROM HASHES " + pattern))
           .asString()
-          .endsWith("create the table first, with the fields that you want");
+          .contains("declare the columns that you want");
     }
     check(client, "EXISTS t", 0L);
     sql("CREATE TABLE t (__key TEXT, f7 INT)");

@@ -1,0 +1,128 @@
+package io.hydrion.module.table.service;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.FanOut;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.command.KeyWalk;
+import io.hydrion.execution.Request;
+import io.hydrion.memory.Budget;
+import io.hydrion.memory.Heap;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.service.KeyScan.Page;
+import io.hydrion.module.table.service.KeyScan.Source;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.Replies;
+import io.hydrion.protocol.RespReader;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.Bytes;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The hashes, JSON documents or keys that match a pattern, on a server or in a cluster (decision
+ * 150).
+ */
+final class KeySource implements LiveSource {
+  private final Source source;
+  private final byte[] pattern;
+  private final KeyScan scan;
+  private final @Nullable Cluster nodes;
+  private final @Nullable BiFunction<Node, byte[], CompletableFuture<byte[]>> sender;
+
+  KeySource(Request request, Source source, byte[] pattern, @Nullable Cluster nodes) {
+    this.source = source;
+    this.pattern = pattern;
+    this.nodes = nodes;
+    scan = new KeyScan(request, source, pattern, nodes);
+    sender = nodes == null ? null : nodes.proxy().senderFor(request.session());
+  }
+
+  @Override
+  public Schema.Builder fixedColumns(Type keyType) {
+    return hasFields()
+        ? Schema.builder().column("__key", keyType)
+        : Schema.builder()
+            .column("name", keyType)
+            .column("type", Type.TEXT)
+            .column("bytes", Type.I64)
+            .nullable("ttl", Type.I64)
+            .nullable("idle", Type.I64);
+  }
+
+  @Override
+  public boolean hasFields() {
+    return source != Source.KEYS;
+  }
+
+  /** Visits the hash slots in order, on whichever node owns them, so that each is read once. */
+  @Override
+  public void read(
+      Demand demand, Budget budget, Consumer<List<byte[]>> keys, Predicate<List<byte[]>> rows) {
+    checkSlots();
+    List<byte[]> fields = demand.fields().stream().map(Bytes::utf8).toList();
+    Budget memory = budget.child();
+    long cursor = 0;
+    do {
+      budget.check();
+      Node other = otherOwner(scan.walk.slotOf(cursor));
+      Page page =
+          other == null ? scan.read(cursor, fields, memory) : ask(other, cursor, fields, memory);
+      page.rows().forEach(keys);
+      cursor = page.rows().stream().allMatch(rows) ? page.cursor() : 0;
+      memory.releaseAll();
+    } while (cursor != 0);
+  }
+
+  /**
+   * Fails up front if a slot is unavailable or migrating. Failing later would waste work, because a
+   * forwarding node retries the command after TRYAGAIN.
+   */
+  private void checkSlots() {
+    for (int slot = scan.walk.firstSlot(); nodes != null && slot <= scan.walk.lastSlot(); slot++) {
+      Topology topology = nodes.view().topology();
+      Node owner = topology.owner(slot);
+      if (owner == null || owner.hasFailed()) {
+        throw new CommandError(Errors.CLUSTER_DOWN);
+      } else if (topology.target(slot) != null) {
+        throw new CommandError(KeyWalk.MOVING);
+      }
+    }
+  }
+
+  private @Nullable Node otherOwner(int slot) {
+    Node owner = nodes == null ? null : nodes.view().topology().owner(slot);
+    return nodes == null || nodes.view().isSelf(owner) ? null : owner;
+  }
+
+  private Page ask(Node node, long cursor, List<byte[]> fields, Budget memory) {
+    RespWriter command = new RespWriter();
+    command.array(4 + fields.size());
+    List.of("TABLE.SCAN", Long.toString(cursor), source.name()).forEach(command::bulk);
+    command.bulk(pattern);
+    fields.forEach(command::bulk);
+    byte[] reply =
+        FanOut.await(Objects.requireNonNull(sender).apply(node, command.toBytes()), memory);
+    String error = Replies.errorText(reply, reply.length);
+    if (error != null) {
+      throw new CommandError(error);
+    }
+    memory.reserve(2L * reply.length);
+    RespReader reader = new RespReader(reply, reply.length);
+    List<?> parts =
+        Heap.allocate(reply.length, () -> (List<?>) Objects.requireNonNull(reader.next()));
+    return new Page(
+        (Long) parts.getFirst(),
+        ((List<?>) parts.getLast())
+            .stream()
+                .map(row -> ((List<?>) row).stream().map(byte[].class::cast).toList())
+                .toList());
+  }
+}
